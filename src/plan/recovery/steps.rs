@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::format::file_name::{FileKind, PartitionFile};
+use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX};
 use crate::plan::virtual_dir::{DirEntry, EntryKind, VirtualDir, VirtualFile};
 use crate::plan::{Quarantine, Step, StepAction};
 use crate::terms::Offset;
@@ -281,10 +281,20 @@ type Key = (Turn, u8, i64, u8);
 
 impl Order<'_> {
     fn sort(&self, steps: Vec<Step>) -> Vec<Step> {
-        let mut keyed: Vec<(Key, Step)> = steps
-            .into_iter()
-            .map(|step| (self.key(&step), step))
+        let renamed_to: BTreeSet<&str> = steps
+            .iter()
+            .filter_map(|step| match &step.action {
+                StepAction::Rename { to } => Some(to.as_str()),
+                _ => None,
+            })
             .collect();
+        let key = |step: &Step| self.key(step, &renamed_to);
+        let key_or_later = |step: &Step| match self.successor(step, &steps).map(key) {
+            Some((turn, class, offset, rank)) => key(step).max((turn, class + 1, offset, rank)),
+            None => key(step),
+        };
+        let keys: Vec<Key> = steps.iter().map(key_or_later).collect();
+        let mut keyed: Vec<(Key, Step)> = keys.into_iter().zip(steps).collect();
         keyed.sort_by_key(|(key, _)| *key);
         let mut before: Option<Key> = None;
         for (key, step) in &mut keyed {
@@ -292,6 +302,17 @@ impl Order<'_> {
             before = Some(*key);
         }
         keyed.into_iter().map(|(_, step)| step).collect()
+    }
+
+    /// Returns the step that writes the index whose `.swap` this step removes. A boot renames that swap and then rebuilds
+    /// it; so the swap stays until what comes of it is there.
+    fn successor<'s>(&self, step: &Step, steps: &'s [Step]) -> Option<&'s Step> {
+        let removes = |step: &Step| matches!(step.action, StepAction::Remove { .. });
+        let name = step.file.strip_suffix(SWAP_SUFFIX)?;
+        let is_valid_index =
+            !self.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
+        let writer = steps.iter().find(|it| it.file == name && !removes(it));
+        writer.filter(|_| removes(step) && is_valid_index)
     }
 
     /// Says whether a power cut that leaves the later step without the earlier one would mislead a boot.
@@ -306,17 +327,15 @@ impl Order<'_> {
         }
     }
 
-    /// Returns the key that sorts the steps.
-    fn key(&self, step: &Step) -> Key {
+    /// Returns the key that sorts the steps; `renamed_to` are the names that files get by a rename.
+    fn key(&self, step: &Step, renamed_to: &BTreeSet<&str>) -> Key {
         let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&step.file) else {
             return self.key_of_other(step);
         };
         let removes = matches!(step.action, StepAction::Remove { .. });
         let is_new = is_new(&step.action);
-        let writes = matches!(
-            step.action,
-            StepAction::Write { .. } | StepAction::Allocate { .. }
-        );
+        // Once the log is renamed no boot removes the original's indexes any more.
+        let replaces_original = self.is_swapped(offset) && !renamed_to.contains(step.file.as_str());
         let turn = match kind {
             FileKind::Log if matches!(step.action, StepAction::CopyPart { .. }) => Turn::Pieces,
             FileKind::Log if matches!(step.action, StepAction::Rename { .. }) => Turn::Renames,
@@ -338,9 +357,7 @@ impl Order<'_> {
             }
             FileKind::Snapshot => Turn::OlderSnapshots,
             _ if removes => Turn::Segments,
-            FileKind::Index | FileKind::TimeIndex if writes && self.is_swapped(offset) => {
-                Turn::SwapIndexes
-            }
+            FileKind::Index | FileKind::TimeIndex if replaces_original => Turn::SwapIndexes,
             FileKind::Log if is_new => Turn::NewIndexes,
             FileKind::Log => Turn::Cuts,
             // What made a boot read this segment, a missing index or a corrupt index of transactions, stays until all
@@ -349,14 +366,15 @@ impl Order<'_> {
             FileKind::TxnIndex if self.repaired.contains(&offset) => Turn::NewIndexes,
             _ => Turn::Indexes,
         };
+        // Even numbers: behind each kind there is a class for its swaps.
         let rank = match kind {
             // A piece whose indexes are missing would be read as soon as it is opened.
-            FileKind::Log if turn == Turn::Pieces => 5,
+            FileKind::Log if turn == Turn::Pieces => 10,
             FileKind::Log => 0,
-            FileKind::TimeIndex => 1,
-            FileKind::TxnIndex => 2,
-            FileKind::Index => 3,
-            FileKind::Snapshot => 4,
+            FileKind::TimeIndex => 2,
+            FileKind::TxnIndex => 4,
+            FileKind::Index => 6,
+            FileKind::Snapshot => 8,
         };
         match turn {
             // Logs first: a boot would read a later segment whose index is gone before it drops it.

@@ -6,3 +6,4 @@ mod files;
 mod on_disk;
 mod overflow;
 mod preallocation;
+mod swaps;
