@@ -12,7 +12,7 @@
 //! ```
 //!
 //! Kafka reads every magic below 2 this way, negative ones like 1. A wrapper of magic 0 holds absolute offsets, one of
-//! magic 1 relative ones. Recovery looks at no inner message, but releases since 4.1 do when they look up the log's end
+//! magic 1 relative ones. Recovery looks at no inner message, but releases since 4.0 do when they look up the log's end
 //! (`AbstractLegacyRecordBatch.baseOffset`), and every failure there is fatal.
 
 use crate::format::batch::{LOG_OVERHEAD, LOG_OVERHEAD_I64, MIN_LENGTH};
@@ -185,7 +185,7 @@ pub fn messages(bytes: &[u8], cap: usize) -> Result<Vec<LegacyMessage>, LegacyEr
         .collect()
 }
 
-/// Returns the base offset of a whole message as releases since 4.1 look it up: that of its first inner message.
+/// Returns the base offset of a whole message as releases since 4.0 look it up: that of its first inner message.
 pub fn base_offset(bytes: &[u8], cap: usize) -> Result<Offset, LegacyError> {
     let header = decode_header(bytes)?;
     let codec = header.compression().map_err(LegacyError::UnknownCodec)?;

@@ -83,7 +83,7 @@ impl CutSearch {
         if let Some(last) = self.pending.take() {
             let (from, target) = (self.from, self.target);
             // What lies behind the place is not looked at; from 4.1 on the batch behind it is.
-            let is_last = self.found.fatal.is_none() || self.search == OffsetSearch::LastOffset;
+            let is_last = self.found.fatal.is_none() || self.search != OffsetSearch::BaseOffset;
             let holds = last.position >= from
                 && (last.base_offset >= target || (is_last && last.last_offset >= target));
             self.settle(&last, holds);
@@ -99,7 +99,9 @@ impl CutSearch {
         if let Some(before) = self.pending.replace(batch) {
             let holds = before.position >= self.from
                 && match self.search {
-                    OffsetSearch::LastOffset => before.last_offset >= self.target,
+                    OffsetSearch::LastOffset | OffsetSearch::LastOffsetThenBase => {
+                        before.last_offset >= self.target
+                    }
                     OffsetSearch::BaseOffset => {
                         before.base_offset >= self.target
                             || (batch.base_offset > self.target

@@ -13,8 +13,10 @@ const MAX_UNWRAPPED: usize = 256 << 20;
 /// How a release looks for an offset from an index entry's position on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum OffsetSearch {
-    /// Up to 4.0: it ends at a batch whose last offset is not below.
+    /// Up to 3.9: it ends at a batch whose last offset is not below.
     LastOffset,
+    /// 4.0: it ends there too, and asks that one batch for its base offset.
+    LastOffsetThenBase,
     /// From 4.1 on: it ends at a batch whose base offset is not below, or at the one before if that holds the offset. A
     /// compressed message of magic 0 or 1 has to be taken apart for its base offset.
     BaseOffset,
@@ -25,6 +27,8 @@ impl OffsetSearch {
     pub fn of(version: KafkaVersion) -> Self {
         if version >= KafkaVersion::new(4, 1, 0) {
             Self::BaseOffset
+        } else if version >= KafkaVersion::new(4, 0, 0) {
+            Self::LastOffsetThenBase
         } else {
             Self::LastOffset
         }
@@ -79,18 +83,17 @@ impl OffsetFinder {
         last_offset: Offset,
         bytes: &[u8],
     ) -> Step {
+        if self.search != OffsetSearch::BaseOffset && last_offset < self.target {
+            return Step::Next;
+        }
         if self.search == OffsetSearch::LastOffset {
-            return if last_offset >= self.target {
-                Step::Found(position)
-            } else {
-                Step::Next
-            };
+            return Step::Found(position);
         }
         let base = match base_of(frame, position, bytes) {
             Ok(base) => base,
             Err(step) => return step,
         };
-        if base < self.target {
+        if self.search == OffsetSearch::BaseOffset && base < self.target {
             self.before = Some((position, last_offset));
             return Step::Next;
         }

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use crate::loading::work_folder;
 use crate::support::compare::{differences, order};
-use crate::support::damage::{Kind, common, extended, legacy, spoil, tally};
+use crate::support::damage::{Kind, common, extended, spoil, tally};
 use crate::support::krescue::{Answer, Target};
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::multiply::{Damaged, Plan, multiply};
@@ -92,7 +92,7 @@ fn all() -> Vec<Kind> {
 }
 
 /// Copies of each partition: with the one as it is, more than 200 logs.
-const COPIES: u32 = 4;
+const COPIES: u32 = 5;
 /// Damaged logs that a round must have at least.
 const DAMAGED: usize = 150;
 
@@ -115,7 +115,7 @@ fn spoiled(test: &str, version: &str) {
         let plan = Plan {
             seed: seed + round as u64,
             copies: 1,
-            kinds: &[common(), legacy()].concat(),
+            kinds: &common(),
         };
         let ran = Round::run(&source, &folder, plan, Some(round));
         let report = ran.judge();

@@ -1,9 +1,10 @@
 //! The recovery machine over small logs with known numbers, and over random damage.
 
 use krescue::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use krescue::format::legacy_message::NewMessage;
 use krescue::log::{FindingCode, ScanStop, SegmentLimits, SegmentScan, SegmentScanner};
 use krescue::plan::{AskReason, OnLoss, RecoveryInputs, StepAction, StopState, Verdict};
-use krescue::terms::{Offset, Position};
+use krescue::terms::{Offset, Position, Timestamp};
 use proptest::prelude::*;
 
 use crate::support::damage::{apply_damage, damage};
@@ -225,6 +226,40 @@ fn a_length_of_two_gibibytes_allocates_nothing() {
     let scan = scan(0, &bytes);
     assert_eq!((scan.valid_up_to, scan.stop), (Position(0), ScanStop::Torn));
     assert_eq!(scan.tail.unwrap().good_batches, 99);
+}
+
+/// As real brokers of these releases do in the rounds of forged logs.
+#[test]
+fn a_wrapper_that_does_not_decompress_ends_a_boot_from_4_0_on_where_its_search_meets_it() {
+    let message = |offset, attributes| {
+        NewMessage {
+            offset: Offset(offset),
+            magic: 1,
+            attributes,
+            timestamp: Timestamp(1),
+            key: None,
+            value: Some(b"not gzip"),
+        }
+        .encode()
+    };
+    // 4.0 opens the message at which a search ends; later releases also those that it passes.
+    for (codecs, refused) in [
+        ([1, 0], [false, true, true]),
+        ([0, 1], [false, false, true]),
+    ] {
+        let mut dir = t4();
+        *bytes_of(&mut dir, &log_name(3000)) =
+            [message(3000, codecs[0]), message(3001, codecs[1])].concat();
+        let refuses = |version: &str| {
+            let version = version.parse().unwrap();
+            let plan = dir.plan(&RecoveryInputs {
+                version,
+                ..inputs(3000)
+            });
+            matches!(plan.verdict, Verdict::Refused { .. })
+        };
+        assert_eq!(["3.9.1", "4.0.2", "4.4.0"].map(refuses), refused);
+    }
 }
 
 proptest! {

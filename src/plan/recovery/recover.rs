@@ -205,11 +205,14 @@ impl Recovery {
         Ok(aborted)
     }
 
-    /// Says whether a boot finds the end that the scan found: from 4.1 on it may not where offsets go back, or where it
-    /// has to take compressed messages of magic 0 or 1 apart.
+    /// Says whether a boot finds the end that the scan found: from 4.1 on it may not where offsets go back, and from 4.0
+    /// on where it has to take compressed messages of magic 0 or 1 apart.
     fn trusts_end(&self, scan: &SegmentScan) -> bool {
-        !(scan.goes_back || scan.wrappers > 0)
-            || OffsetSearch::of(self.inputs.version) == OffsetSearch::LastOffset
+        match OffsetSearch::of(self.inputs.version) {
+            OffsetSearch::LastOffset => true,
+            OffsetSearch::LastOffsetThenBase => scan.wrappers == 0,
+            OffsetSearch::BaseOffset => scan.wrappers == 0 && !scan.goes_back,
+        }
     }
 
     /// Empties a segment whose offsets go back, as Kafka does.
