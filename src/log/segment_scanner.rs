@@ -327,7 +327,8 @@ impl SegmentScanner {
     }
 
     /// Checks a batch's last offset and indexes it; `false` where the scan ends.
-    #[inline]
+    #[expect(clippy::inline_always, reason = "as for `on_batch`")]
+    #[inline(always)]
     fn index_batch(&mut self, last_offset: Offset, max_timestamp: Timestamp) -> bool {
         let relative = last_offset.0.wrapping_sub(self.base_offset.0);
         if !(0..=i64::from(i32::MAX)).contains(&relative) {

@@ -5,19 +5,18 @@
 //! follows. Each half of 128 bits is multiplied by a constant of its own, since they stand for different powers.
 
 use std::arch::x86_64::{
-    __m128i, __m256i, _mm_clmulepi64_si128, _mm_crc32_u64, _mm_cvtsi128_si64, _mm_extract_epi64,
-    _mm_set_epi64x, _mm_xor_si128, _mm256_castsi256_si128, _mm256_clmulepi64_epi128,
+    __m256i, _mm_crc32_u64, _mm256_castsi256_si128, _mm256_clmulepi64_epi128,
     _mm256_extracti128_si256, _mm256_set_epi64x, _mm256_xor_si256,
 };
 
 use super::lanes::{LANES, WORD, finish, side_by_side, word};
+use super::narrow_folding;
 
 /// Bytes of one fold.
 const BLOCK: usize = 32;
 const POLYNOMIAL: u64 = 0x1_1EDC_6F41;
 /// What carries a half of 128 bits over that many bits.
 const OVER_BLOCK: [i64; 2] = carries(8 * BLOCK);
-const OVER_HALF: [i64; 2] = carries(4 * BLOCK);
 
 /// Says whether this processor has what [`by_both`] needs.
 #[inline]
@@ -82,19 +81,11 @@ fn fold(sum: __m256i, next: &[u8; BLOCK]) -> __m256i {
 #[inline]
 #[target_feature(enable = "sse4.2,avx2,pclmulqdq,vpclmulqdq")]
 fn reduce(sum: __m256i) -> u64 {
-    let [first, second] = OVER_HALF;
-    let over: __m128i = _mm_set_epi64x(second, first);
     let (half, last) = (
         _mm256_castsi256_si128(sum),
         _mm256_extracti128_si256::<1>(sum),
     );
-    let carried = _mm_xor_si128(
-        _mm_clmulepi64_si128::<0x00>(half, over),
-        _mm_clmulepi64_si128::<0x11>(half, over),
-    );
-    let sum = _mm_xor_si128(carried, last);
-    let low = _mm_crc32_u64(0, _mm_cvtsi128_si64(sum).cast_unsigned());
-    _mm_crc32_u64(low, _mm_extract_epi64::<1>(sum).cast_unsigned())
+    narrow_folding::reduce(narrow_folding::fold(half, last))
 }
 
 #[inline]

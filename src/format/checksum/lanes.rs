@@ -4,7 +4,7 @@
 //! one short stream runs at a third of the speed that four side by side reach.
 
 #[cfg(target_arch = "x86_64")]
-use super::{folding, wide_folding};
+use super::{folding, narrow_folding, wide_folding};
 
 /// How many checksums are computed at once.
 pub const LANES: usize = 4;
@@ -37,6 +37,12 @@ pub fn crc32c_each(pieces: [&[u8]; LANES]) -> [u32; LANES] {
         #[expect(unsafe_code, reason = "the processor was asked for what this needs")]
         // SAFETY: the function is safe code, compiled for instructions that this processor has.
         return unsafe { folding::by_both(pieces) };
+    }
+    #[cfg(target_arch = "x86_64")]
+    if narrow_folding::is_there() {
+        #[expect(unsafe_code, reason = "the processor was asked for what this needs")]
+        // SAFETY: the function is safe code, compiled for instructions that this processor has.
+        return unsafe { narrow_folding::by_both(pieces) };
     }
     #[cfg(target_arch = "x86_64")]
     if is_x86_feature_detected!("sse4.2") {
@@ -165,6 +171,13 @@ mod tests {
             #[expect(unsafe_code, reason = "the processor was asked for what this needs")]
             // SAFETY: as in `crc32c_each`.
             let by_both = unsafe { folding::by_both(pieces) };
+            assert_eq!(by_both, expected);
+        }
+        #[cfg(target_arch = "x86_64")]
+        if narrow_folding::is_there() {
+            #[expect(unsafe_code, reason = "the processor was asked for what this needs")]
+            // SAFETY: as in `crc32c_each`.
+            let by_both = unsafe { narrow_folding::by_both(pieces) };
             assert_eq!(by_both, expected);
         }
         #[cfg(target_arch = "x86_64")]

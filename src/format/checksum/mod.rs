@@ -3,6 +3,8 @@
 #[cfg(target_arch = "x86_64")]
 mod folding;
 mod lanes;
+#[cfg(target_arch = "x86_64")]
+mod narrow_folding;
 mod wide;
 #[cfg(target_arch = "x86_64")]
 mod wide_folding;
@@ -22,6 +24,12 @@ pub fn crc32c_append(crc: u32, bytes: &[u8]) -> u32 {
         && let Some(crc) = wide::crc32c_append(crc, bytes)
     {
         return crc;
+    }
+    #[cfg(target_arch = "x86_64")]
+    if narrow_folding::is_there() {
+        #[expect(unsafe_code, reason = "the processor was asked for what this needs")]
+        // SAFETY: the function is safe code, compiled for instructions that this processor has.
+        return unsafe { narrow_folding::append_in_pieces(crc, bytes) };
     }
     crc32c::crc32c_append(crc, bytes)
 }
@@ -64,6 +72,19 @@ mod tests {
         let (head, tail) = b"123456789".split_at(4);
         assert_eq!(crc32c_append(crc32c_append(0, head), tail), 0xe306_9283);
         assert_eq!(crc32_append(crc32_append(0, head), tail), 0xcbf4_3926);
+    }
+
+    #[test]
+    fn a_long_stream_has_the_sum_that_the_crate_gives() {
+        let bytes: Vec<u8> = (0..=250).cycle().take(70_000).collect();
+        for len in [16_127, 16_128, 16_129, 32_256, 70_000] {
+            let (crc, bytes) = (0xdead_beef, &bytes[..len]);
+            assert_eq!(
+                crc32c_append(crc, bytes),
+                crc32c::crc32c_append(crc, bytes),
+                "{len}"
+            );
+        }
     }
 
     #[test]
