@@ -148,6 +148,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads an unsigned variable-length integer of at most 5 bytes.
+    #[inline]
     pub fn unsigned_varint(&mut self) -> Result<u32, FormatError> {
         let start = self.position;
         let mut value = 0_u32;

@@ -62,13 +62,6 @@ struct Slot {
     pair: SyncPair,
 }
 
-impl Slot {
-    const ZERO: Self = Self {
-        record: 0,
-        pair: SyncPair::new(0, 0),
-    };
-}
-
 /// What a commit becomes on the target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -176,52 +169,51 @@ impl SyncStore {
 
 /// Puts a sync that is newer than all into slot 0; what it displaces moves on as far as Kafka lets it.
 fn take(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
-    // What the slots held before, as far as they are set: most syncs set few of them. Zeros are written fastest.
-    let mut old = [Slot::ZERO; SLOTS];
-    old[0] = std::mem::replace(&mut slots[0], newest);
-    let mut before = newest;
-    let mut candidate = newest;
+    // Whose sync each slot gets, `None` for the newest: always that of a slot before it, so they are moved from the last.
+    let mut from = [None::<u8>; SLOTS];
+    let mut changed = 1;
+    let (mut before, mut candidate) = (newest, None);
     let mut cursor = 0;
-    for k in 1..SLOTS {
-        let (Some(here), behind) = (slots.get(k).copied(), slots.get(k + 1).copied()) else {
-            return;
-        };
+    for (k, (here, from)) in slots.iter().zip(&mut from).enumerate().skip(1) {
         // From here on every slot stays; who would have been put here does not matter then.
-        if near(before, here, k - 1, k) {
-            return;
+        if near(before, *here, k - 1, k) {
+            break;
         }
-        let was = |j: usize| if j < k { old.get(j) } else { slots.get(j) };
+        let behind = slots.get(k + 1);
         let fits = |offered: Slot| {
-            near(before, offered, k - 1, k) && behind.is_none_or(|behind| far(offered, behind, k))
+            near(before, offered, k - 1, k) && behind.is_none_or(|behind| far(offered, *behind, k))
         };
         if thinning == Thinning::Neighbour {
-            let offered = was(k - 1).copied();
-            if let Some(offered) = offered.filter(|it| far(before, *it, k - 1) && fits(*it)) {
-                candidate = offered;
+            cursor = k - 1;
+        }
+        while let Some(&[offered, next]) = slots.get(cursor..cursor + 2) {
+            let is_far = far(before, offered, k - 1);
+            let dead = !is_far || next.record == offered.record;
+            let taken = is_far && fits(offered);
+            if taken {
+                candidate = u8::try_from(cursor).ok();
             }
-        } else {
-            while let Some(offered) = was(cursor).copied() {
-                let next = was(cursor + 1);
-                let is_far = far(before, offered, k - 1);
-                let dead = !is_far || next.is_some_and(|next| next.record == offered.record);
-                let taken = is_far && fits(offered);
-                if taken {
-                    candidate = offered;
-                }
-                if taken || dead {
-                    cursor += 1;
-                }
-                if !(dead && cursor < k) {
-                    break;
-                }
+            if taken || dead {
+                cursor += 1;
+            }
+            if !(dead && cursor < k) {
+                break;
             }
         }
-        if let (Some(old), Some(place)) = (old.get_mut(k), slots.get_mut(k)) {
-            *old = here;
-            *place = candidate;
-        }
-        before = candidate;
+        *from = candidate;
+        before = held(slots, candidate).unwrap_or(newest);
+        changed = k + 1;
     }
+    for (k, from) in from.iter().enumerate().take(changed).rev() {
+        let moved = held(slots, *from).unwrap_or(newest);
+        if let Some(slot) = slots.get_mut(k) {
+            *slot = moved;
+        }
+    }
+}
+
+fn held(slots: &[Slot; SLOTS], number: Option<u8>) -> Option<Slot> {
+    slots.get(usize::from(number?)).copied()
 }
 
 /// Says whether slot `j` may hold `b` while slot `i` holds `a`: it is not too far behind.

@@ -124,7 +124,8 @@ impl SyncsFacts {
 
 impl PartitionSyncs {
     fn push(&mut self, pair: SyncPair, record: &InternalRecord<'_>) {
-        let before = self.history.last().copied();
+        // Partitions take turns, so the history's end is rarely in the processor's cache.
+        let before = (!self.history.is_empty()).then_some(self.last);
         self.store.push(pair);
         self.last = pair;
         self.last_timestamp = record.timestamp;
