@@ -15,8 +15,6 @@ use crate::plan::{LogDirPlan, PartitionPlan};
 
 /// How often the job is looked at while it runs.
 const TICK: Duration = Duration::from_millis(50);
-/// How often in a row a job's process must be missing until it counts as gone.
-const UNSEEN_TICKS: u32 = 20;
 
 /// What came of a job.
 #[derive(Debug)]
@@ -87,7 +85,6 @@ pub(super) fn apply(
     let mut logs: HashMap<PathBuf, HashMap<String, LogState>> = HashMap::new();
     let mut asked = false;
     let mut began = false;
-    let mut unseen = 0;
     let state = loop {
         let tail = handle.brief_tail()?;
         for event in tail.events {
@@ -102,11 +99,8 @@ pub(super) fn apply(
                 logs.entry(log_dir).or_default().insert(name, state);
             }
         }
-        match tail.state {
-            JobState::Running => unseen = 0,
-            // A process that has just been started may not be seen yet.
-            JobState::Killed if unseen < UNSEEN_TICKS => unseen += 1,
-            ended => break ended,
+        if tail.state != JobState::Running {
+            break tail.state;
         }
         if wish.is_made() && !asked {
             asked = true;

@@ -15,7 +15,7 @@ use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::namespace::{inside, mount_tmpfs};
-use crate::support::program::{Ran, run};
+use crate::support::program::{Ran, program, ran, run};
 use crate::support::volumes::{fast_tempdir, remount_tmpfs};
 
 const NOW: Timestamp = Timestamp(1_700_000_100_000);
@@ -367,4 +367,61 @@ fn a_quarantine_that_is_no_dir_is_named_and_nothing_is_changed() {
         *calls.lock().unwrap() > 20,
         "the quarantine's calls are the storage's"
     );
+}
+
+/// Compiles `support/failing_libc.rs` into `folder`.
+fn failing_libc(folder: &Path) -> PathBuf {
+    let source = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/it/support/failing_libc.rs"
+    );
+    let library = folder.join("failing.so");
+    let mut rustc = std::process::Command::new("rustc");
+    rustc.args(["--edition=2024", "--crate-type=cdylib", source, "-o"]);
+    ran(rustc.arg(&library).output().unwrap()).exits(0);
+    library
+}
+
+#[test]
+fn an_error_of_any_call_in_the_state_dir_is_named_leaves_no_job_behind_and_a_rerun_goes_on() {
+    const WORDS: &str = "--log-dirs d1 --kafka-version 4.4.0 --now 1700000100000 --state-dir state \
+                         recover --quarantine kept --apply --yes-to-all";
+    let words: Vec<&str> = WORDS.split(' ').collect();
+    let tree = Tree::t4_unflushed();
+    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let library = failing_libc(folder.path());
+    let (mut end, mut told) = (None, 0);
+    // Calls count from 1: the first run is without a fault.
+    for at in 0.. {
+        let tmp = fast_tempdir();
+        let home = &tmp.path().canonicalize().unwrap();
+        copy_tree(&tree.path("d1"), &home.join("d1"));
+        let counter = home.join("calls");
+        std::fs::write(&counter, "").unwrap();
+        let mut command = program(home);
+        command
+            .env("LD_PRELOAD", &library)
+            .env("FAIL_BELOW", home.join("state"))
+            .env("FAIL_COUNTER", &counter)
+            .env("FAIL_AT", at.to_string());
+        let first = ran(command.args(&words).output().unwrap());
+        if first.exit != 0 {
+            told += 1;
+            let is_named = [1, 4].contains(&first.exit) && first.err.contains("state");
+            assert!(is_named, "call {at}: {first:?}");
+            // A job that went on unwatched would hold the lock.
+            run(home, &words).exits(0);
+        }
+        let files = contents(&home.join("d1"));
+        assert!(
+            *end.get_or_insert_with(|| files.clone()) == files,
+            "call {at}: {first:?}"
+        );
+        if std::fs::metadata(counter).unwrap().len() < at {
+            println!("{at} calls failed in turn; {told} of them ended the command");
+            break;
+        }
+    }
+    assert!(told > 40, "{told}");
 }

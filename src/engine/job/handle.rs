@@ -143,14 +143,22 @@ impl JobHandle {
         {
             self.child = None;
         }
-        state_of(&self.dir)
+        match state_of(&self.dir) {
+            JobState::Killed if self.child.is_some() => JobState::Running,
+            state => state,
+        }
     }
 
     fn tail_of<E: DeserializeOwned>(&mut self) -> Result<Tail<E>, EngineError> {
         // The state first: what an ended job said last is then in the events.
         let state = self.state();
+        let events = match self.new_events() {
+            // A job that changes files is watched to its end; what it said is read at the next look.
+            Err(_) if state == JobState::Running => Vec::new(),
+            events => events?,
+        };
         Ok(Tail {
-            events: self.new_events()?,
+            events,
             progress: read_progress(&self.dir.file("progress")),
             state,
         })
@@ -191,7 +199,8 @@ pub fn start_job(state_dir: &Path, spec: &JobSpec) -> Result<JobHandle, EngineEr
     }
     let (id, dir) = JobDir::create(state_dir, spec)?;
     let child = spawn(state_dir, &id, &dir)?;
-    dir.write_pid(child.id())?;
+    // The job runs from here on, so nothing may say that it failed to start; it writes its own id too, or ends.
+    let _ = dir.write_pid(child.id());
     Ok(JobHandle {
         id,
         dir,

@@ -1,0 +1,65 @@
+//! No module, but a library that a test compiles and preloads into the program: it makes one call of libc fail.
+//!
+//! Calls on files below `FAIL_BELOW` are counted over all processes, a byte each in the file `FAIL_COUNTER`. The call of
+//! number `FAIL_AT` fails: an open with EMFILE, any other with EIO.
+
+use std::env::var;
+use std::ffi::{CStr, c_char, c_int, c_void};
+use std::io::{Seek as _, Write as _};
+use std::path::PathBuf;
+
+const EIO: c_int = 5;
+const EMFILE: c_int = 24;
+const RTLD_NEXT: isize = -1;
+
+unsafe extern "C" {
+    fn dlsym(handle: isize, name: *const u8) -> *const c_void;
+    fn __errno_location() -> *mut c_int;
+}
+
+fn named(path: *const c_char) -> Option<PathBuf> {
+    // SAFETY: libc's callers give a string that ends with a zero.
+    std::path::absolute(unsafe { CStr::from_ptr(path) }.to_str().ok()?).ok()
+}
+
+fn opened(fd: c_int) -> Option<PathBuf> {
+    std::fs::read_link(format!("/proc/self/fd/{fd}")).ok()
+}
+
+fn fails(path: PathBuf) -> bool {
+    if !path.starts_with(var("FAIL_BELOW").unwrap()) {
+        return false;
+    }
+    let counter = var("FAIL_COUNTER").unwrap();
+    let mut counter = std::fs::File::options().append(true).open(counter).unwrap();
+    counter.write_all(b".").unwrap();
+    counter.stream_position().unwrap().to_string() == var("FAIL_AT").unwrap()
+}
+
+macro_rules! interpose {
+    ($name:ident($($argument:ident: $type:ty),*) -> $result:ty, $path:expr, $errno:expr) => {
+        #[unsafe(no_mangle)]
+        unsafe extern "C" fn $name($($argument: $type),*) -> $result {
+            // SAFETY: the next function of this name is libc's, which takes these arguments.
+            unsafe {
+                if $path.is_some_and(fails) {
+                    *__errno_location() = $errno;
+                    return -1;
+                }
+                let real = dlsym(RTLD_NEXT, concat!(stringify!($name), "\0").as_ptr());
+                let real: extern "C" fn($($type),*) -> $result = std::mem::transmute(real);
+                real($($argument),*)
+            }
+        }
+    };
+}
+
+interpose!(open64(path: *const c_char, flags: c_int, mode: u32) -> c_int, named(path), EMFILE);
+interpose!(mkdir(path: *const c_char, mode: u32) -> c_int, named(path), EIO);
+interpose!(rename(from: *const c_char, to: *const c_char) -> c_int, named(from), EIO);
+interpose!(read(fd: c_int, to: *mut u8, len: usize) -> isize, opened(fd), EIO);
+interpose!(pread64(fd: c_int, to: *mut u8, len: usize, at: i64) -> isize, opened(fd), EIO);
+interpose!(write(fd: c_int, from: *const u8, len: usize) -> isize, opened(fd), EIO);
+interpose!(pwrite64(fd: c_int, from: *const u8, len: usize, at: i64) -> isize, opened(fd), EIO);
+interpose!(fsync(fd: c_int) -> c_int, opened(fd), EIO);
+interpose!(fdatasync(fd: c_int) -> c_int, opened(fd), EIO);
