@@ -6,6 +6,7 @@ use crate::plan::retention::WhatIfScope;
 use crate::plan::{LiveWish, OnLoss, TruncationTarget, Verdict};
 
 use super::action::PaneId;
+use super::cluster_volumes;
 use super::confirm::class_word;
 use super::effect::{CleanupAsk, Copies, Scope, Shorten};
 use super::facts::Presence;
@@ -87,6 +88,9 @@ pub struct ActItem {
 
 /// Returns the acts for the selected log, in the order of the menu: what only looks comes first.
 pub fn menu(state: &State) -> Vec<ActItem> {
+    if cluster_volumes::is_in_front(state) {
+        return cluster_volumes_menu(state);
+    }
     if state.view.pane == PaneId::Volumes {
         return volumes_menu(state);
     }
@@ -185,6 +189,21 @@ fn volumes_menu(state: &State) -> Vec<ActItem> {
     ];
     items.extend(common(state));
     items
+}
+
+/// Returns the acts on a log dir of any broker.
+fn cluster_volumes_menu(state: &State) -> Vec<ActItem> {
+    let cordon = |(letter, on)| {
+        let volume = cluster_volumes::selected(state)?;
+        let (broker, dir) = (volume.broker, volume.dir.clone());
+        let act = Act::Live(LiveWish::Cordon { broker, dir, on });
+        Some(ActItem {
+            class: "class A",
+            ..item(state, letter, act)
+        })
+    };
+    let items = [('h', true), ('l', false)].into_iter().filter_map(cordon);
+    items.chain(common(state)).collect()
 }
 
 /// Returns the acts that every pane has.

@@ -135,6 +135,8 @@ pub enum Action {
     SortMirror(MirrorSort),
     /// Shows other replicas: the cluster's, this host's as a follower, as a leader.
     NextScope,
+    /// Shows the whole cluster's log dirs, or this host's again.
+    ClusterVolumes,
     /// Turns the order.
     TurnOrder,
     /// Sets the filter.

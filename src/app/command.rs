@@ -49,7 +49,11 @@ pub const COMMANDS: [CommandHelp; 47] = [
         "[no-copies]",
         "delete what the limits that are tried take, broker down",
     ),
-    help("volumes", "", "show the volumes and what fills them"),
+    help(
+        "volumes",
+        "[cluster]",
+        "show the volumes and what fills them",
+    ),
     help(
         "free",
         "[SIZE [DIR]]",
@@ -190,6 +194,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("settings", []) => Action::OpenSettings,
         ("freed", []) => Action::ShowFreed,
         ("volumes", []) => Action::ShowPane(PaneId::Volumes),
+        ("volumes", ["cluster"]) => Action::ClusterVolumes,
         ("free", []) => free(None, None),
         ("free", [size]) => free(Some(parse_target(size)?), None),
         ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),

@@ -5,6 +5,7 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 
 use super::act::{Act, ActItem};
 use super::action::PaneId;
+use super::cluster_volumes;
 use super::state::{HostKey, State};
 
 /// What is selected, as far as a living cluster knows it too.
@@ -34,6 +35,10 @@ fn subject(state: &State) -> LiveSubject {
         moves: None,
     };
     match state.view.pane {
+        PaneId::Volumes if let Some(volume) = cluster_volumes::selected(state) => LiveSubject {
+            broker: Some(volume.broker),
+            ..LiveSubject::default()
+        },
         PaneId::Replicas => {
             let facts = state.shown().cluster.facts.as_ref();
             let row = facts.and_then(|facts| {

@@ -8,6 +8,7 @@ pub mod action;
 pub mod boot_remedy;
 pub mod boot_words;
 mod broken_job;
+pub mod cluster_volumes;
 pub mod command;
 pub mod confirm;
 pub mod crash_loop;

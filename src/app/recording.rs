@@ -246,6 +246,7 @@ mod tests {
             rows: Vec::new(),
             forecasts: BTreeMap::from([(partition, forecast)]),
             quorum: None,
+            volumes: Vec::new(),
             features: BTreeMap::new(),
         };
         for fact in [

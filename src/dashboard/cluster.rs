@@ -11,7 +11,7 @@ use crate::app::Event;
 use crate::app::state::ClusterFacts;
 use crate::cli::target::Candidate;
 use crate::cli::{CliError, Context, LiveClient, forecast_truncations, live_client};
-use crate::observe::cluster::{Configs, ReplicaMeter, look_at_cluster, read_configs};
+use crate::observe::cluster::{BrokerVolume, Configs, ReplicaMeter, look_at_cluster, read_configs};
 
 use super::look::{News, now};
 
@@ -96,10 +96,10 @@ fn ask(mut asker: Asker, news: &UnboundedSender<News>, mut wishes: watch::Receiv
     });
 }
 
-/// A client and what is known from look to look.
 /// The quorum is no reason to be late: without a controller a broker holds back its answer.
 const QUORUM_PATIENCE: Duration = Duration::from_secs(1);
 
+/// A client and what is known from look to look.
 struct Asker {
     context: Arc<Context>,
     candidate: Option<Candidate>,
@@ -154,6 +154,9 @@ impl Asker {
             features.clone_from(versions.features());
         }
         let brokers = sample.brokers.iter();
+        let log_dirs = brokers
+            .clone()
+            .filter_map(|(id, broker)| Some((*id, broker.log_dirs.as_deref()?)));
         Ok(ClusterFacts {
             at: sample.at,
             took_ms: sample.took_ms,
@@ -167,6 +170,7 @@ impl Asker {
             forecasts,
             quorum,
             features,
+            volumes: BrokerVolume::worst_first(log_dirs),
         })
     }
 }

@@ -62,6 +62,12 @@ const COLUMN_BEFORE: Binding = binding(
     act(Action::SortBeside(-1)),
 );
 const TURN_ORDER: Binding = binding(&[Char('o')], "o", "turn the order", act(Action::TurnOrder));
+const ASK_BROKERS: Binding = binding(
+    &[Char('r')],
+    "r",
+    "ask the brokers now",
+    act(Action::Refresh),
+);
 
 /// Keys of every list.
 pub static MOVES: [Binding; 6] = [
@@ -159,8 +165,25 @@ pub static SEGMENTS: [Binding; 6] = [
     ),
 ];
 
+/// Keys of the whole cluster's log dirs.
+pub static CLUSTER_VOLUMES: [Binding; 3] = [
+    binding(
+        &[Char('v')],
+        "v",
+        "show this host's volumes",
+        act(Action::ClusterVolumes),
+    ),
+    binding(
+        &[Char('/')],
+        "/",
+        "filter by dir, state or \"broker N\"; ! inverts it",
+        act(Action::OpenFilter),
+    ),
+    ASK_BROKERS,
+];
+
 /// Keys of the volumes pane.
-pub static VOLUMES: [Binding; 8] = [
+pub static VOLUMES: [Binding; 9] = [
     binding(
         &[Enter],
         "Enter",
@@ -181,6 +204,12 @@ pub static VOLUMES: [Binding; 8] = [
         "Space",
         "mark it, or take the mark away: what is marked goes first with f",
         act(Action::ToggleMark),
+    ),
+    binding(
+        &[Char('v')],
+        "v",
+        "show the log dirs of the whole cluster",
+        act(Action::ClusterVolumes),
     ),
     NEXT_COLUMN,
     COLUMN_BEFORE,
@@ -216,12 +245,7 @@ pub static REPLICAS: [Binding; 6] = [
         "filter partitions: a regular expression, ! inverts it",
         act(Action::OpenFilter),
     ),
-    binding(
-        &[Char('r')],
-        "r",
-        "ask the brokers now",
-        act(Action::Refresh),
-    ),
+    ASK_BROKERS,
 ];
 
 /// Keys of an open log.

@@ -23,7 +23,8 @@ use super::keymap;
 use super::overlays;
 use super::pane::{Pane, PaneId};
 use super::panes::{
-    LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane, SegmentsPane, VolumesPane,
+    ClusterVolumesPane, LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane,
+    SegmentsPane, VolumesPane,
 };
 use super::theme::Theme;
 
@@ -59,6 +60,7 @@ pub struct Root {
     mirror: MirrorPane,
     segments: SegmentsPane,
     volumes: VolumesPane,
+    cluster_volumes: ClusterVolumesPane,
     replicas: ReplicasPane,
     log: LogPane,
 }
@@ -72,6 +74,7 @@ impl Root {
             mirror: MirrorPane::default(),
             segments: SegmentsPane::default(),
             volumes: VolumesPane::default(),
+            cluster_volumes: ClusterVolumesPane::default(),
             replicas: ReplicasPane::default(),
             log: LogPane::new(look.log_times),
             look,
@@ -86,7 +89,7 @@ impl Root {
         if keymap::is_interrupt(key) {
             return Action::Quit;
         }
-        self.pane(state.view.pane)
+        self.pane(state)
             .on_key(state, key)
             .or_else(|| keymap::find(&keymap::GLOBAL, key, 1))
             .unwrap_or(Action::Nothing)
@@ -125,9 +128,8 @@ impl Root {
         situation(state, &theme, line(1), buf);
         tabs(state, &theme, line(2), buf);
         foot(state, &theme, line(area.height - 1), buf);
-        self.pane_mut(state.view.pane)
-            .render(state, &theme, pane_area, buf);
-        let bindings = self.pane(state.view.pane).bindings(state);
+        self.pane_mut(state).render(state, &theme, pane_area, buf);
+        let bindings = self.pane(state).bindings(state);
         for overlay in &state.view.overlays {
             overlays::render(overlay, state, &theme, &bindings, (pane_area, buf));
         }
@@ -148,11 +150,12 @@ impl Root {
         );
     }
 
-    fn pane(&self, id: PaneId) -> &dyn Pane {
-        match id {
+    fn pane(&self, state: &State) -> &dyn Pane {
+        match state.view.pane {
             PaneId::Overview => &self.overview,
             PaneId::Recovery => &self.recovery,
             PaneId::Segments => &self.segments,
+            PaneId::Volumes if state.view.cluster_volumes.is_some() => &self.cluster_volumes,
             PaneId::Volumes => &self.volumes,
             PaneId::Replicas => &self.replicas,
             PaneId::Mirror => &self.mirror,
@@ -160,11 +163,12 @@ impl Root {
         }
     }
 
-    fn pane_mut(&mut self, id: PaneId) -> &mut dyn Pane {
-        match id {
+    fn pane_mut(&mut self, state: &State) -> &mut dyn Pane {
+        match state.view.pane {
             PaneId::Overview => &mut self.overview,
             PaneId::Recovery => &mut self.recovery,
             PaneId::Segments => &mut self.segments,
+            PaneId::Volumes if state.view.cluster_volumes.is_some() => &mut self.cluster_volumes,
             PaneId::Volumes => &mut self.volumes,
             PaneId::Replicas => &mut self.replicas,
             PaneId::Mirror => &mut self.mirror,

@@ -1,10 +1,10 @@
 //! The living cluster as it was told last, and how the table of its replicas is looked at.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::cluster::{InSyncIn, Quorum, ReplicaRow};
+use crate::observe::cluster::{BrokerVolume, InSyncIn, Quorum, ReplicaRow};
 use crate::plan::TruncationForecast;
 use crate::terms::{Timestamp, TopicPartition};
 
@@ -45,6 +45,9 @@ pub struct ClusterFacts {
     /// Features that the cluster has finalized; empty where no broker told any.
     #[serde(default)]
     pub features: BTreeMap<String, i16>,
+    /// The log dirs of the brokers that told them, the worst first.
+    #[serde(default)]
+    pub volumes: Vec<BrokerVolume>,
 }
 
 /// A map by partition as JSON knows it: a list of pairs.
@@ -101,6 +104,18 @@ impl ClusterFacts {
     pub fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_here = Some(row.broker) == self.node_id;
         self.forecasts.get(&row.partition).filter(|_| is_here)
+    }
+
+    /// Returns the brokers that live or hold a replica and told of no log dir, ascending.
+    pub fn without_volumes(&self) -> Vec<i32> {
+        let living = self.brokers.iter().map(|(id, _)| *id);
+        let mut ids: BTreeSet<i32> = living
+            .chain(self.rows.iter().map(|row| row.broker))
+            .collect();
+        for volume in &self.volumes {
+            ids.remove(&volume.broker);
+        }
+        ids.into_iter().collect()
     }
 
     /// Returns the sums.
@@ -460,6 +475,7 @@ mod tests {
                 rows,
                 forecasts: BTreeMap::new(),
                 quorum: None,
+                volumes: Vec::new(),
                 features: BTreeMap::new(),
             }),
             lost: None,

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use crate::app::action::PaneId;
+use crate::app::cluster_volumes::ClusterVolumesView;
 use crate::app::event::{BytesView, Level};
 use crate::plan::HandOver;
 use crate::terms::{Position, Timestamp};
@@ -136,6 +137,8 @@ pub struct View {
     pub segments: SegmentsView,
     /// The volumes pane.
     pub volumes: VolumesView,
+    /// The whole cluster's log dirs, while that pane shows them.
+    pub cluster_volumes: Option<ClusterVolumesView>,
     /// What lies over the panes; the last takes the keys.
     pub overlays: Vec<Overlay>,
     /// The mirror pane.

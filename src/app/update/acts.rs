@@ -127,6 +127,7 @@ pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
     state.view.pending = Pending::ShowPlan;
     if !matches!(request.ask, CleanupAsk::Shorten(_)) {
         state.view.pane = PaneId::Volumes;
+        state.view.cluster_volumes = None;
     }
     tell(state, effects, Level::Note, "planning what is to go");
     effects.push(Effect::Plan(PlanRequest {

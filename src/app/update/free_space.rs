@@ -35,6 +35,7 @@ pub(super) fn open(
         return tell(state, effects, Level::Warn, "there is no log dir");
     };
     state.view.pane = PaneId::Volumes;
+    state.view.cluster_volumes = None;
     state.view.overlays.clear();
     let total = facts.and_then(|facts| {
         let rows = &facts.report.rows;

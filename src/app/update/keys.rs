@@ -65,7 +65,8 @@ pub(super) fn carry_out(state: &mut State, action: Action, effects: &mut Vec<Eff
             });
         }
         Action::OpenSettings => segments::open_settings(state),
-        Action::Refresh if state.view.pane == PaneId::Replicas => {
+        Action::ClusterVolumes => volumes::toggle_cluster(state),
+        Action::Refresh if super::shows_cluster(state) => {
             effects.push(Effect::AskCluster);
         }
         Action::Failover => mirror::failover(state, effects),

@@ -13,6 +13,7 @@ mod volumes;
 mod work;
 
 use super::action::PaneId;
+use super::cluster_volumes;
 use super::effect::{Effect, Target};
 use super::event::{Event, Level};
 use super::state::{Overlay, State};
@@ -24,7 +25,7 @@ use crate::terms::Timestamp;
 /// [`State::refresh`].
 pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
     let mut effects = Vec::new();
-    let looked = state.view.pane == PaneId::Replicas;
+    let looked = shows_cluster(state);
     match event {
         Event::Action { action, at } => {
             state.now = at;
@@ -113,11 +114,16 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
             keys::read_bytes(state, &mut effects);
         }
     }
-    let looks = state.view.pane == PaneId::Replicas;
+    let looks = shows_cluster(state);
     if looks != looked {
         effects.push(Effect::WatchCluster(looks));
     }
     effects
+}
+
+/// Says whether the screen shows what the brokers have to be asked for.
+fn shows_cluster(state: &State) -> bool {
+    state.view.pane == PaneId::Replicas || cluster_volumes::is_in_front(state)
 }
 
 /// Lets the time go on.

@@ -3,9 +3,11 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::app::action::PaneId;
+use crate::app::cluster_volumes;
 use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::state::{FilesOfLog, State, Subject, VolumesFacts};
+use crate::app::state::{FilesOfLog, Filter, State, Subject, VolumesFacts};
 use crate::plan::volumes::FileUsage;
 use crate::terms::Timestamp;
 
@@ -79,9 +81,20 @@ pub(super) fn on_files(
     state.view.volumes.touch();
 }
 
+/// Shows the whole cluster's log dirs, or this host's again.
+pub(super) fn toggle_cluster(state: &mut State) {
+    let opens = !cluster_volumes::is_in_front(state);
+    state.view.pane = PaneId::Volumes;
+    state.view.volumes.filter = Filter::default();
+    state.view.volumes.touch();
+    state.view.cluster_volumes = opens.then(|| cluster_volumes::moved(state, 0));
+}
+
 /// Moves the cursor by rows.
 pub(super) fn move_by(state: &mut State, rows: isize) {
-    if let Some(facts) = state.shown().volumes.clone() {
+    if cluster_volumes::is_in_front(state) {
+        state.view.cluster_volumes = Some(cluster_volumes::moved(state, rows));
+    } else if let Some(facts) = state.shown().volumes.clone() {
         state.view.volumes.move_by(&facts.report, rows);
     }
 }
@@ -97,6 +110,9 @@ pub(super) fn enter(state: &mut State, effects: &mut Vec<Effect>) {
 
 /// Goes out by one step; `false` if there is none.
 pub(super) fn back(state: &mut State) -> bool {
+    if !state.view.volumes.filter.is_active() && state.view.cluster_volumes.take().is_some() {
+        return true;
+    }
     let facts = state.shown().volumes.clone();
     let report = facts.as_ref().map(|facts| &facts.report);
     state.view.volumes.back(report)

@@ -2,12 +2,13 @@
 
 use std::io::Write;
 
-use crate::app::text::{UNKNOWN, bytes};
+use crate::app::cluster_volumes::{CAVEAT, TITLES, cells};
 use crate::cli::args::VolumesArgs;
 use crate::cli::live::Live;
-use crate::cli::report::{BrokerVolumeLine, JsonReport, Line, Summary};
+use crate::cli::report::{JsonReport, Line, Summary};
 use crate::cli::{CliError, Context, Exit};
-use crate::client::{ClientError, LogDirReport};
+use crate::client::ClientError;
+use crate::observe::cluster::BrokerVolume;
 
 /// Asks every broker and prints its log dirs, the fullest first.
 pub(super) fn cluster_volumes(
@@ -25,22 +26,15 @@ pub(super) fn cluster_volumes(
         }
         Ok::<_, ClientError>(told)
     })?;
-    let mut lines = Vec::new();
-    let mut silent = Vec::new();
-    for (broker, dirs) in told {
-        match dirs {
-            Ok(dirs) => lines.extend(dirs.iter().map(|dir| line(broker, dir))),
-            Err(error) => silent.push((broker, error.in_one_line())),
-        }
-    }
-    lines.sort_by_key(|line| std::cmp::Reverse((line.state == "offline", line.used_percent)));
-    let full = |line: &BrokerVolumeLine| {
-        line.used_percent
-            .is_some_and(|used| used >= u64::from(args.full_at))
-    };
-    let beyond = lines
+    let answered = told
         .iter()
-        .any(|line| full(line) || line.state == "offline");
+        .filter_map(|(broker, dirs)| Some((*broker, dirs.as_deref().ok()?)));
+    let lines = BrokerVolume::worst_first(answered);
+    let silent: Vec<_> = told
+        .iter()
+        .filter_map(|(broker, dirs)| Some((*broker, dirs.as_ref().err()?.in_one_line())))
+        .collect();
+    let beyond = lines.iter().any(|line| line.needs_attention(args.full_at));
     let exit = if beyond || !silent.is_empty() {
         Exit::Findings
     } else {
@@ -61,71 +55,23 @@ pub(super) fn cluster_volumes(
     Ok(exit)
 }
 
-fn line(broker: i32, dir: &LogDirReport) -> BrokerVolumeLine {
-    let used = dir.total.zip(dir.usable).filter(|(total, _)| *total > 0);
-    let current = || dir.replicas.iter().filter(|replica| !replica.is_future);
-    BrokerVolumeLine {
-        broker,
-        dir: dir.path.display().to_string(),
-        state: if dir.error.is_some() {
-            "offline"
-        } else {
-            "online"
-        },
-        total: dir.total,
-        free: dir.usable,
-        used_percent: used.map(|(total, free)| {
-            let used = u128::from(total.saturating_sub(free)) * 100 / u128::from(total);
-            u64::try_from(used).unwrap_or(100)
-        }),
-        kafka: dir
-            .error
-            .is_none()
-            .then(|| current().map(|replica| replica.bytes).sum()),
-        replicas: current().count() as u64,
-        moving_here: dir.replicas.len() as u64 - current().count() as u64,
-    }
-}
-
 fn write_text(
-    lines: &[BrokerVolumeLine],
+    lines: &[BrokerVolume],
     silent: &[(i32, String)],
     out: &mut dyn Write,
 ) -> Result<(), CliError> {
     let dir = lines.iter().map(|line| line.dir.chars().count()).max();
-    let dir = dir.unwrap_or(0).max(3);
-    writeln!(
-        out,
-        "BROKER  {:<dir$}  STATE    {:>9}  {:>9}  {:>4}  {:>9}  REPLICAS",
-        "DIR", "SIZE", "FREE", "USED", "KAFKA"
-    )?;
-    let size = |of: Option<u64>| of.map_or_else(|| UNKNOWN.to_owned(), bytes);
-    for line in lines {
-        let used = line
-            .used_percent
-            .map_or_else(|| UNKNOWN.to_owned(), |used| format!("{used}%"));
-        let moving = match line.moving_here {
-            0 => String::new(),
-            moving => format!(", {moving} coming"),
-        };
+    let width = dir.unwrap_or(0).max(3);
+    let rows = std::iter::once(TITLES.map(str::to_owned)).chain(lines.iter().map(cells));
+    for [broker, dir, state, size, free, used, kafka, replicas] in rows {
         writeln!(
             out,
-            "{:<6}  {:<dir$}  {:<7}  {:>9}  {:>9}  {used:>4}  {:>9}  {}{moving}",
-            line.broker,
-            line.dir,
-            line.state,
-            size(line.total),
-            size(line.free),
-            size(line.kafka),
-            line.replicas,
+            "{broker:<6}  {dir:<width$}  {state:<7}  {size:>9}  {free:>9}  {used:>4}  {kafka:>9}  {replicas}"
         )?;
     }
     for (broker, cause) in silent {
         writeln!(out, "broker {broker} does not answer: {cause}")?;
     }
-    writeln!(
-        out,
-        "as the brokers tell; dirs of one volume tell the same size, and KAFKA counts segments only"
-    )?;
+    writeln!(out, "{CAVEAT}")?;
     Ok(())
 }

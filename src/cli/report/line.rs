@@ -7,11 +7,12 @@ use serde::Serialize;
 
 use super::boot_line::{BootEndLine, BootFindingLine, BootLine, StatusBoot};
 use super::live::{
-    BrokerLine, BrokerVolumeLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine,
-    LiveSummaryLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
+    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
+    QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 
 use crate::log::{FindingCode, Severity};
+use crate::observe::cluster::BrokerVolume;
 use crate::plan::preflight::AtBoot;
 use crate::plan::{Class, HandOver, StopState};
 use crate::plan::{GroupBelow, HeldEnd, HostVote, OnLoss};
@@ -92,7 +93,7 @@ pub(crate) enum Line<'a> {
     #[serde(rename = "config")]
     Setting(super::retention::SettingLine<'a>),
     /// A log dir as its broker tells it.
-    BrokerVolume(BrokerVolumeLine),
+    BrokerVolume(BrokerVolume),
     /// The controllers' quorum.
     Quorum(QuorumLine),
     /// What a broker has freed since a change of retention.

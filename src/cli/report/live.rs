@@ -187,25 +187,6 @@ impl BrokerLine {
     }
 }
 
-/// A log dir as its broker tells it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct BrokerVolumeLine {
-    pub(crate) broker: i32,
-    pub(crate) dir: String,
-    /// `online` or `offline`.
-    pub(crate) state: &'static str,
-    /// Bytes of its volume; `null` before 3.3 and for an offline dir.
-    pub(crate) total: Option<u64>,
-    /// Bytes of it that the broker can use.
-    pub(crate) free: Option<u64>,
-    pub(crate) used_percent: Option<u64>,
-    /// Bytes of segments; indexes and what is on its way out are not counted.
-    pub(crate) kafka: Option<u64>,
-    pub(crate) replicas: u64,
-    /// Replicas that are being moved here.
-    pub(crate) moving_here: u64,
-}
-
 /// The controllers' quorum.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct QuorumLine {

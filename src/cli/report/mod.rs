@@ -25,8 +25,8 @@ pub(super) use line::{
     StatusLogDir, VerifiedLine, state_name, time,
 };
 pub(super) use live::{
-    BrokerLine, BrokerVolumeLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine,
-    LiveSummaryLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
+    BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
+    QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 pub(super) use mirror_line::{
     ClusterLine, FlowLine, MirrorFindingLine, MirrorLine, MirrorRunLine, MirrorSummaryLine,

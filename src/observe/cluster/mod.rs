@@ -7,6 +7,7 @@ mod pace;
 mod poll;
 mod row;
 mod sample;
+mod volumes;
 
 pub use crate::client::{Quorum, QuorumReplica};
 pub use configs::read_configs;
@@ -14,3 +15,4 @@ pub use meter::ReplicaMeter;
 pub use poll::{LOOK_LIMIT, look_at_cluster};
 pub use row::{Cause, InSyncIn, ReplicaRow};
 pub use sample::{BrokerSample, ClusterSample, Configs, ReplicaSample, Throttle};
+pub use volumes::{BrokerVolume, DirState};

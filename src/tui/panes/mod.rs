@@ -1,5 +1,6 @@
 //! The panes, one file each.
 
+mod cluster_volumes;
 mod detail;
 mod hex;
 mod log;
@@ -13,6 +14,7 @@ mod segments;
 mod volume_rows;
 mod volumes;
 
+pub use cluster_volumes::ClusterVolumesPane;
 pub use log::LogPane;
 pub use mirror::MirrorPane;
 pub use overview::OverviewPane;

@@ -258,7 +258,7 @@ fn place(state: &State, row: &VolumeRow) -> String {
     parts.join(" › ")
 }
 
-fn here(is_here: bool) -> Cursor {
+pub(super) fn here(is_here: bool) -> Cursor {
     if is_here {
         Cursor::Here
     } else {
@@ -266,7 +266,7 @@ fn here(is_here: bool) -> Cursor {
     }
 }
 
-fn head(pen: &mut Pen<'_>, title: &str, age: &str) {
+pub(super) fn head(pen: &mut Pen<'_>, title: &str, age: &str) {
     let (area, theme) = (pen.area, pen.theme);
     let room = area.width.saturating_sub(width(age) + 3);
     let end = pen.put((1, 0), &cut(title, room), theme.title);

@@ -1,6 +1,7 @@
 //! The dashboard without a terminal: keys in, effects and screens out.
 
 mod booting;
+mod cluster_volumes;
 mod fixtures;
 mod flow;
 mod live;

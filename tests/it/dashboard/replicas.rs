@@ -63,7 +63,7 @@ fn quorum() -> Quorum {
     }
 }
 
-fn facts() -> ClusterFacts {
+pub(super) fn facts() -> ClusterFacts {
     let mut rows = Vec::new();
     for broker in 1..=3 {
         let mut row = replica("orders", 7, broker);
@@ -141,6 +141,7 @@ fn facts() -> ClusterFacts {
             },
         )]),
         quorum: Some(quorum()),
+        volumes: Vec::new(),
         features: BTreeMap::from([
             ("eligible.leader.replicas.version".to_owned(), 1),
             ("metadata.version".to_owned(), 29),

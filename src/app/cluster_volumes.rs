@@ -1,0 +1,89 @@
+//! The log dirs of the whole cluster as a table: its words, its rows on screen, its cursor.
+
+use crate::observe::cluster::{BrokerVolume, DirState};
+
+use super::action::PaneId;
+use super::state::State;
+use super::text::{UNKNOWN, bytes};
+
+/// The headings of [`cells`].
+pub const TITLES: [&str; 8] = [
+    "BROKER", "DIR", "STATE", "SIZE", "FREE", "USED", "KAFKA", "REPLICAS",
+];
+/// What the numbers are not.
+pub const CAVEAT: &str =
+    "as the brokers tell; dirs of one volume tell the same size, and KAFKA counts segments only";
+
+/// How the cluster's log dirs are looked at, in the place of this host's.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterVolumesView {
+    /// Broker and dir under the cursor.
+    selected: Option<(i32, String)>,
+}
+
+/// Returns the texts of a log dir's row.
+pub fn cells(volume: &BrokerVolume) -> [String; 8] {
+    let size = |of: Option<u64>| of.map_or_else(|| UNKNOWN.to_owned(), bytes);
+    let used = volume.used_percent;
+    [
+        volume.broker.to_string(),
+        volume.dir.clone(),
+        state_word(volume).to_owned(),
+        size(volume.total),
+        size(volume.free),
+        used.map_or_else(|| UNKNOWN.to_owned(), |used| format!("{used}%")),
+        size(volume.kafka),
+        match (volume.state, volume.moving_here) {
+            (DirState::Offline, _) => UNKNOWN.to_owned(),
+            (_, 0) => volume.replicas.to_string(),
+            (_, moving) => format!("{}, {moving} coming", volume.replicas),
+        },
+    ]
+}
+
+fn state_word(volume: &BrokerVolume) -> &'static str {
+    match volume.state {
+        DirState::Online => "online",
+        DirState::Offline => "offline",
+    }
+}
+
+/// Says whether the table is what the screen shows.
+pub fn is_in_front(state: &State) -> bool {
+    state.view.pane == PaneId::Volumes && state.view.cluster_volumes.is_some()
+}
+
+/// Returns the rows that the filter lets pass, and the cursor's place among them.
+pub fn rows(state: &State) -> (Vec<&BrokerVolume>, usize) {
+    let facts = state.shown().cluster.facts.iter();
+    let passes = |it: &&BrokerVolume| {
+        let broker = format!("broker {}", it.broker);
+        let texts = [broker.as_str(), it.dir.as_str(), state_word(it)];
+        state.view.volumes.filter.lets_pass(texts.into_iter())
+    };
+    let rows: Vec<_> = facts
+        .flat_map(|facts| &facts.volumes)
+        .filter(passes)
+        .collect();
+    let cursor = state.view.cluster_volumes.as_ref().and_then(|view| {
+        let (broker, dir) = view.selected.as_ref()?;
+        rows.iter()
+            .position(|it| it.broker == *broker && it.dir == *dir)
+    });
+    (rows, cursor.unwrap_or(0))
+}
+
+/// Returns the log dir under the cursor; `None` unless the table is in front and has a row.
+pub(super) fn selected(state: &State) -> Option<&BrokerVolume> {
+    let (rows, cursor) = rows(state);
+    rows.get(cursor).copied().filter(|_| is_in_front(state))
+}
+
+/// Returns the view with its cursor moved by `step` rows; it stops at both ends.
+pub(super) fn moved(state: &State, step: isize) -> ClusterVolumesView {
+    let (rows, cursor) = rows(state);
+    let row = rows.get(cursor.saturating_add_signed(step)).or(rows.last());
+    ClusterVolumesView {
+        selected: row.map(|it| (it.broker, it.dir.clone())),
+    }
+}
