@@ -43,6 +43,13 @@ pub async fn forecast_truncations(
         let Some(known) = sample.metadata.partitions.get(&partition) else {
             continue;
         };
+        // The log of a topic that was made anew since meets no leader: a boot takes it for a stray.
+        let ids = held
+            .topic_id
+            .zip(sample.metadata.topic_ids.get(&partition.topic));
+        if ids.is_some_and(|(ours, theirs)| ours != *theirs) {
+            continue;
+        }
         let Some(leader) = known
             .leader
             .filter(|_| known.replicas.contains(&host.node_id))

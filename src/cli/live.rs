@@ -1,14 +1,20 @@
 //! The living cluster, from the command line's words.
 
+use std::net::{TcpStream, ToSocketAddrs as _};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use super::target::{Candidate, Identity, find_candidates, only_candidate};
+use super::living::peers;
+use super::target::{Candidate, Identity, find_candidates, only_candidate, topic_settings};
 use super::{CliError, Context, Exit};
 use crate::client::{Address, Client, ClientConfig, ClientError};
 use crate::format::properties::Properties;
 use crate::observe::cluster::LOOK_LIMIT;
 use crate::settings::{broker_listeners, read_client_properties};
+
+/// How long a listener on this host may take to accept a connection.
+const LISTENER_LIMIT: Duration = Duration::from_millis(500);
 
 /// A client, where its bootstrap list is from, and which broker is this host's.
 pub struct LiveClient {
@@ -42,7 +48,8 @@ pub(super) struct Live {
     runtime: tokio::runtime::Runtime,
 }
 
-/// Returns a client of the cluster that `--bootstrap` names, else of this host's broker `candidate`.
+/// Returns a client of the cluster that `--bootstrap` names, else of this host's broker `candidate`; while that does not
+/// listen, of the other brokers that its metadata names too.
 ///
 /// # Errors
 ///
@@ -60,16 +67,32 @@ pub fn live_client(
     let listed = properties
         .as_ref()
         .and_then(|file| file.get("bootstrap.servers"));
+    let mut only_of = None;
     let (list, found_by) = match (&context.bootstrap, listed) {
         (Some(list), _) => (parse(list, "--bootstrap")?, "--bootstrap".to_owned()),
         (None, Some(list)) => (
             parse(list, "bootstrap.servers")?,
             "bootstrap.servers".to_owned(),
         ),
-        (None, None) => of_host(&candidate?, properties.as_ref())?,
+        (None, None) => {
+            let candidate = candidate?;
+            let (mut list, mut found_by) = of_host(&candidate, properties.as_ref())?;
+            if let Some(host) = &host
+                && !list.iter().any(listens)
+                && let Some(others) = others_of(context, &candidate, host)
+            {
+                list.extend(others);
+                found_by.push_str(", and the other brokers by its metadata");
+                only_of.clone_from(&host.cluster_id);
+            }
+            (list, found_by)
+        }
     };
-    let client = client_of(list, properties.as_ref())
+    let mut client = client_of(list, properties.as_ref())
         .map_err(|error| config_error(&error, context.command_config.as_ref()))?;
+    if let Some(cluster_id) = only_of {
+        client = client.only_of(cluster_id);
+    }
     Ok(LiveClient {
         client: Arc::new(client),
         found_by,
@@ -151,7 +174,8 @@ impl Live {
     }
 }
 
-fn runtime() -> Result<tokio::runtime::Runtime, CliError> {
+/// Returns what runs the futures of clients on this thread.
+pub(super) fn runtime() -> Result<tokio::runtime::Runtime, CliError> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -167,6 +191,21 @@ fn host_broker(candidate: &Candidate) -> Option<HostBroker> {
         cluster_id: identity.cluster_id,
         log_dirs,
     })
+}
+
+/// Says whether something accepts connections there; a broker that is down or loads its logs does not.
+fn listens(address: &Address) -> bool {
+    let sockets = (address.host.as_str(), address.port).to_socket_addrs();
+    let mut sockets = sockets.into_iter().flatten();
+    sockets.any(|socket| TcpStream::connect_timeout(&socket, LISTENER_LIMIT).is_ok())
+}
+
+/// Returns where the other brokers listen; `None` if none is known, or no cluster id to tell them from strangers.
+fn others_of(context: &Context, candidate: &Candidate, host: &HostBroker) -> Option<Vec<Address>> {
+    host.cluster_id.as_ref()?;
+    let topics = topic_settings(&context.settings, candidate, &host.log_dirs, true).ok()?;
+    let others = peers(context, topics.image.as_deref()?, host.node_id);
+    (!others.is_empty()).then_some(others)
 }
 
 fn parse(list: &str, option: &str) -> Result<Vec<Address>, CliError> {

@@ -2,19 +2,22 @@
 //! that this host's metadata names.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::live::{Live, client_of};
+use tokio::task::JoinSet;
+
+use super::live::{Live, client_of, runtime};
 use super::target::Identity;
 use super::{CliError, Context, clock};
-use crate::client::{Address, Client, ClusterMetadata, Special};
+use crate::client::{Address, Client, ClientError, ClusterMetadata, Special};
 use crate::cluster::MetadataImage;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::read_client_properties;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
-/// How long brokers are waited for that nobody named.
+/// How long the first answer is waited for, of brokers that nobody named.
 const UNNAMED_LIMIT: Duration = Duration::from_secs(4);
 
 /// An answer of the cluster.
@@ -62,18 +65,20 @@ impl LivingCluster {
         let asked = || -> Result<Self, CliError> {
             if is_named {
                 let live = Live::new(context)?;
-                return Ok(live.run(answers(&live.client, by.node_id))?);
+                let metadata = live.run(live.client.metadata(None))?;
+                return Ok(live.run(answers(&live.client, metadata, by.node_id)));
             }
             let properties = context.command_config.as_ref();
             let properties = properties.map(|path| read_client_properties(path));
-            let client = client_of(peers.clone(), properties.transpose()?.as_ref())?;
-            let live = Live::of(client, "this host's metadata")?;
-            // The timer needs the runtime around it.
-            let answer = live.run(async {
-                tokio::time::timeout(UNNAMED_LIMIT, answers(&live.client, by.node_id)).await
-            });
+            let properties = properties.transpose()?;
+            let client = |peer: &Address| client_of(vec![peer.clone()], properties.as_ref());
+            let clients = peers.iter().map(client).collect::<Result<_, _>>()?;
             let late = |_| CliError::failed(format!("no answer in {} s", UNNAMED_LIMIT.as_secs()));
-            Ok(answer.map_err(late)??)
+            runtime()?.block_on(async {
+                let first = tokio::time::timeout(UNNAMED_LIMIT, first_to_answer(clients)).await;
+                let (client, metadata) = first.map_err(late)??;
+                Ok(answers(&Arc::new(client), metadata, by.node_id).await)
+            })
         };
         let severity = if is_named {
             Severity::Warning
@@ -131,7 +136,7 @@ impl LivingCluster {
 }
 
 /// Returns where the other brokers listen, by the metadata, with the security of the client's configuration.
-fn peers(context: &Context, image: &MetadataImage, node_id: i32) -> Vec<Address> {
+pub(super) fn peers(context: &Context, image: &MetadataImage, node_id: i32) -> Vec<Address> {
     let properties = context.command_config.as_ref();
     // One that cannot be read is told when it is used.
     let properties = properties.and_then(|path| read_client_properties(path).ok());
@@ -154,12 +159,36 @@ fn peers(context: &Context, image: &MetadataImage, node_id: i32) -> Vec<Address>
     addresses
 }
 
-/// Asks for the partitions, and every other broker for the ends of the replicas that it holds of this host's.
+/// Asks all clients for the partitions at once, so that a frozen broker hides no living one.
+async fn first_to_answer(clients: Vec<Client>) -> Result<(Client, ClusterMetadata), ClientError> {
+    let mut asked = JoinSet::new();
+    for client in clients {
+        asked.spawn(async move {
+            let metadata = client.metadata(None).await;
+            metadata.map(|metadata| (client, metadata))
+        });
+    }
+    let mut errors = Vec::new();
+    while let Some(Ok(answer)) = asked.join_next().await {
+        match answer {
+            Ok(first) => return Ok(first),
+            Err(error) => errors.push(error),
+        }
+    }
+    if errors.len() == 1 {
+        return Err(errors.remove(0));
+    }
+    let mut tried: Vec<_> = errors.iter().map(ClientError::in_one_line).collect();
+    tried.sort();
+    Err(ClientError::NoBroker { tried })
+}
+
+/// Asks every other broker, all at once, for the ends of the replicas that it holds of this host's.
 async fn answers(
-    client: &Client,
+    client: &Arc<Client>,
+    metadata: ClusterMetadata,
     node_id: Option<i32>,
-) -> Result<LivingCluster, crate::client::ClientError> {
-    let metadata = client.metadata(None).await?;
+) -> LivingCluster {
     let at = clock::now();
     let mut held: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
@@ -172,14 +201,21 @@ async fn answers(
     }
     let mut ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>> = BTreeMap::new();
     let living = client.brokers();
+    let mut asked = JoinSet::new();
     for (broker, partitions) in held.into_iter().filter(|(id, _)| living.contains(id)) {
+        let client = Arc::clone(client);
+        asked.spawn(async move {
+            let told = client.offsets(broker, Special::LogEnd, &partitions).await;
+            (broker, told)
+        });
+    }
+    for (broker, told) in asked.join_all().await {
         // One that is silent leaves its ends unknown.
-        let told = client.offsets(broker, Special::LogEnd, &partitions).await;
         for (partition, answer) in told.unwrap_or_default() {
             if let Ok(Some(end)) = answer {
                 ends.entry(partition).or_default().insert(broker, end);
             }
         }
     }
-    Ok(LivingCluster { metadata, ends, at })
+    LivingCluster { metadata, ends, at }
 }

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use kafka_protocol::messages::MetadataRequest;
 use tokio::sync::Mutex as AsyncMutex;
 use tokio_rustls::rustls;
 
@@ -47,6 +48,8 @@ pub enum Whom {
 pub struct Client {
     config: ClientConfig,
     tls: Option<Arc<rustls::ClientConfig>>,
+    /// The only cluster whose brokers are spoken to; `None` for any.
+    cluster_id: Option<String>,
     known: Mutex<Known>,
     nodes: Mutex<BTreeMap<Key, Arc<AsyncMutex<Node>>>>,
     requests: AtomicU64,
@@ -80,10 +83,18 @@ impl Client {
         Ok(Self {
             config,
             tls,
+            cluster_id: None,
             known: Mutex::default(),
             nodes: Mutex::default(),
             requests: AtomicU64::new(0),
         })
+    }
+
+    /// Returns a client that passes over brokers of any other cluster: an old address may be somebody else's by now.
+    #[must_use]
+    pub fn only_of(mut self, cluster_id: String) -> Self {
+        self.cluster_id = Some(cluster_id);
+        self
     }
 
     /// Returns the configuration.
@@ -154,12 +165,23 @@ impl Client {
         build: impl Fn(i16) -> A,
         check: impl Fn(&A::Response) -> Result<(), ClientError>,
     ) -> Result<(A::Response, i16), ClientError> {
+        let attempt = || async {
+            let answer = self.ask(whom, &build).await?;
+            check(&answer.0).map(|()| answer)
+        };
+        self.retry(limit, attempt).await
+    }
+
+    /// Runs `attempt`, again after errors that Kafka calls retriable, at most `limit` long.
+    pub(super) async fn retry<T, F: Future<Output = Result<T, ClientError>>>(
+        &self,
+        limit: Duration,
+        attempt: impl Fn() -> F,
+    ) -> Result<T, ClientError> {
         let begin = Instant::now();
         let mut wait = BACK_OFF;
         loop {
-            let answer = self.ask(whom, &build).await;
-            let answer = answer.and_then(|answer| check(&answer.0).map(|()| answer));
-            let error = match answer {
+            let error = match attempt().await {
                 Err(error) if error.is_retriable() && begin.elapsed() + wait < limit => error,
                 other => return other,
             };
@@ -248,6 +270,25 @@ impl Client {
         answer
     }
 
+    /// Connects to a broker of the cluster that is meant.
+    async fn open(&self, address: &Address) -> Result<Connection, ClientError> {
+        let mut connection = Connection::open(address, &self.config, self.tls.as_ref()).await?;
+        let Some(ours) = &self.cluster_id else {
+            return Ok(connection);
+        };
+        let no_topics = |_| MetadataRequest::default().with_topics(Some(Vec::new()));
+        let (response, _) = connection.ask(no_topics).await?;
+        let theirs = response.cluster_id.as_deref().unwrap_or("without an id");
+        if theirs == ours {
+            return Ok(connection);
+        }
+        Err(ClientError::OtherCluster {
+            address: address.to_string(),
+            theirs: theirs.to_owned(),
+            ours: ours.clone(),
+        })
+    }
+
     /// Returns the connection of `node`, a new one if there is none that can be used.
     async fn connected<'a>(
         &self,
@@ -265,8 +306,7 @@ impl Client {
                     cause,
                 });
             }
-            let opened = Connection::open(address, &self.config, self.tls.as_ref()).await;
-            match opened {
+            match self.open(address).await {
                 Ok(connection) => node.connection = Some(connection),
                 Err(error) => {
                     node.failed(address, Instant::now(), error.in_one_line());

@@ -319,6 +319,12 @@ mod tests {
             error.contains("GSSAPI") && error.contains("kafka-topics.sh"),
             "{error}"
         );
+        let oauth = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\n";
+        let error = text(config(oauth).unwrap_err());
+        assert!(
+            error.contains("not OAUTHBEARER") && error.contains("kafka-topics.sh"),
+            "{error}"
+        );
         assert!(config("security.protocol=TLS\n").is_err());
         assert!(config("request.timeout.ms=0\n").is_err());
     }

@@ -109,6 +109,16 @@ pub enum ClientError {
         /// What was tried and what came of it, a text each.
         tried: Vec<String>,
     },
+    /// A broker of another cluster than the one that is meant.
+    #[error("at {address} there is now the cluster {theirs}; these log dirs belong to {ours}")]
+    OtherCluster {
+        /// `HOST:PORT`.
+        address: String,
+        /// Its cluster's id.
+        theirs: String,
+        /// The id that is meant.
+        ours: String,
+    },
     /// A broker that the metadata does not name.
     #[error("broker {0} is not among the living ones")]
     UnknownBroker(i32),
@@ -130,6 +140,8 @@ pub enum ClientError {
 pub struct KafkaError(pub i16);
 
 impl KafkaError {
+    /// `UNKNOWN_SERVER_ERROR`.
+    pub const UNKNOWN_SERVER_ERROR: Self = Self(-1);
     /// `UNKNOWN_TOPIC_OR_PARTITION`.
     pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
     /// `LEADER_NOT_AVAILABLE`.
@@ -179,6 +191,17 @@ impl ClientError {
             | Self::UnknownBroker(_)
             | Self::BackingOff { .. } => true,
             Self::Refused { code, .. } => code.is_retriable(),
+            _ => false,
+        }
+    }
+
+    /// Says whether the request was not carried out for certain; after a time-out or a lost answer it may have been.
+    pub fn is_definite(&self) -> bool {
+        match self {
+            Self::Refused { code, .. } => {
+                !code.is_retriable() && *code != KafkaError::UNKNOWN_SERVER_ERROR
+            }
+            Self::Unsupported { .. } => true,
             _ => false,
         }
     }

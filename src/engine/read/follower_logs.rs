@@ -8,20 +8,27 @@ use super::dir_facts::{DirFacts, read_whole};
 use crate::disk::{DiskError, EntryKind, Pace, ReadManner, Storage, WindowBuffer};
 use crate::engine::mirror_facts::log_end;
 use crate::engine::planning::gather::same_dirs;
-use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PartitionFile};
+use crate::format::file_name::{
+    DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
+};
 use crate::format::leader_epoch_checkpoint;
+use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::LeaderEpochs;
 use crate::plan::{FollowerLog, StopState};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, TopicPartition, Uuid};
 
 /// The largest epoch file that is read: 30 bytes an entry, for half a million of them.
 const MAX_EPOCHS: u64 = 16 << 20;
+/// The largest `partition.metadata` that is read: it has two short lines.
+const MAX_METADATA: u64 = 4096;
 
 /// A log as its files say, before a boot has read it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HeldLog {
     /// Its log dir.
     pub log_dir: PathBuf,
+    /// The id of its topic; `None` if no file says it.
+    pub topic_id: Option<Uuid>,
     /// What it will tell its leader.
     pub log: FollowerLog,
     /// Whether a boot reads it again first, and may find an earlier end.
@@ -64,6 +71,7 @@ pub fn read_follower_logs(
             if let Ok(Some(log)) = read_log(storage, &dir, context, manner, &mut buffer) {
                 let held = HeldLog {
                     log_dir: path.clone(),
+                    topic_id: topic_id(storage, &dir),
                     log,
                     is_recovered: facts.stop == StopState::Unclean,
                 };
@@ -72,6 +80,11 @@ pub fn read_follower_logs(
         }
     }
     found
+}
+
+fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
+    let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), MAX_METADATA).ok()?;
+    Some(PartitionMetadata::parse(&bytes).ok()?.topic_id)
 }
 
 /// Reads one log; `None` if its epochs cannot be told.

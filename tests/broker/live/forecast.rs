@@ -6,7 +6,7 @@ use nix::sys::signal::Signal;
 
 use super::replicas::end_on_disk;
 use crate::support::broker::PATIENCE;
-use crate::support::trio::Trio;
+use crate::support::trio::{Told, Trio};
 
 const TOPIC: &str = "forked";
 
@@ -50,7 +50,8 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
     let end = end_on_disk(trio, &format!("{TOPIC}-0"));
     let config = trio.broker(3).properties();
     let words = ["--config", config.to_str().unwrap(), "replicas", "--json"];
-    let told = trio.krescue(&words).exits(3);
+    // No cluster is named, and this host's own listener is closed.
+    let told = Told::of(trio.command(&words).output().unwrap()).exits(3);
     let line = told.of_topic(TOPIC, 0, 3);
     let to = line["will_cut_to_offset"].as_i64().unwrap();
     let cut = line["will_cut_records"].as_i64().unwrap();
