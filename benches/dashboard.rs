@@ -1,5 +1,5 @@
-//! A screen over ten thousand logs while a job speaks, and the mirror pane over five thousand positions: how long a frame is
-//! computed, and a key until its frame.
+//! A screen over ten thousand logs while a job speaks, the mirror pane over five thousand positions, and six thousand
+//! replicas: how long a frame is computed, and a key until its frame.
 //!
 //! `cargo bench --bench dashboard`. Prints median, 99th percentile and the worst; nothing is asserted, since a shared machine
 //! may be at anything else.
@@ -23,15 +23,17 @@ use std::time::{Duration, Instant};
 
 use krescue::app::Event;
 use krescue::app::facts::{LogDirFacts, PartitionFacts};
-use krescue::app::state::{MirrorWorld, WorkKind};
+use krescue::app::state::{self, MirrorWorld, WorkKind};
+use krescue::client::PartitionMetadata;
 use krescue::engine::{JobEvent, LogState};
 use krescue::format::mirror_record::OffsetSync;
 use krescue::mirror::{
     ClusterFacts, CommitFact, Content, Facts, GroupFacts, InternalRecord, InternalTopic, LogFacts,
     Thinning, known_flows,
 };
+use krescue::observe::cluster::{ClusterSample, ReplicaMeter};
 use krescue::plan::StopState;
-use krescue::terms::Offset;
+use krescue::terms::{Offset, TopicPartition};
 
 use fixtures::{NOW, broker, dirs};
 use session::Session;
@@ -56,6 +58,7 @@ fn main() {
         }
     }
     mirror();
+    replicas();
     let begin = Instant::now();
     let mut session = many();
     burst(&mut session);
@@ -139,6 +142,45 @@ fn keys(
         session.take();
     }
     (frames, keys)
+}
+
+/// Tells what the replicas pane takes over 2,000 partitions on three brokers, with a new look every 50 frames.
+fn replicas() {
+    let mut sample = ClusterSample::new(NOW);
+    for number in 0..2000 {
+        let known = PartitionMetadata {
+            leader: Some(1),
+            replicas: vec![1, 2, 3],
+            isr: (1..=number % 3 + 1).collect(),
+            ..PartitionMetadata::default()
+        };
+        let partition = TopicPartition::new(format!("topic-{}", number % 97), number);
+        sample.metadata.partitions.insert(partition, known);
+    }
+    let facts = Box::new(state::ClusterFacts {
+        at: NOW,
+        took_ms: 80,
+        requests: 24,
+        found_by: "--bootstrap".to_owned(),
+        node_id: Some(3),
+        brokers: vec![(1, None), (2, None), (3, None)],
+        rows: ReplicaMeter::new().take(&sample),
+        forecasts: BTreeMap::new(),
+        quorum: None,
+        features: BTreeMap::new(),
+        volumes: Vec::new(),
+    });
+    for (width, height) in [(80, 24), (200, 50)] {
+        let mut session = many();
+        session.type_keys("5");
+        let (frames, keys) = keys(&mut session, (width, height), |session, number| {
+            if number % 50 == 0 {
+                session.event(Event::Cluster(facts.clone()));
+            }
+        });
+        let (frames, keys) = (told(frames), told(keys));
+        println!("replicas {width}x{height}: frame {frames}; key to frame {keys}");
+    }
 }
 
 /// Tells what the mirror pane takes over groups and their partitions.

@@ -65,7 +65,24 @@ pub fn note(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> String {
     let mut notes: Vec<_> = forecast.and_then(will_cut).into_iter().collect();
     notes.extend(state_notes(row));
     notes.extend(row.causes.iter().map(cause));
+    notes.extend(missing_fact(row).map(str::to_owned));
     notes.join("; ")
+}
+
+/// Returns what must be known to say why a replica is not in sync; `None` if it has a cause, or comes nearer.
+pub fn missing_fact(row: &ReplicaRow) -> Option<&'static str> {
+    // An unclean election is what may come of it, not why it is so.
+    let has_cause = row.causes.iter().any(|it| *it != Cause::UncleanElection);
+    if has_cause || row.is_in_sync() {
+        return None;
+    }
+    Some(match (row.lag_records, row.in_sync_in) {
+        (None, _) => "no cause yet: its own or its leader's log end was not told",
+        (Some(0), _) => "no cause yet: it has all records; 20 s tell whether it is taken in",
+        (_, InSyncIn::Unknown) => "no cause yet: its rate takes a second look",
+        (_, InSyncIn::Never) => "no cause yet: 20 s tell whether it stands still",
+        (_, InSyncIn::Now | InSyncIn::Seconds(_)) => return None,
+    })
 }
 
 /// Returns what is to be known of the partition and of the replica, causes aside.
@@ -89,17 +106,17 @@ fn state_notes(row: &ReplicaRow) -> Vec<String> {
         notes.push("may be elected (ELR)".to_owned());
     }
     if let Some((dir, left)) = &row.moving {
-        let left = count(u64::try_from(*left).unwrap_or(0));
-        let until = row
-            .moved_in_s
-            .map(|seconds| format!(", ~{}", duration(seconds)));
-        let until = until.unwrap_or_default();
-        notes.push(format!(
-            "moving to {}, {left} records left{until}",
-            dir.display()
-        ));
+        let left = move_left(*left, row.moved_in_s);
+        notes.push(format!("moving to {}, {left}", dir.display()));
     }
     notes
+}
+
+/// Returns how far a move is: `1,200 records left, ~3 s`.
+pub fn move_left(records: i64, seconds: Option<u64>) -> String {
+    let left = count(u64::try_from(records).unwrap_or(0));
+    let until = seconds.map(|seconds| format!(", ~{}", duration(seconds)));
+    format!("{left} records left{}", until.unwrap_or_default())
 }
 
 /// Returns what a replica will cut when it meets its leader; `None` if nothing.
@@ -178,7 +195,7 @@ pub fn cause(cause: &Cause) -> String {
         }
         Cause::AheadOfLeader { records } => {
             format!(
-                "ends {} records behind its leader's end: it will cut them",
+                "ends {} records ahead of its leader: it will cut them",
                 count(*records)
             )
         }
@@ -377,7 +394,9 @@ pub fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(Stri
         ]
     });
     let forecast = forecast.map(forecast_advice).unwrap_or_default();
-    state.into_iter().chain(forecast).chain(causes).collect()
+    let missing = missing_fact(row).map(|fact| (fact.to_owned(), Advice::Says));
+    let all = state.into_iter().chain(forecast).chain(causes);
+    all.chain(missing).collect()
 }
 
 /// What a line of advice is.

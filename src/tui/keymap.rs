@@ -242,7 +242,7 @@ pub static REPLICAS: [Binding; 6] = [
     binding(
         &[Char('/')],
         "/",
-        "filter partitions: a regular expression, ! inverts it",
+        "filter by partition or \"broker N\"; ! inverts it",
         act(Action::OpenFilter),
     ),
     ASK_BROKERS,

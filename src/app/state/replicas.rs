@@ -352,8 +352,11 @@ impl ReplicaTable {
 
     fn shows(&self, row: &ReplicaRow, facts: &ClusterFacts) -> bool {
         let name = row.partition.to_string();
-        self.scope.holds(row, facts.node_id)
-            && self.filter.lets_pass(std::iter::once(name.as_str()))
+        // Only where it is asked for: `/er` or `/3` would find every row by its broker.
+        let by_broker = self.filter.text().contains("broker ");
+        let broker = by_broker.then(|| format!("broker {}", row.broker));
+        let texts = std::iter::once(name.as_str()).chain(broker.as_deref());
+        self.scope.holds(row, facts.node_id) && self.filter.lets_pass(texts)
     }
 
     fn key_at(&self, facts: &ClusterFacts, place: usize) -> Option<ReplicaKey> {

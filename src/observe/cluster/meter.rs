@@ -30,8 +30,7 @@ struct Track {
     /// The bursts in which its records came, and its bytes.
     records_pace: Pace,
     bytes_pace: Pace,
-    /// Offsets that its move to another log dir has left.
-    left: VecDeque<(Timestamp, i64)>,
+    moving: MoveMeter,
     /// Since when its end has not moved.
     still_since: Option<Timestamp>,
     /// Since when it lacks nothing.
@@ -138,7 +137,7 @@ impl ReplicaMeter {
             bytes: replica.bytes,
             dir: replica.dir.clone(),
             moving: replica.moving.clone(),
-            moved_in_s: track.and_then(Track::moved_in),
+            moved_in_s: track.and_then(|track| track.moving.moved_in()),
             lag_records,
             lag_records_most,
             lag_bytes,
@@ -180,13 +179,26 @@ impl Track {
             push(&mut self.bytes, at, bytes);
         }
         match &replica.moving {
-            Some((_, left)) => push(&mut self.left, at, *left),
-            None => self.left.clear(),
+            Some((_, left)) => self.moving.note(at, *left),
+            None => self.moving = MoveMeter::default(),
         }
     }
+}
 
-    /// Returns the seconds until its move has nothing left.
-    fn moved_in(&self) -> Option<u64> {
+/// Keeps the offsets that a move to another log dir had left, look by look.
+#[derive(Debug, Default)]
+pub struct MoveMeter {
+    left: VecDeque<(Timestamp, i64)>,
+}
+
+impl MoveMeter {
+    /// Takes a look.
+    pub fn note(&mut self, at: Timestamp, left: i64) {
+        push(&mut self.left, at, left);
+    }
+
+    /// Returns the seconds until nothing is left; `None` before there are two looks, or while it comes no nearer.
+    pub fn moved_in(&self) -> Option<u64> {
         let (_, left) = self.left.back()?;
         seconds(u64::try_from(*left).ok()?, -rate(&self.left, |left| left)?)
     }
@@ -436,7 +448,7 @@ fn throttle(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::{Address, BrokerNode, ClusterMetadata};
+    use crate::client::{Address, BrokerNode, ClusterMetadata, KafkaError};
     use crate::observe::cluster::{BrokerSample, Configs, Throttle};
     use crate::terms::LeaderEpoch;
 
@@ -613,5 +625,68 @@ mod tests {
         }
         let row = follower(&mut ReplicaMeter::new(), &sample);
         assert_eq!((row.lag_bytes, row.lag_bytes_exact), (Some(10_000), false));
+    }
+
+    /// Returns the causes of a follower that lags, in a look that `change` has changed.
+    fn causes_after(change: impl FnOnce(&mut ClusterSample)) -> Vec<Cause> {
+        let mut sample = look(0, 1000, 900, &[1]);
+        change(&mut sample);
+        follower(&mut ReplicaMeter::new(), &sample).causes
+    }
+
+    fn partition(sample: &mut ClusterSample) -> &mut PartitionMetadata {
+        sample.metadata.partitions.values_mut().next().unwrap()
+    }
+
+    fn following(sample: &mut ClusterSample) -> &mut ReplicaSample {
+        sample.replicas.values_mut().next_back().unwrap()
+    }
+
+    #[test]
+    fn a_leader_that_is_missing_or_silent_is_a_cause() {
+        let causes = causes_after(|sample| partition(sample).leader = None);
+        assert_eq!(causes, [Cause::NoLeader]);
+        let causes = causes_after(|sample| {
+            sample.brokers.get_mut(&1).unwrap().failure = Some("silent".to_owned());
+        });
+        assert_eq!(causes, [Cause::LeaderSilent]);
+    }
+
+    #[test]
+    fn an_offline_dir_or_a_refusal_of_a_living_broker_is_a_cause() {
+        let causes = causes_after(|sample| partition(sample).offline = vec![2]);
+        assert_eq!(causes, [Cause::DirOffline { dir: None }]);
+        let error = KafkaError::UNKNOWN_TOPIC_OR_PARTITION;
+        let causes = causes_after(|sample| {
+            following(sample).log_end = None;
+            following(sample).error = Some(error);
+        });
+        assert_eq!(causes, [Cause::Refused { error }]);
+    }
+
+    #[test]
+    fn an_unclean_election_threatens_only_beside_the_last_copy_in_sync() {
+        for (isr, told) in [
+            (vec![1], vec![Cause::UncleanElection]),
+            (vec![1, 3], vec![]),
+        ] {
+            let causes = causes_after(|sample| {
+                sample.configs.unclean.insert("orders".to_owned());
+                partition(sample).isr = isr;
+            });
+            assert_eq!(causes, told);
+        }
+    }
+
+    #[test]
+    fn each_move_has_an_end_time_of_its_own_from_its_second_look_on() {
+        let mut meter = ReplicaMeter::new();
+        let looks = [(0, Some(900)), (2, Some(700)), (4, None), (6, Some(100))];
+        let told = looks.map(|(second, left)| {
+            let mut sample = look(second, 1000, 1000, &[1, 2]);
+            following(&mut sample).moving = left.map(|left| ("/d2".into(), left));
+            follower(&mut meter, &sample).moved_in_s
+        });
+        assert_eq!(told, [None, Some(7), None, None]);
     }
 }

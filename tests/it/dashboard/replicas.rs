@@ -223,3 +223,13 @@ fn who_needs_a_look_comes_first_and_the_cursor_stays_there() {
     assert_eq!(selected(&mut session).1, "orders-7 on 3");
     assert_eq!(session.state.view.replicas.order().len(), 14);
 }
+
+#[test]
+fn the_filter_finds_a_broker_only_by_that_word() {
+    for (filter, rows) in [("broker 2", 5), ("!broker 2", 10), ("er", 3), ("3", 3)] {
+        let mut session = told();
+        session.type_keys(&format!("/{filter}\n"));
+        session.state.refresh();
+        assert_eq!(session.state.view.replicas.order().len(), rows, "{filter}");
+    }
+}

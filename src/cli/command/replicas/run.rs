@@ -109,17 +109,34 @@ pub(in crate::cli) fn replicas(
         tokio::time::sleep(SECOND_LOOK).await;
         looker.look().await
     })?;
-    known_topics(&seen, args)?;
+    check_named(&seen, args, args.broker)?;
     tell(context, &live, args, &seen, out)
 }
 
-/// Fails for a topic that was named and is none.
-fn known_topics(seen: &Seen, args: &ReplicasArgs) -> Result<(), CliError> {
-    let refused = &seen.sample.metadata.refused;
-    match refused.iter().find(|(topic, _)| args.topic.contains(topic)) {
-        Some((topic, error)) => Err(CliError::failed(format!("topic {topic}: {error}"))),
-        None => Ok(()),
+/// Fails for a topic or a broker that is none: no replica at all must not pass for all in sync.
+pub(super) fn check_named(
+    seen: &Seen,
+    args: &ReplicasArgs,
+    broker: Option<i32>,
+) -> Result<(), CliError> {
+    let mut refused = seen.sample.metadata.refused.iter();
+    if let Some((topic, error)) = refused.find(|(topic, _)| args.topic.contains(topic)) {
+        return Err(CliError::failed(format!("topic {topic}: {error}")));
     }
+    let Some(broker) = broker.filter(|_| seen.rows.is_empty()) else {
+        return Ok(());
+    };
+    let text = if !args.topic.is_empty() {
+        format!(
+            "broker {broker} holds no replica of {}",
+            args.topic.join(", ")
+        )
+    } else if seen.sample.brokers.contains_key(&broker) {
+        return Ok(());
+    } else {
+        format!("broker {broker} holds no replica and is none of the living ones")
+    };
+    Err(CliError::failed(text).hint("krescue replicas --all says who holds what."))
 }
 
 /// Prints what was seen; returns how the process ends.

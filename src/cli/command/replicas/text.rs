@@ -68,6 +68,16 @@ pub(super) fn write_rows(
     for cause in told {
         writeln!(out, "  next: {}", next(cause))?;
     }
+    if let Some(row) = rows
+        .iter()
+        .find(|row| replica_words::missing_fact(row).is_some())
+    {
+        writeln!(
+            out,
+            "  next: Look for longer: krescue replicas --broker {} --wait-in-sync 30s ends with the causes.",
+            row.broker
+        )?;
+    }
     let forecasts = rows.iter().filter_map(|row| seen.forecast(row));
     if let Some(cut) = cut_sentence(forecasts) {
         writeln!(out, "{cut}")?;

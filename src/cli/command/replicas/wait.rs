@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::time::{Duration, Instant};
 
-use super::run::{Looker, Seen, tell};
+use super::run::{Looker, Seen, check_named, tell};
 use crate::app::replica_words::{in_sync_in, lag_records};
 use crate::app::text::{count, duration, plural};
 use crate::cli::args::ReplicasArgs;
@@ -40,6 +40,7 @@ pub(super) fn wait_in_sync(
             let over = begin.elapsed() + PAUSE >= limit;
             let error = match seen {
                 Ok(seen) => {
+                    check_named(&seen, args, Some(broker))?;
                     let waiting = seen.rows.iter().any(|row| !row.is_in_sync());
                     if !waiting || over {
                         return tell(context, live, args, &seen, out);
