@@ -72,6 +72,20 @@ pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
     lines
 }
 
+/// Returns the words that judge the segments of a topic's first partition by the limits that a plan sets; `None` if it sets
+/// none.
+pub fn what_if_words(plan: &LivePlan) -> Option<String> {
+    let LiveAct::TopicConfigs { topic, changes } = &plan.act else {
+        return None;
+    };
+    let limits: Vec<String> = changes
+        .iter()
+        .filter(|change| matches!(change.key.as_str(), "retention.ms" | "retention.bytes"))
+        .filter_map(|change| Some(format!("{}={}", change.key, change.value.as_ref()?)))
+        .collect();
+    (!limits.is_empty()).then(|| format!("segments {topic}-0 --what-if {}", limits.join(",")))
+}
+
 /// Returns which mirrors may not have what goes.
 fn mirror_lines(mirrors: &LiveMirrors) -> Vec<String> {
     let mut lines = Vec::new();

@@ -227,7 +227,8 @@ JSON lines (--json)
              lag_ms lag_ms_exact log_start_offset bytes dir moving_to
              moving_left (offsets) moved_in_s leader_id leader_epoch replicas
              isr elr min_isr under_min_isr only_in_sync offline records_per_s
-             bytes_per_s in_sync_in_s falls_behind age_ms causes
+             bytes_per_s in_sync_in_s falls_behind age_ms causes missing_fact
+             (what must be known to name a cause; some take a look of 20 s)
              and, for a replica of this host whose broker the cluster does not
              see, by its files and the leader's epochs: will_cut_records
              will_cut_to_offset will_cut_acknowledged (below the checkpointed
@@ -240,6 +241,9 @@ JSON lines (--json)
 
 /// Behind the options of `mirror` with `--help`.
 pub(super) const MIRROR: &str = "\
+Without a command the dashboard opens on its mirror pane, on a host without a
+broker too; without a terminal, or with --json, the flows are printed.
+
 Exit codes
   0 nothing beyond routine, 3 findings (a fact is missing, a group has no
   position), 1 failed, 2 usage
@@ -259,7 +263,8 @@ JSON lines (--json)
               source_end_offset target_start_offset target_end_offset position
               last_sync_upstream last_sync_downstream copied_offset behind
               behind_at_most headroom headroom_bytes overtaken_at
-              overtaken_by (time, size) newest_copied newest_written
+              overtaken_by (time, size) overtaken_assumed (by Kafka's default
+              retention) newest_copied newest_written
   translation flow group topic (the source's name) partition upstream (the
               group's commit there) downstream (what RemoteClusterUtils would
               say after MirrorMaker 2's next pass) remote_topic committed_at
@@ -270,7 +275,8 @@ JSON lines (--json)
   position    flow group topic remote_topic partition upstream committed_at
               target_commit checkpoint position told_by (target_commit,
               checkpoint, translation, all_syncs) read_again notes (active,
-              rewound, target_ahead, beyond_end, before_start)
+              rewound, target_ahead, beyond_end, before_start, target_reset,
+              filter_unknown)
   finding     code (of lint: the rule, E-, W- or I- and a name) severity
               (routine, warning, error) flow place text next
   silent      code missing (a rule, and the fact that it needs)
@@ -292,10 +298,14 @@ Exit codes
 A plan is shown first: what was set before, what goes, which groups have not
 read it, and the line for Kafka's own tools. It is carried out by --apply with
 a confirmation (class A y/N, B the name, C host and bytes), or by --apply --yes
-HASH, or --yes-to-all; each act is audited. Old values are kept in the state
-dir until --restore puts them back.
+HASH, or --yes-to-all; a HASH beside another command than its own is an error.
+Each act is audited when it begins and when it ends. Old values are kept in the
+state dir from before the change until --restore puts them back.
 
 Not done by krescue, shown here for Kafka's own tools:
+  defaults   of the whole cluster (retention changes the one topic it names):
+             kafka-configs.sh --bootstrap-server H:P --alter --entity-type
+             brokers --entity-default --add-config log.retention.ms=MS
   throttle   kafka-configs.sh --bootstrap-server H:P --alter --entity-type
              brokers --entity-name ID --add-config
              follower.replication.throttled.rate=BYTES (and the topic's
@@ -320,6 +330,7 @@ JSON lines (--json)
              lost_bytes lost_records groups mirrors (mirror partition copied
              uncopied last_sync (ms): what it may not have) mirrors_unread
              can_be_restored kafka_line
+  progress   moving_left (offsets) moved_in_s text (while a broker moves)
   config     topic key value source (of retention without a change)
   freed      topic broker before_bytes bytes freed_bytes promised_bytes
              freed_records (of retention while a change is in force)

@@ -6,9 +6,9 @@ use super::args::Answers;
 use super::live::Live;
 use super::live_apply::{LiveApply, MoveEnd};
 use super::live_plan::make_live_plan;
-use super::report::{JsonReport, Line, LivePlanLine, LiveSummaryLine};
+use super::report::{JsonReport, Line, LivePlanLine, LiveSummaryLine, MovingLine};
 use super::{CliError, Context, Exit, confirm};
-use crate::app::live_words;
+use crate::app::{live_words, replica_words};
 use crate::engine::{Confirmed, LiveStore};
 use crate::plan::{Class, LivePlan, LiveWish, ReplicaSize};
 use crate::terms::Timestamp;
@@ -48,7 +48,7 @@ pub(super) fn run_and_keep(
         out,
         carried: None,
     };
-    if let Some(exit) = run.stored()? {
+    if let Some(exit) = run.stored(|plan| wish.is_met_by(plan))? {
         return Ok((exit, run.carried));
     }
     let plan = live.run(make_live_plan(context, &live.client, wish))?;
@@ -70,12 +70,23 @@ pub(super) struct LiveRun<'a> {
 }
 
 impl LiveRun<'_> {
-    /// Carries out the plan that was shown with the hash of `--yes`; `None` if none was named.
-    pub(super) fn stored(&mut self) -> Result<Option<Exit>, CliError> {
+    /// Carries out the plan that was shown with the hash of `--yes`; `None` if none was named. One that the command
+    /// beside it does not mean is an error.
+    pub(super) fn stored(
+        &mut self,
+        is_meant: impl Fn(&LivePlan) -> bool,
+    ) -> Result<Option<Exit>, CliError> {
         let Some(prefix) = self.answers.stored() else {
             return Ok(None);
         };
         let (hash, plan) = self.store()?.find(&prefix.0)?;
+        if !is_meant(&plan) {
+            let short = hash.get(..8).unwrap_or(&hash);
+            let (words, does) = (&self.words, plan.sentence());
+            let text = format!("{words} is not what plan {short} was made with: {does}");
+            return Err(CliError::usage(text)
+                .hint("Run the same without --apply: that shows its own plan, with its hash."));
+        }
         self.print(&hash, &plan)?;
         self.carry_out(&hash, &plan, Confirmed::ByHash).map(Some)
     }
@@ -147,11 +158,20 @@ impl LiveRun<'_> {
             words: &self.words,
             line: &line,
         };
-        let mut told = |left: i64| {
-            let _ = writeln!(
-                std::io::stderr().lock(),
-                "krescue: {left} records are left to copy"
-            );
+        // The broker goes on whether or not anybody hears of it.
+        let mut told = |moving_left, moved_in_s| {
+            let text = replica_words::move_left(moving_left, moved_in_s);
+            if self.json {
+                let line = MovingLine {
+                    moving_left,
+                    moved_in_s,
+                    text,
+                };
+                let _ = JsonReport::new(self.out).line(&Line::Moving(line));
+                let _ = self.out.flush();
+            } else {
+                let _ = writeln!(std::io::stderr().lock(), "krescue: {text}");
+            }
         };
         let done = self.live.run(apply.run(MoveEnd::Follow(&mut told)));
         match done {
@@ -199,6 +219,12 @@ impl LiveRun<'_> {
         }
         for text in live_words::plan_lines(hash, plan) {
             writeln!(self.out, "{text}")?;
+        }
+        if let Some(words) = live_words::what_if_words(plan) {
+            writeln!(
+                self.out,
+                "  verdicts   krescue {words} (segment by segment, on a broker's host)"
+            )?;
         }
         writeln!(self.out, "  same as    {line}")?;
         Ok(())

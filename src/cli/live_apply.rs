@@ -1,12 +1,10 @@
-//! Carries out a plan on a living cluster, told apart from who asked for it: checks, does, reads back, keeps, audits.
+//! Carries out a plan on a living cluster, told apart from who asked for it: checks, keeps, does, reads back, audits.
 
-use super::live_facts::{
-    check_interval, follow_move, leader_of, own_value, replica_sizes, topic_values,
-};
+use super::live_facts::{check_interval, follow_move, own_value, replica_sizes, topic_values};
 use super::live_plan::{is_another, topic_id};
 use super::{CliError, Context, clock};
 use crate::app::live_words;
-use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Whom};
+use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Whom};
 use crate::engine::{Confirmed, LiveStore, audit_live, audit_refusal};
 use crate::plan::{CORDONED_LOG_DIRS, LiveAct, LivePlan, ReplicaSize};
 use crate::terms::Timestamp;
@@ -19,8 +17,8 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// Whether a move is waited for, and who hears how far it is.
 pub enum MoveEnd<'a> {
-    /// It is followed to its end; told the records that are left.
-    Follow(&'a mut (dyn FnMut(i64) + Send)),
+    /// It is followed to its end; told the records that are left, and the seconds if they are known.
+    Follow(&'a mut dyn FnMut(i64, Option<u64>)),
     /// The broker goes on alone.
     LeaveRunning,
 }
@@ -99,25 +97,47 @@ impl LiveApply<'_> {
         if let LiveAct::DeleteRecords { partition, .. } = &self.plan.act {
             before.retain(|of| of.partition == partition.partition);
         }
-        let done = self.carry_out(end).await;
-        let outcome = match &done {
-            Ok(done) => done.outcome(),
-            Err(error) => format!("failed: {}", error.in_one_line()),
-        };
         let who = self.context.who();
-        let state_dir = self.context.state_dir()?.value.clone();
-        if done.is_ok() {
-            let store = LiveStore::new(&state_dir);
-            store.carried_out((self.hash, self.plan), before.clone(), &who, clock::now())?;
+        let state_dir = &self.context.state_dir()?.value;
+        let (store, plan) = (LiveStore::new(state_dir), (self.hash, self.plan));
+        let audit = |outcome: &str| {
+            let by = (&who, clock::now());
+            audit_live(state_dir, by, plan, self.confirmed, (self.line, outcome))
+        };
+        // Nothing is sent that is not written down: no answer may come, and krescue may not live to hear it.
+        audit("begun")?;
+        store.keep_old_values(plan, &before, &who, clock::now())?;
+        let mut done = match self.carry_out(end).await {
+            Ok(done) => done,
+            Err(error) => {
+                // What the brokers said matters more than that it cannot be written down.
+                let _ = audit(&format!("failed: {}", error.in_one_line()));
+                return Err(self.failed(&store, error).await);
+            }
+        };
+        let noted = store.carried_out(plan, &before, &who, clock::now());
+        if let Err(error) = audit(&done.outcome()).and(noted) {
+            let error = CliError::from(error).in_one_line();
+            done.left
+                .push(format!("its end is not written down: {error}"));
         }
-        audit_live(
-            &state_dir,
-            (&who, clock::now()),
-            (self.hash, self.plan),
-            self.confirmed,
-            (self.line, &outcome),
-        )?;
-        Ok(Done { before, ..done? })
+        Ok(Done { before, ..done })
+    }
+
+    /// Drops the old values if nothing was changed for certain; else says that something may have been.
+    async fn failed(&self, store: &LiveStore, error: ClientError) -> CliError {
+        // A refusal may answer the second try of what the first one did.
+        if error.is_definite() && self.same_as_before().await.is_ok() {
+            // Old values that stay put back what is there.
+            let _ = store.drop_old_values(self.hash);
+            return error.into();
+        }
+        let error = CliError::from(error).hint("The brokers may have done it all the same.");
+        if !self.plan.can_be_restored() {
+            return error;
+        }
+        let restore = live_words::restore_words(self.plan);
+        error.hint(format!("The old value is kept: krescue {restore} --apply"))
     }
 
     /// Asks the session and the host's policy.
@@ -217,11 +237,16 @@ impl LiveApply<'_> {
         let text = match &self.plan.act {
             LiveAct::DeleteRecords {
                 partition, before, ..
-            } => {
-                let leader = leader_of(client, partition).await?;
-                let low = client.delete_records(leader, partition, *before).await?;
-                format!("the log of {partition} begins at {low} now, on every living replica")
-            }
+            } => match client.delete_records(partition, *before).await? {
+                Deleted::Everywhere(low) => {
+                    format!("the log of {partition} begins at {low} now, on every living replica")
+                }
+                Deleted::OnLeader(low) => {
+                    let done = format!("the log of {partition} begins at {low} now, on its leader");
+                    let left = "not all followers have confirmed it; each does when it fetches";
+                    return Ok(Done::new(vec![done], vec![left.to_owned()]));
+                }
+            },
             LiveAct::MoveReplica {
                 partition,
                 broker,

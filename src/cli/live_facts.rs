@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use super::CliError;
+use super::{CliError, clock};
 use crate::client::{
     Client, ClientError, ConfigEntry, ConfigOrigin, ConfigResource, KafkaError, Special, Whom,
 };
+use crate::observe::cluster::MoveMeter;
 use crate::plan::{KeyChange, ReplicaSize};
 use crate::terms::TopicPartition;
 
@@ -107,26 +108,6 @@ pub(super) fn unknown_partition(partition: &TopicPartition) -> CliError {
     CliError::failed(format!("the cluster has no partition {partition}"))
 }
 
-/// Returns the leader of a partition.
-pub(super) async fn leader_of(
-    client: &Client,
-    partition: &TopicPartition,
-) -> Result<i32, ClientError> {
-    let metadata = client
-        .metadata(Some(std::slice::from_ref(&partition.topic)))
-        .await?;
-    let refused = |code| ClientError::Refused {
-        what: format!("the leader of {partition}"),
-        code,
-        message: None,
-    };
-    let known = metadata.partitions.get(partition);
-    let known = known.ok_or_else(|| refused(KafkaError::UNKNOWN_TOPIC_OR_PARTITION))?;
-    known
-        .leader
-        .ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))
-}
-
 /// Returns within how long each broker looks for what is to be deleted, in ms: the longest interval that one tells, and at
 /// least what a broker that has just been started waits before its first pass.
 pub(super) async fn check_interval(client: &Client) -> Option<u64> {
@@ -148,16 +129,17 @@ pub(super) async fn check_interval(client: &Client) -> Option<u64> {
     longest
 }
 
-/// Follows a move until the replica lies in `to`, or the move is ended; `tell` hears how many records are left. `Err` says what
-/// came of one that was ended.
+/// Follows a move until the replica lies in `to`, or the move is ended; `tell` hears how many records are left, and for how
+/// many seconds. `Err` says what came of one that was ended.
 pub(super) async fn follow_move(
     client: &Client,
     broker: i32,
     partition: &TopicPartition,
     to: &str,
-    tell: &mut (dyn FnMut(i64) + Send),
+    tell: &mut dyn FnMut(i64, Option<u64>),
 ) -> Result<Result<String, String>, ClientError> {
     let (mut told, mut missing) = (None, 0);
+    let mut meter = MoveMeter::default();
     loop {
         let dirs = client.log_dirs(broker).await?;
         let here = |future: bool| {
@@ -181,10 +163,10 @@ pub(super) async fn follow_move(
                 "{partition} was not moved to {to}: broker {broker} copies it no more, as somebody ended the move or the dir failed"
             )));
         }
-        if told != Some(left) {
-            told = Some(left);
-            if let Some(left) = left {
-                tell(left);
+        if let Some(left) = left {
+            meter.note(clock::now(), left);
+            if told.replace(left) != Some(left) {
+                tell(left, meter.moved_in());
             }
         }
         tokio::time::sleep(PAUSE).await;

@@ -8,6 +8,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::live_groups::GroupPositions;
 use super::live_mirrors::LiveMirrors;
+use super::live_wish::RecordsTo;
 use super::{Class, hex};
 use crate::terms::{Offset, TopicPartition};
 
@@ -68,6 +69,9 @@ pub enum LiveAct {
         before: Offset,
         /// The log start now.
         log_start: Offset,
+        /// The time or size by which `before` was found; `None` if it was named.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        found_by: Option<RecordsTo>,
     },
     /// A replica moves to another log dir of its broker.
     MoveReplica {
@@ -254,6 +258,7 @@ impl LivePlan {
                 partition,
                 before,
                 log_start,
+                ..
             } => format!("{partition}: delete records {log_start} to {before} (exclusive)"),
             LiveAct::MoveReplica {
                 partition,

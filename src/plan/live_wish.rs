@@ -1,5 +1,10 @@
 //! What a person wants of a living cluster, before it is planned: the same for a command and for the dashboard.
 
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::live::{LiveAct, LivePlan};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
 /// A wish; a plan is made of it by asking the cluster.
@@ -54,7 +59,8 @@ pub enum LiveWish {
 }
 
 /// Up to where records are deleted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum RecordsTo {
     /// This offset is the first that stays.
     Offset(Offset),
@@ -76,6 +82,69 @@ pub enum Cap {
 }
 
 impl LiveWish {
+    /// Says whether `plan` does what is wished. A topic without any key stands for each change of that topic's settings.
+    pub fn is_met_by(&self, plan: &LivePlan) -> bool {
+        let restores = plan.restores.is_some();
+        match (self, &plan.act) {
+            (Self::Configs { topic, set, reset }, LiveAct::TopicConfigs { topic: of, changes }) => {
+                let set = set.iter().map(|(key, value)| (key, Some(value)));
+                let wished: BTreeSet<_> = set.chain(reset.iter().map(|key| (key, None))).collect();
+                let planned = changes.iter().map(|it| (&it.key, it.value.as_ref()));
+                topic == of && (wished.is_empty() || wished == planned.collect())
+            }
+            (Self::Restore { topic }, LiveAct::TopicConfigs { topic: of, .. }) => {
+                topic == of && restores
+            }
+            (
+                Self::DeleteRecords { partition, to },
+                LiveAct::DeleteRecords {
+                    partition: of,
+                    before,
+                    found_by,
+                    ..
+                },
+            ) => partition == of && (*to == RecordsTo::Offset(*before) || Some(*to) == *found_by),
+            (
+                Self::Move {
+                    partition,
+                    broker,
+                    to,
+                },
+                LiveAct::MoveReplica {
+                    partition: of,
+                    broker: on,
+                    from,
+                    to: dir,
+                },
+            ) => (partition, broker, to.as_ref().unwrap_or(from)) == (of, on, dir),
+            (
+                Self::Quota { client_id, cap },
+                LiveAct::ProducerQuota {
+                    client_id: of,
+                    bytes_per_s,
+                    ..
+                },
+            ) => {
+                let is_its_cap = match cap {
+                    Cap::Rate(rate) => *bytes_per_s == Some(*rate),
+                    Cap::None => bytes_per_s.is_none(),
+                    Cap::Restore => restores,
+                };
+                client_id == of && is_its_cap
+            }
+            (
+                Self::Cordon { .. },
+                LiveAct::Cordon {
+                    broker, dir, on, ..
+                },
+            ) => {
+                let (broker, dir, on) = (*broker, dir.clone(), *on);
+                *self == Self::Cordon { broker, dir, on }
+            }
+            _ => false,
+        }
+    }
+
     /// Returns the words of the command that wishes the same.
     pub fn words(&self) -> String {
         match self {

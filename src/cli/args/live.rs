@@ -14,7 +14,8 @@ use crate::terms::{Timestamp, TopicPartition};
 #[expect(clippy::struct_excessive_bools, reason = "a flag each, as typed")]
 pub struct RetentionArgs {
     /// The topic
-    #[arg(value_name = "TOPIC")]
+    // In the protocol an empty name stands for the default of all.
+    #[arg(value_name = "TOPIC", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub topic: String,
     /// Set a key of the topic; times and sizes take units (retention.ms=1h, retention.bytes=20GiB)
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_topic_setting, num_args = 1..)]

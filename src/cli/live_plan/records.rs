@@ -74,6 +74,7 @@ pub(super) async fn plan(
             partition: partition.clone(),
             before,
             log_start,
+            found_by: (to != RecordsTo::Offset(before)).then_some(to),
         },
         restores: None,
         loss: LiveLoss {

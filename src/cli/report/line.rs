@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::boot_line::{BootEndLine, BootFindingLine, BootLine, StatusBoot};
 use super::live::{
     BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
-    QuorumLine, ReplicaLine, ReplicasSummaryLine,
+    MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 
 use crate::log::{FindingCode, Severity};
@@ -85,6 +85,9 @@ pub(crate) enum Line<'a> {
     /// How far replicas are that are waited for.
     #[serde(rename = "progress")]
     CatchUp(CatchUpLine),
+    /// How far a move is that a broker makes.
+    #[serde(rename = "progress")]
+    Moving(MovingLine),
     /// A plan for a living cluster.
     LivePlan(Box<LivePlanLine<'a>>),
     /// A setting of a topic.

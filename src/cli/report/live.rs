@@ -88,6 +88,8 @@ pub(crate) struct ReplicaLine<'a> {
     pub(crate) age_ms: Option<i64>,
     /// Why it is not in sync, or stays behind.
     pub(crate) causes: Vec<String>,
+    /// What must be known to name a cause, where there is none.
+    pub(crate) missing_fact: Option<&'static str>,
     /// Of a replica of this host whose broker the cluster does not see: records that it cuts when it meets its leader, by
     /// its files and the leader's epochs.
     pub(crate) will_cut_records: Option<u64>,
@@ -146,6 +148,7 @@ impl<'a> ReplicaLine<'a> {
             falls_behind: row.in_sync_in == InSyncIn::Never,
             age_ms: row.log_end_at.map(|at| now.0 - at.0),
             causes: row.causes.iter().map(replica_words::cause).collect(),
+            missing_fact: replica_words::missing_fact(row),
             will_cut_records: cut.map(|cut| cut.records),
             will_cut_to_offset: cut.map(|cut| cut.cut_to.0),
             will_cut_acknowledged: cut.map(|cut| cut.acknowledged),
@@ -213,6 +216,16 @@ impl QuorumLine {
             text: replica_words::quorum(quorum),
         }
     }
+}
+
+/// How far a move to another log dir is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct MovingLine {
+    /// Offsets that are left to copy.
+    pub(crate) moving_left: i64,
+    /// `null` before there are two looks, or while it comes no nearer.
+    pub(crate) moved_in_s: Option<u64>,
+    pub(crate) text: String,
 }
 
 /// How far replicas are that are waited for.

@@ -26,7 +26,7 @@ pub(super) use line::{
 };
 pub(super) use live::{
     BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
-    QuorumLine, ReplicaLine, ReplicasSummaryLine,
+    MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 pub(super) use mirror_line::{
     ClusterLine, FlowLine, MirrorFindingLine, MirrorLine, MirrorRunLine, MirrorSummaryLine,

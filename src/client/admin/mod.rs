@@ -28,3 +28,4 @@ pub use log_dirs::{DirReplica, LogDirReport};
 pub use metadata::{ClusterMetadata, PartitionMetadata};
 pub use offsets::{AnsweredOffset, Special};
 pub use quorum::{Quorum, QuorumReplica};
+pub use records::Deleted;

@@ -1,36 +1,65 @@
 //! Deleting records below an offset (`DeleteRecords`).
 
-use std::time::Duration;
-
 use kafka_protocol::messages::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use kafka_protocol::messages::{DeleteRecordsRequest, DeleteRecordsResponse, TopicName};
+use kafka_protocol::messages::{DeleteRecordsRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
+use super::Special;
 use crate::client::cluster::{Client, Whom, refused};
-use crate::client::error::ClientError;
+use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{Offset, TopicPartition};
 
-/// How long the leader waits for its followers, in ms.
-const FOLLOWERS_MS: i32 = 10_000;
-/// How long it is tried while leaders move.
-const RETRY_LIMIT: Duration = Duration::from_secs(15);
+/// For how many request time-outs it is tried while leaders move or followers are late.
+const RETRY_TIMEOUTS: u32 = 3;
+
+/// Where a log begins once records were deleted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Deleted {
+    /// The lowest log start of its living replicas.
+    Everywhere(Offset),
+    /// The leader's log start; that its followers have followed was not confirmed.
+    OnLeader(Offset),
+}
 
 impl Client {
-    /// Lets all records of a partition below `before` go, at its leader `leader`; returns the lowest log start of its
-    /// living replicas then.
+    /// Lets all records of a partition below `before` go, at whichever broker leads it.
     ///
     /// # Errors
     ///
-    /// The broker refuses: the offset lies behind the high watermark, the topic is only compacted, or followers did not
-    /// confirm in time, though the leader has done it.
+    /// No leader answers, or it refuses: the offset lies behind the high watermark, or the topic is only compacted.
     pub async fn delete_records(
         &self,
-        leader: i32,
+        partition: &TopicPartition,
+        before: Offset,
+    ) -> Result<Deleted, ClientError> {
+        let limit = self.config().request_timeout.saturating_mul(RETRY_TIMEOUTS);
+        match self
+            .retry(limit, || self.delete_once(partition, before))
+            .await
+        {
+            Ok(start) => Ok(Deleted::Everywhere(start)),
+            Err(error) if error.is_definite() => Err(error),
+            // A leader deletes first and waits for its followers then: a time-out does not say that the records are there.
+            Err(error) => {
+                let start = self
+                    .log_start(partition)
+                    .await
+                    .filter(|start| *start >= before);
+                start.map(Deleted::OnLeader).ok_or(error)
+            }
+        }
+    }
+
+    async fn delete_once(
+        &self,
         partition: &TopicPartition,
         before: Offset,
     ) -> Result<Offset, ClientError> {
+        // The leader must give up on its followers before we give up on the leader.
+        let followers_ms = self.config().request_timeout.as_millis() / 2;
+        let followers_ms = i32::try_from(followers_ms).unwrap_or(i32::MAX);
         let build = |_| {
             let of_partition = DeleteRecordsPartition::default()
                 .with_partition_index(partition.partition)
@@ -40,21 +69,39 @@ impl Client {
                 .with_partitions(vec![of_partition]);
             DeleteRecordsRequest::default()
                 .with_topics(vec![topic])
-                .with_timeout_ms(FOLLOWERS_MS)
+                .with_timeout_ms(followers_ms)
         };
-        let check = |response: &DeleteRecordsResponse| {
-            let mut all = response.topics.iter().flat_map(|topic| &topic.partitions);
-            all.try_for_each(|answer| {
-                refused(answer.error_code, None, || {
-                    format!("deleting records of {partition}")
-                })
-            })
+        let leader = self.leader_of(partition).await?;
+        let (response, _) = self.ask(Whom::Broker(leader), build).await?;
+        let mut start = before;
+        for answer in response.topics.iter().flat_map(|topic| &topic.partitions) {
+            refused(answer.error_code, None, || {
+                format!("deleting records of {partition}")
+            })?;
+            start = Offset(answer.low_watermark);
+        }
+        Ok(start)
+    }
+
+    async fn log_start(&self, partition: &TopicPartition) -> Option<Offset> {
+        let leader = self.leader_of(partition).await.ok()?;
+        let one = std::slice::from_ref(partition);
+        let mut starts = self.offsets(leader, Special::LogStart, one).await.ok()?;
+        starts.remove(partition)?.ok()?
+    }
+
+    async fn leader_of(&self, partition: &TopicPartition) -> Result<i32, ClientError> {
+        let topic = std::slice::from_ref(&partition.topic);
+        let metadata = self.metadata(Some(topic)).await?;
+        let refused = |code| ClientError::Refused {
+            what: format!("the leader of {partition}"),
+            code,
+            message: None,
         };
-        let whom = Whom::Broker(leader);
-        let (response, _) = self.insist(whom, RETRY_LIMIT, build, check).await?;
-        let mut all = response.topics.iter().flat_map(|topic| &topic.partitions);
-        Ok(Offset(
-            all.next().map_or(before.0, |answer| answer.low_watermark),
-        ))
+        let known = metadata.partitions.get(partition);
+        let known = known.ok_or_else(|| refused(KafkaError::UNKNOWN_TOPIC_OR_PARTITION))?;
+        known
+            .leader
+            .ok_or_else(|| refused(KafkaError::LEADER_NOT_AVAILABLE))
     }
 }

@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! STATE/live/plans/HASH.json      shown, until it is carried out
-//! STATE/live/in-force/HASH.json   carried out; its old values are not back yet
+//! STATE/live/in-force/HASH.json   sent, and not refused; its old values are not back yet
 //! ```
 
 use std::fs::File;
@@ -93,7 +93,42 @@ impl LiveStore {
         Ok((hash, plan))
     }
 
-    /// Notes that a plan was carried out: it cannot be again, and its old values are kept. A restore ends what it restores.
+    /// Keeps the old values of a plan, if it has any. It is called before the plan is sent: whatever ends krescue then, they
+    /// can be put back.
+    ///
+    /// # Errors
+    ///
+    /// The state dir cannot be written.
+    pub fn keep_old_values(
+        &self,
+        (hash, plan): (&str, &LivePlan),
+        before: &[ReplicaSize],
+        who: &Who,
+        at: Timestamp,
+    ) -> Result<(), EngineError> {
+        if !plan.can_be_restored() {
+            return Ok(());
+        }
+        let kept = InForce {
+            hash: hash.to_owned(),
+            since: at.0,
+            who: who.user.clone(),
+            plan: plan.clone(),
+            before: before.to_vec(),
+        };
+        write(&self.in_force_dir(), hash, &kept)
+    }
+
+    /// Forgets the old values of a plan that is not in force.
+    ///
+    /// # Errors
+    ///
+    /// The state dir cannot be written.
+    pub fn drop_old_values(&self, hash: &str) -> Result<(), EngineError> {
+        remove(&self.in_force_dir().join(format!("{hash}.json")))
+    }
+
+    /// Notes that a plan was carried out: it cannot be again, and is in force since `at`. A restore ends what it restores.
     ///
     /// # Errors
     ///
@@ -101,23 +136,15 @@ impl LiveStore {
     pub fn carried_out(
         &self,
         (hash, plan): (&str, &LivePlan),
-        before: Vec<ReplicaSize>,
+        before: &[ReplicaSize],
         who: &Who,
         at: Timestamp,
     ) -> Result<(), EngineError> {
         if let Some(restored) = &plan.restores {
-            remove(&self.in_force_dir().join(format!("{restored}.json")))?;
-        } else if plan.can_be_restored() {
-            let kept = InForce {
-                hash: hash.to_owned(),
-                since: at.0,
-                who: who.user.clone(),
-                plan: plan.clone(),
-                before,
-            };
-            write(&self.in_force_dir(), hash, &kept)?;
+            self.drop_old_values(restored)?;
         }
-        remove(&self.plans().join(format!("{hash}.json")))
+        remove(&self.plans().join(format!("{hash}.json")))?;
+        self.keep_old_values((hash, plan), before, who, at)
     }
 
     /// Returns the changes in force, oldest first; damaged files are left out.

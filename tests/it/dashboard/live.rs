@@ -52,6 +52,7 @@ fn deleted() -> LivePlan {
             partition: partition.clone(),
             before: Offset(48_000_000),
             log_start: Offset(47_104_000),
+            found_by: None,
         },
         groups: vec![GroupBelow {
             group: "billing".to_owned(),
