@@ -24,6 +24,7 @@ mod fuzz;
 mod golden;
 mod golden_on_disk;
 mod killed;
+mod live;
 mod metadata;
 mod mirror;
 mod ownership;

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::support::broker::PATIENCE;
+use crate::support::process::Process;
 use crate::support::source::now_ms;
 use crate::support::trio::{Told, Trio};
 
@@ -20,15 +21,14 @@ pub(super) fn acts_are_what_kafka_says(trio: &mut Trio) {
     a_log_dir_is_cordoned(trio);
     writers_are_capped(trio);
     a_replica_moves(trio);
+    a_followed_move_is_cancelled(trio);
     a_topic_that_was_made_anew_is_another(trio);
     let audit = trio.krescue(&["audit", "--json"]).exits(0);
-    let acts = audit
-        .lines
-        .iter()
-        .filter(|line| line["act"] == "live")
-        .count();
+    let acts = audit.lines.iter().filter(|line| line["act"] == "live");
+    let (begun, ended): (Vec<_>, Vec<_>) = acts.partition(|line| line["outcome"] == "begun");
     let cordons = if trio.kafka.is_4() { 2 } else { 0 };
-    assert_eq!(acts, 11 + cordons, "{}", audit.out);
+    assert_eq!(ended.len(), 17 + cordons, "{}", audit.out);
+    assert_eq!(begun.len(), ended.len(), "{}", audit.out);
 }
 
 fn retention_is_shortened_and_put_back(trio: &mut Trio) {
@@ -175,7 +175,9 @@ pub(super) fn becomes(trio: &mut Trio, question: &str, answer: &str) {
         let is_so = trio.admin.run(question) == answer;
         in_a_row = if is_so { in_a_row + 1 } else { 0 };
         assert!(begin.elapsed() < PATIENCE, "{question} never is {answer}");
-        std::thread::sleep(Duration::from_millis(50));
+        if !is_so {
+            std::thread::sleep(Duration::from_millis(50));
+        }
     }
 }
 
@@ -329,6 +331,58 @@ fn writers_are_capped(trio: &mut Trio) {
     trio.krescue(&["quota", "--restore", "--apply", "--yes-to-all"])
         .exits(0);
     becomes(trio, "quotas", "");
+    apply(trio, "quota --client-id loud --producer-rate 1MiB/s");
+    becomes(
+        trio,
+        "quotas",
+        "{client-id=loud}={producer_byte_rate=1048576.0}",
+    );
+    trio.krescue(&["quota", "--restore"]).exits(4);
+    apply(trio, "quota --client-id loud --restore");
+    becomes(trio, "quotas", "");
+}
+
+/// Carries out a line by the hash of the plan that it shows.
+fn apply(trio: &Trio, line: &str) {
+    let mut words: Vec<&str> = line.split(' ').chain(["--json"]).collect();
+    let planned = trio.krescue(&words).exits(3);
+    words.extend([
+        "--apply",
+        "--yes",
+        planned.lines[0]["plan"].as_str().unwrap(),
+    ]);
+    trio.krescue(&words).exits(0);
+}
+
+fn a_key_is_reset_and_put_back(trio: &mut Trio) {
+    let question = "config topic clicks retention.ms";
+    apply(trio, "retention clicks --reset retention.ms");
+    let told = trio.admin.run(question);
+    assert!(!told.starts_with("DYNAMIC_TOPIC_CONFIG"), "{told}");
+    apply(trio, "retention clicks --restore");
+    becomes(trio, question, "DYNAMIC_TOPIC_CONFIG 86400000");
+}
+
+/// One krescue follows a move that a throttle holds back, another ends it.
+fn a_followed_move_is_cancelled(trio: &mut Trio) {
+    let throttle = "set broker 3 replica.alter.log.dirs.io.max.bytes.per.second";
+    trio.admin.run(&format!("{throttle} 1"));
+    // Settings reach a broker in their order: once later ones are read back from it, it has the throttle.
+    a_key_is_reset_and_put_back(trio);
+    let before = trio.admin.run("dirs 3 orders");
+    let folder = trio.broker(3).folder().to_owned();
+    let mut dirs = ["data1", "data2"].iter().map(|dir| folder.join(dir));
+    let to = dirs.find(|dir| !dir.join("orders-0").exists()).unwrap();
+    let mut command = trio.command(&["--bootstrap", &trio.bootstrap(), "move", "orders-0"]);
+    command.args(["--broker", "3", "--apply", "--yes-to-all", "--json", "--to"]);
+    let mut follows = Process::spawn(command.arg(to), &folder.join("move"));
+    follows.wait_for("moving_left", PATIENCE);
+    apply(trio, "move orders-0 --cancel --broker 3");
+    let (status, told) = (follows.wait(PATIENCE), follows.output());
+    assert_eq!(status.code(), Some(3), "{told}");
+    assert!(told.contains("was not moved"), "{told}");
+    assert_eq!(trio.admin.run("dirs 3 orders"), before);
+    trio.admin.run(throttle);
 }
 
 fn a_replica_moves(trio: &mut Trio) {
@@ -379,15 +433,15 @@ fn a_topic_that_was_made_anew_is_another(trio: &mut Trio) {
         told.lines[0]["plan"].as_str().unwrap().to_owned()
     });
     trio.admin.run("delete anew");
-    for hash in &hashes {
-        let gone = trio.krescue(&["retention", "anew", "--apply", "--yes", hash]);
+    for (words, hash) in plans.into_iter().zip(&hashes) {
+        let gone = trio.krescue(&[words, &["--apply", "--yes", hash]].concat());
         assert_ne!(gone.exit, 0, "{}", gone.out);
     }
     trio.admin.run("create anew 1,2,3");
     trio.admin.run("produce anew 0 3000 1000");
     becomes(trio, "offset anew 0 latest", "3000");
-    for hash in &hashes {
-        let refused = trio.krescue(&["retention", "anew", "--apply", "--yes", hash]);
+    for (words, hash) in plans.into_iter().zip(&hashes) {
+        let refused = trio.krescue(&[words, &["--apply", "--yes", hash]].concat());
         let refused = refused.exits(4);
         assert!(refused.err.contains("made anew"), "{}", refused.err);
     }

@@ -3,6 +3,7 @@
 mod acts;
 mod cleaner;
 mod forecast;
+mod load;
 mod readme;
 mod replicas;
 mod scale;
@@ -32,6 +33,7 @@ fn live(version: &str) {
     acts::acts_are_what_kafka_says(&mut trio);
     cleaner::a_log_is_given_up(&mut trio);
     readme::the_readmes_walks_work(&mut trio);
+    load::lag_is_the_difference_of_the_files_ends(&mut trio);
     if trio.kafka.is_4() {
         scale::a_look_at_2000_partitions_takes_few_requests(&mut trio);
     }

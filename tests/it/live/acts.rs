@@ -1,0 +1,147 @@
+//! Acts whose answers are late, refusals, or say nothing.
+
+use std::sync::mpsc::channel;
+
+use krescue::engine::LiveStore;
+
+use super::scripted::{NOT_LEADER, Scripted, TIMED_OUT};
+
+const SHORTEN: &str = "retention t --set retention.ms=1h --apply --yes-to-all";
+const DELETE: &str = "delete-records t-0 --to-offset 100 --apply --yes-to-all";
+const UNKNOWN_SERVER_ERROR: i16 = -1;
+const NOT_CONTROLLER: i16 = 41;
+const POLICY_VIOLATION: i16 = 44;
+
+/// Returns a cluster that answers changes with these errors, and then does them.
+fn answering(codes: &'static [i16]) -> Scripted {
+    let cluster = Scripted::start();
+    let mut codes = codes.iter().copied();
+    cluster.script().on_change = Box::new(move || codes.next().unwrap_or(0));
+    cluster
+}
+
+#[test]
+fn a_hash_beside_another_command_than_its_own_does_nothing() {
+    let cluster = Scripted::start();
+    let lines = [
+        "delete-records t-0 --to-offset 100",
+        "delete-records t-0 --free 1KiB",
+        "retention t --set retention.ms=1h",
+        "move t-0 --to /d2 --broker 2",
+    ];
+    let others = [
+        "delete-records t-1 --to-offset 100",
+        "delete-records t-0 --free 2KiB",
+        "retention other",
+        "retention t --restore",
+        "retention t --set retention.ms=2h",
+        "move t-0 --cancel --broker 2",
+        "quota --none",
+    ];
+    let planned = lines.map(|line| {
+        let summary = cluster.run(&format!("{line} --json")).exits(3).summary();
+        (line, summary["plan"].as_str().unwrap().to_owned())
+    });
+    let apply = |line: &str, hash: &str| cluster.run(&format!("{line} --apply --yes {hash}"));
+    for (line, hash) in &planned {
+        for other in lines.iter().chain(&others).filter(|other| *other != line) {
+            let err = apply(other, hash).exits(2).err;
+            assert!(err.contains("is not what plan"), "{other}: {err}");
+        }
+    }
+    assert!(cluster.script().changes.is_empty());
+    for (line, hash) in &planned {
+        apply(line, hash).exits(0);
+    }
+}
+
+#[test]
+fn the_old_value_and_the_audit_are_on_disk_when_the_broker_hears_of_a_change() {
+    let cluster = Scripted::start();
+    let state = cluster.tree.path("kept");
+    let (tell, told) = channel();
+    cluster.script().on_change = Box::new(move || {
+        let audit = std::fs::read_to_string(state.join("audit.jsonl")).unwrap_or_default();
+        let kept = LiveStore::new(&state).in_force();
+        tell.send((kept.len(), audit.contains("begun"))).unwrap();
+        0
+    });
+    cluster.run(&format!("--state-dir kept {SHORTEN}")).exits(0);
+    assert_eq!(told.try_recv(), Ok((1, true)));
+}
+
+#[test]
+fn nothing_is_sent_whose_old_value_cannot_be_kept() {
+    let cluster = Scripted::start();
+    cluster
+        .run("--state-dir kept retention t --set retention.ms=1h")
+        .exits(3);
+    cluster.tree.write("kept/live/in-force", "no dir");
+    cluster.run(&format!("--state-dir kept {SHORTEN}")).exits(1);
+    assert!(cluster.script().changes.is_empty());
+}
+
+#[test]
+fn the_old_value_is_dropped_after_a_definite_refusal_only() {
+    let cluster = answering(&[POLICY_VIOLATION, UNKNOWN_SERVER_ERROR]);
+    cluster.run(SHORTEN).exits(1);
+    cluster.run("retention t --restore").exits(4);
+    let err = cluster.run(SHORTEN).exits(1).err;
+    assert!(err.contains("The old value is kept"), "{err}");
+    cluster.run("retention t --restore").exits(3);
+}
+
+#[test]
+fn a_change_is_asked_for_again_while_the_controller_moves() {
+    let cluster = answering(&[NOT_CONTROLLER, TIMED_OUT]);
+    cluster.run(SHORTEN).exits(0);
+    assert_eq!(cluster.script().changes.len(), 3);
+}
+
+#[test]
+fn a_retention_plan_names_a_line_that_gives_its_verdicts() {
+    let cluster = Scripted::start();
+    let plan = cluster.run("retention t --set retention.ms=1h file.delete.delay.ms=0");
+    let line = "segments t-0 --what-if retention.ms=3600000";
+    assert!(plan.out.contains(&format!("krescue {line} ")), "{plan:?}");
+    let verdicts = cluster.run(&format!("{line} --json"));
+    assert_eq!(verdicts.kind("segment").len(), 4, "{verdicts:?}");
+}
+
+#[test]
+fn no_slip_names_the_default_of_the_whole_cluster() {
+    let cluster = Scripted::start();
+    for (topic, key) in [("", "retention.ms"), ("t", "log.retention.ms")] {
+        cluster
+            .run(&format!("retention {topic} --set {key}=1h"))
+            .exits(2);
+    }
+}
+
+#[test]
+fn records_are_deleted_at_the_new_leader() {
+    let cluster = answering(&[NOT_LEADER]);
+    cluster.run(DELETE).exits(0);
+    assert_eq!(cluster.script().changes, [3, 2]);
+}
+
+#[test]
+fn late_followers_do_not_make_a_deletion_a_failure() {
+    let cluster = answering(&[TIMED_OUT; 100]);
+    cluster.tree.write("client", "request.timeout.ms=2000\n");
+    let ran = cluster.run(&format!("--command-config client {DELETE}"));
+    let out = ran.exits(3).out;
+    assert!(out.contains("begins at 100 now, on its leader"), "{out}");
+    assert!(out.contains("left: not all followers"), "{out}");
+}
+
+#[test]
+fn a_move_tells_what_is_left_and_when_it_ends() {
+    let cluster = Scripted::start();
+    cluster.script().moving = vec![4000, 3000];
+    let ran = cluster.run("move t-0 --to /d2 --broker 2 --apply --yes-to-all --json");
+    let told = ran.exits(0).kind("progress");
+    assert_eq!(told[0]["text"], "4,000 records left");
+    assert_eq!(told[1]["moving_left"], 3000);
+    assert!(told[1]["moved_in_s"].as_u64() >= Some(3), "{told:?}");
+}

@@ -1,0 +1,315 @@
+//! Brokers 2 and 3 of a cluster whose broker 1, the one of [`Tree::t4`], is down; all three hold `t-0`.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{TcpListener, TcpStream};
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::thread;
+
+use krescue::terms::Uuid;
+
+use crate::support::fixture::{BatchSpec, TOPIC_ID, Tree};
+use crate::support::program::{Ran, run};
+
+const LIST_OFFSETS: i16 = 2;
+const METADATA: i16 = 3;
+const API_VERSIONS: i16 = 18;
+const DELETE_RECORDS: i16 = 21;
+const EPOCH_END: i16 = 23;
+const CONFIGS: i16 = 32;
+const MOVE: i16 = 34;
+const LOG_DIRS: i16 = 35;
+const ALTER_CONFIGS: i16 = 44;
+const PARTITIONS: i16 = 75;
+/// The one version that is spoken of each API; all are flexible ones.
+const SPOKEN: [(i16, i16); 9] = [
+    (LIST_OFFSETS, 6),
+    (METADATA, 10),
+    (DELETE_RECORDS, 2),
+    (EPOCH_END, 4),
+    (CONFIGS, 4),
+    (MOVE, 2),
+    (LOG_DIRS, 2),
+    (ALTER_CONFIGS, 1),
+    (PARTITIONS, 0),
+];
+
+pub(super) const NOT_LEADER: i16 = 6;
+pub(super) const TIMED_OUT: i16 = 7;
+
+/// Returns the fields of a structure without tagged ones.
+macro_rules! fields {
+    ($($field:expr),*) => { [$(&$field[..],)* &[0_u8][..]].concat() };
+}
+
+/// What the brokers say and do.
+pub(super) struct Script {
+    pub(super) cluster_id: &'static str,
+    pub(super) topic_id: &'static str,
+    pub(super) isr: Vec<i32>,
+    /// Where the logs of brokers 2 and 3 end.
+    pub(super) ends: [i64; 2],
+    /// The broker that accepts connections and answers nothing.
+    pub(super) frozen: Option<i32>,
+    /// Returns the error code for each request that changes something.
+    pub(super) on_change: Box<dyn FnMut() -> i16 + Send>,
+    /// The brokers that were asked to change something, in order.
+    pub(super) changes: Vec<i32>,
+    /// What a move to `/d2` has left, look by look; it has arrived after the last.
+    pub(super) moving: Vec<i64>,
+    leader: i32,
+    log_start: i64,
+    retention: Option<&'static str>,
+    ports: [u16; 2],
+}
+
+/// The brokers, and the host of the one that is down.
+pub(super) struct Scripted {
+    pub(super) tree: Tree,
+    script: Arc<Mutex<Script>>,
+}
+
+impl Scripted {
+    pub(super) fn start() -> Self {
+        let port = |listener: &TcpListener| listener.local_addr().unwrap().port();
+        let mut listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        // Broker 2 comes first in a list that is sorted by address, too.
+        listeners.sort_by_key(port);
+        let ports = listeners.each_ref().map(port);
+        let script = Arc::new(Mutex::new(Script {
+            cluster_id: "MkU3OEVBNTcwNTJENDM2Qg",
+            topic_id: TOPIC_ID,
+            isr: vec![2, 3],
+            ends: [5000; 2],
+            frozen: None,
+            on_change: Box::new(|| 0),
+            changes: Vec::new(),
+            moving: Vec::new(),
+            leader: 3,
+            log_start: 0,
+            retention: None,
+            ports,
+        }));
+        for (id, listener) in (2..).zip(listeners) {
+            let script = Arc::clone(&script);
+            thread::spawn(move || {
+                for stream in listener.incoming().map_while(Result::ok) {
+                    let script = Arc::clone(&script);
+                    thread::spawn(move || serve(stream, id, &script));
+                }
+            });
+        }
+        Self {
+            tree: host(ports),
+            script,
+        }
+    }
+
+    pub(super) fn script(&self) -> MutexGuard<'_, Script> {
+        self.script.lock().unwrap()
+    }
+
+    /// Runs a line on the host; no cluster is named.
+    pub(super) fn run(&self, line: &str) -> Ran {
+        let line = format!("--config server.properties --kafka-version 4.4.0 {line}");
+        run(&self.tree.path("."), &line.split(' ').collect::<Vec<_>>())
+    }
+}
+
+/// Returns the files of broker 1, whose metadata log has the registrations of the others.
+fn host(ports: [u16; 2]) -> Tree {
+    let tree = Tree::t4();
+    let dir = tree.path("d1");
+    tree.write(
+        "server.properties",
+        format!(
+            "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:1\nlog.dirs={}\n",
+            dir.display()
+        ),
+    );
+    let batches = (0..).zip(ports).flat_map(|(at, port)| {
+        let endpoint = fields![
+            text("PLAINTEXT"),
+            text("127.0.0.1"),
+            port.to_be_bytes(),
+            short(0)
+        ];
+        let value = fields![
+            [1, 0, 0],
+            int(at + 2),
+            [7; 16],
+            long(1),
+            list([endpoint]),
+            list([]),
+            [0, 0]
+        ];
+        let spec = BatchSpec {
+            records: 1,
+            value_len: value.len(),
+            ..BatchSpec::new(at.into())
+        };
+        let mut batch = spec.encode();
+        // Behind a record's value stands only the count of its headers.
+        let end = batch.len() - 1;
+        batch[end - value.len()..end].copy_from_slice(&value);
+        let crc = crc32c::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+        batch
+    });
+    std::fs::create_dir(dir.join("__cluster_metadata-0")).unwrap();
+    tree.write(
+        "d1/__cluster_metadata-0/00000000000000000000.log",
+        batches.collect::<Vec<_>>(),
+    );
+    tree
+}
+
+fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<()> {
+    loop {
+        let mut length = [0; 4];
+        stream.read_exact(&mut length)?;
+        let mut request = vec![0; u32::from_be_bytes(length) as usize];
+        stream.read_exact(&mut request)?;
+        let mut script = script.lock().unwrap();
+        if script.frozen == Some(id) {
+            continue;
+        }
+        let correlation = &request[4..8];
+        let frame = match i16::from_be_bytes([request[0], request[1]]) {
+            API_VERSIONS => {
+                let apis = SPOKEN.map(|(key, it)| fields![short(key), short(it), short(it)]);
+                fields![correlation, short(0), list(apis), int(0)]
+            }
+            // Each of them begins with its throttle time.
+            key => fields![
+                fields![correlation],
+                int(0),
+                script.answer(id, key, &request)
+            ],
+        };
+        let length = int(frame.len().try_into().unwrap());
+        stream.write_all(&[length, frame].concat())?;
+    }
+}
+
+impl Script {
+    fn answer(&mut self, id: i32, key: i16, request: &[u8]) -> Vec<u8> {
+        // What matters of a request stands at its end, before the empty lists of tagged fields.
+        let tail = |len: usize| &request[request.len() - len..];
+        let topic_settings = |code| [short(code), vec![0, 2], text("t")].concat();
+        match key {
+            METADATA => self.metadata(request.windows(4).any(|name| name == b"typo")),
+            PARTITIONS => {
+                let partition = fields![self.partition(), list([int(1)]), list([]), list([])];
+                [list([self.topic(partition)]), vec![0xff]].concat()
+            }
+            LIST_OFFSETS => {
+                let offset = if tail(11).starts_with(&long(-2)) {
+                    self.log_start
+                } else {
+                    self.ends[usize::from(id == 3)]
+                };
+                of_t(fields![int(0), short(0), long(-1), long(offset), int(1)])
+            }
+            EPOCH_END => of_t(fields![short(0), int(0), int(0), long(3900)]),
+            CONFIGS => {
+                let entry =
+                    |ms| fields![text("retention.ms"), text(ms), [0, 1, 0], list([]), [0, 0]];
+                list([fields![topic_settings(0), list(self.retention.map(entry))]])
+            }
+            ALTER_CONFIGS if tail(2) == [1, 0] => list([fields![topic_settings(0)]]),
+            ALTER_CONFIGS => {
+                let code = self.change(id);
+                self.retention = (code == 0).then_some("3600000");
+                list([fields![topic_settings(code)]])
+            }
+            DELETE_RECORDS => {
+                let code = self.change(id);
+                if code == NOT_LEADER {
+                    self.leader = 2;
+                } else {
+                    self.log_start = i64::from_be_bytes(*tail(15).first_chunk().unwrap());
+                }
+                of_t(fields![int(0), long(self.log_start), short(code)])
+            }
+            MOVE => of_t(fields![int(0), short(self.change(id))]),
+            LOG_DIRS => self.log_dirs(),
+            _ => panic!("API {key} was not offered"),
+        }
+    }
+
+    fn change(&mut self, id: i32) -> i16 {
+        self.changes.push(id);
+        (self.on_change)()
+    }
+
+    fn metadata(&self, with_typo: bool) -> Vec<u8> {
+        let broker = |(id, port)| fields![int(id), text("127.0.0.1"), int(i32::from(port)), [0]];
+        let topic = if with_typo {
+            fields![short(3), text("typo"), [0; 17], list([]), int(0)]
+        } else {
+            self.topic(fields![self.partition(), list([int(1)])])
+        };
+        let brokers = list((2..).zip(self.ports).map(broker));
+        [
+            brokers,
+            text(self.cluster_id),
+            int(3),
+            list([topic]),
+            int(0),
+        ]
+        .concat()
+    }
+
+    fn topic(&self, partition: Vec<u8>) -> Vec<u8> {
+        let id = Uuid::parse(self.topic_id).unwrap().0;
+        fields![short(0), text("t"), id, [0], list([partition]), int(0)]
+    }
+
+    /// Returns error, number, leader, epoch, replicas and ISR.
+    fn partition(&self) -> Vec<u8> {
+        let replicas = list([1, 2, 3].map(int));
+        let isr = list(self.isr.iter().copied().map(int));
+        [short(0), int(0), int(self.leader), int(1), replicas, isr].concat()
+    }
+
+    fn log_dirs(&mut self) -> Vec<u8> {
+        let replica = |lag, future| of_t(fields![int(0), long(500_000), long(lag), [future]]);
+        let (first, second) = if self.changes.is_empty() {
+            (replica(0, 0), list([]))
+        } else if self.moving.is_empty() {
+            (list([]), replica(0, 0))
+        } else {
+            (replica(0, 0), replica(self.moving.remove(0), 1))
+        };
+        list([
+            fields![short(0), text("/d1"), first],
+            fields![short(0), text("/d2"), second],
+        ])
+    }
+}
+
+/// Returns a list of topics with one partition of `t`.
+fn of_t(partition: Vec<u8>) -> Vec<u8> {
+    list([fields![text("t"), list([partition])]])
+}
+
+fn list(items: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
+    let items: Vec<_> = items.into_iter().collect();
+    [vec![u8::try_from(items.len() + 1).unwrap()], items.concat()].concat()
+}
+
+fn text(text: &str) -> Vec<u8> {
+    list(text.bytes().map(|byte| vec![byte]))
+}
+
+fn short(number: i16) -> Vec<u8> {
+    number.to_be_bytes().to_vec()
+}
+
+fn int(number: i32) -> Vec<u8> {
+    number.to_be_bytes().to_vec()
+}
+
+fn long(number: i64) -> Vec<u8> {
+    number.to_be_bytes().to_vec()
+}
