@@ -9,7 +9,7 @@ use std::sync::{Arc, OnceLock};
 use super::args::CleanupArgs;
 use super::cleanup_mirrors::with_mirrors;
 use super::leftover_proof::LeftoverJudge;
-use super::target::{HostLogs, Presence, read_host_logs};
+use super::target::{HostLogs, Presence, Unsure, read_host_logs};
 use super::{CliError, Context, Look, volumes_look};
 use crate::app::text::{bytes, duration};
 use crate::disk::{RealStorage, needless_files};
@@ -88,7 +88,9 @@ pub(crate) struct CleanupAsked {
     pub(crate) spec: CleanupSpec,
     /// What is doubtful about it, a sentence each.
     pub(crate) doubts: Vec<String>,
-    /// The host's logs as they were read; empty where only leftovers are meant.
+    /// What was seen when the logs were read, of a log dir or of the host.
+    pub(crate) findings: Vec<(Option<PathBuf>, Finding)>,
+    /// The logs of which something may go, as they were read; empty where only leftovers are meant.
     pub(crate) logs: Vec<RetainedLog>,
 }
 
@@ -99,25 +101,16 @@ pub(crate) fn cleanup_asked(
     look: &Look,
     on: &[PathBuf],
 ) -> Result<CleanupAsked, CliError> {
-    let mut doubts = Vec::new();
-    let mut read = Vec::new();
-    let logs = match wish(args) {
-        CleanupWish::Free(_) => {
-            read = read_host_logs(context, look, None, &|| true)?.host.logs;
-            freeable_logs(context, &read, on)
+    let read = match wish(args) {
+        CleanupWish::Free(_) | CleanupWish::PastRetention => {
+            Some(read_host_logs(context, look, None, &|| true)?)
         }
-        CleanupWish::PastRetention => {
-            let host = read_host_logs(context, look, None, &|| true)?;
-            let (logs, why) = past_retention_logs(context, args, &host)?;
-            doubts.extend(why);
-            read = host.host.logs;
-            logs
-        }
-        CleanupWish::Leftovers | CleanupWish::Strays => Vec::new(),
+        CleanupWish::Leftovers | CleanupWish::Strays => None,
     };
-    let may_read = look.presence == Presence::Down || args.beside_broker;
-    let (logs, more) = with_mirrors(context, look, logs, may_read);
-    doubts.extend(more);
+    let offered = read
+        .as_ref()
+        .map(|read| offered_logs(context, args, (look, on), read));
+    let (logs, doubts) = offered.transpose()?.unwrap_or_default();
     let judge = LeftoverJudge::of(look);
     let spec = CleanupSpec {
         log_dirs: if args.beside_broker {
@@ -138,11 +131,84 @@ pub(crate) fn cleanup_asked(
         proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
         groups: ask_groups(context, look, args.beside_broker),
     };
-    Ok(CleanupAsked {
+    let mut asked = CleanupAsked {
         spec,
         doubts,
-        logs: read,
-    })
+        findings: Vec::new(),
+        logs: Vec::new(),
+    };
+    if let Some(read) = read {
+        asked.findings = read.findings;
+        asked.logs = read.host.logs;
+        asked.logs.retain(|RetainedLog { facts, .. }| {
+            read.unsure.get(&facts.topic_partition.topic) != Some(&Unsure::Unknown)
+                && device_of(&facts.log_dir.join(&facts.dir_name)) == device_of(&facts.log_dir)
+        });
+    }
+    Ok(asked)
+}
+
+/// Returns the logs from whose start segments may go, and what is doubtful about them.
+fn offered_logs(
+    context: &Context,
+    args: &CleanupArgs,
+    (look, on): (&Look, &[PathBuf]),
+    read: &HostLogs,
+) -> Result<(Vec<FreeableLog>, Vec<String>), CliError> {
+    let by_retention = wish(args) == CleanupWish::PastRetention;
+    let mut clock = clock_in_doubt(context, read);
+    let mut logs;
+    if by_retention {
+        // No size bounds what a wrong clock takes here.
+        logs = past_retention_logs(context, args, read, clock.is_none())?;
+        clock = clock.map(|why| format!("{why}, and stays where no metadata says who else has it"));
+    } else {
+        logs = freeable_logs(context, &read.host.logs, on);
+        let mut segments = logs.iter().flat_map(|log| &log.segments);
+        clock = clock.filter(|_| segments.any(|of| of.past_retention));
+    }
+    let unsure = |log: &FreeableLog| read.unsure.get(&log.topic_partition.topic).copied();
+    let [presumed, unknown] = [Unsure::Presumed, Unsure::Unknown].map(|how| {
+        let logs = logs.iter().filter(|log| unsure(log) == Some(how));
+        unsure_in_words(
+            how,
+            &logs.map(|log| log.topic_partition.topic.as_str()).collect(),
+        )
+    });
+    logs.retain(|log| unsure(log) != Some(Unsure::Unknown));
+    if let Some(why) = unknown.as_ref().filter(|_| by_retention && logs.is_empty()) {
+        return Err(CliError::refused(why.clone())
+            .hint("--topic-config FILE takes what kafka-topics.sh --describe or kafka-configs.sh --describe prints."));
+    }
+    let may_read = look.presence == Presence::Down || args.beside_broker;
+    let (mut logs, of_mirrors) = with_mirrors(context, look, logs, may_read);
+    for log in &mut logs {
+        if clock.is_some() || unsure(log).is_some() {
+            log.doubt_verdicts();
+        }
+    }
+    let doubts = [unknown, presumed, clock].into_iter().flatten();
+    Ok((logs, doubts.chain(of_mirrors).collect()))
+}
+
+/// Says what becomes of topics whose settings are not known; `None` if there are none.
+fn unsure_in_words(how: Unsure, topics: &BTreeSet<&str>) -> Option<String> {
+    const NAMED: usize = 4;
+    let first: Vec<&str> = topics.iter().copied().take(NAMED).collect();
+    let names = match topics.len() {
+        0 => return None,
+        1..=NAMED => first.join(", "),
+        all => format!("{} and {} more", first.join(", "), all - NAMED),
+    };
+    let then = match how {
+        Unsure::Presumed => {
+            "all that goes counts as good records (class C) until --topic-config FILE names them"
+        }
+        Unsure::Unknown => "nothing goes until --topic-config FILE names them, with cleanup.policy",
+    };
+    Some(format!(
+        "the settings of {names} are not known, and may be to compact or to keep longer: {then}"
+    ))
 }
 
 /// Returns the question what groups have committed, which is answered once: beside a living broker only if krescue is to act
@@ -228,7 +294,8 @@ fn past_retention_logs(
     context: &Context,
     args: &CleanupArgs,
     read: &HostLogs,
-) -> Result<(Vec<FreeableLog>, Option<String>), CliError> {
+    trusts_clock: bool,
+) -> Result<Vec<FreeableLog>, CliError> {
     let topics = args.what.past_retention.as_deref().unwrap_or_default();
     let logs = read.host.logs.iter();
     let topics_here: BTreeSet<&str> = logs
@@ -252,8 +319,7 @@ fn past_retention_logs(
                 .hint("krescue segments lists the topics there are."),
         );
     }
-    let doubt = clock_in_doubt(context, read);
-    let certain = args.what_if.is_none() && doubt.is_none();
+    let certain = args.what_if.is_none() && trusts_clock;
     let wish = args.what_if.unwrap_or_default();
     let logs = read
         .host
@@ -270,7 +336,7 @@ fn past_retention_logs(
             past_retention(&log.facts, &judged, certain)
         })
         .collect();
-    Ok((logs, doubt))
+    Ok(logs)
 }
 
 /// Says why the clock or the data may be wrong: the last write lies far from it.
@@ -282,7 +348,7 @@ fn clock_in_doubt(context: &Context, read: &HostLogs) -> Option<String> {
     let away = away.map_or_else(|| "?".to_owned(), |away| duration(away / 1000));
     Some(format!(
         "the clock lies {away} from the last write in these log dirs: what is past retention by it counts as good records \
-         (class C), and stays where no metadata says who else has it"
+         (class C)"
     ))
 }
 
@@ -370,4 +436,50 @@ fn free_of_cost(row: &VolumeRow) -> Vec<Finding> {
         ));
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::volumes::SpaceFacts;
+    use crate::terms::Timestamp;
+
+    #[test]
+    fn reserved_blocks_and_a_larger_device_are_told_with_the_command_of_their_file_system() {
+        let home = tempfile::tempdir().unwrap();
+        let told = |fs: &str, reserved: u64, device: u64| -> Vec<String> {
+            let mut facts = volume_facts(&[home.path().to_owned()]).remove(0);
+            facts.mount_point = Some(home.path().to_owned());
+            facts.source = Some("/dev/sdb".to_owned());
+            facts.fs_type = Some(fs.to_owned());
+            facts.device_bytes = Some(device << 30);
+            facts.held.clear();
+            facts.space = Some(SpaceFacts {
+                total: 100 << 30,
+                free: 0,
+                free_root: reserved << 30,
+                inodes: None,
+                free_inodes: None,
+            });
+            let report = VolumeReport::of(vec![facts], &[], Timestamp(0), 100);
+            let found = free_of_cost(&report.rows[0]).into_iter();
+            found
+                .map(|of| format!("{}: {}", of.text, of.next))
+                .collect()
+        };
+        let larger = "the device is 50.0 GiB larger than its file system";
+        assert_eq!(
+            told("ext4", 5, 150),
+            [
+                "5.00 GiB are reserved for root and cost nothing: tune2fs -m 0 /dev/sdb".to_owned(),
+                format!("{larger}: resize2fs /dev/sdb")
+            ]
+        );
+        assert_eq!(
+            told("xfs", 5, 150),
+            [format!("{larger}: xfs_growfs {}", home.path().display())]
+        );
+        // A file system's own tables take some of every device.
+        assert!(told("ext4", 0, 102).is_empty());
+    }
 }

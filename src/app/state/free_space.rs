@@ -466,6 +466,7 @@ mod tests {
                 .collect(),
             mirrors: Vec::new(),
             unknown_mirrors: Vec::new(),
+            presumed_past: 0,
         }
     }
 

@@ -67,6 +67,9 @@ pub(in crate::cli) fn cleanup(
     let line = look.run_line(context, "cleanup", Reading::Structure);
     run.with_report(|report| Ok(report.run(&line)?))?;
     let mut asked = cleanup_asked(context, args, &look, &on)?;
+    for (dir, finding) in &asked.findings {
+        run.with_report(|report| Ok(report.finding(dir.as_deref(), None, finding)?))?;
+    }
     let mut cleanup = make_cleanup(&RealStorage, &asked.spec)?;
     if let Some(dir) = shared_quarantine(&asked.spec, &on) {
         if context.settings.quarantine.is_some() || !only_leftovers(&cleanup) {

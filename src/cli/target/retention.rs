@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::unsure::{Unsure, unsure_topics};
 use super::{EffectiveConfig, Presence, topic_settings};
 use crate::cli::{CliError, Context, LivingLogs, Look};
 use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
@@ -78,6 +79,8 @@ pub struct HostLogs {
     pub newest_write: Option<Timestamp>,
     /// Where the topics' settings are from.
     pub settings_source: String,
+    /// The topics whose settings the files here do not say.
+    pub unsure: BTreeMap<String, Unsure>,
     /// Every setting of every topic.
     pub settings: Arc<SettingsTable>,
     /// Where each kind of fact is from, and how old it is.
@@ -198,7 +201,9 @@ pub fn read_living_logs(
             given_up(log, &cleaner)
         })
         .collect();
-    let has_files = topics.image.is_some() || context.settings.topic_config.is_some();
+    let is_named = context.settings.topic_config.is_some();
+    let unsure = unsure_topics(&logs, (&topics, is_named), &config);
+    let has_files = topics.image.is_some() || is_named;
     let is_blind = living.is_none() && !has_files;
     let untold = living.and_then(|living| untold(living, has_files));
     let metadata = topics.image.as_ref().map(|image| image.timestamp);
@@ -231,6 +236,7 @@ pub fn read_living_logs(
             Some(living) => format!("this host's broker, asked at {}", living.at.rfc3339()),
             None => topics.source,
         },
+        unsure,
         settings: Arc::new(config.table()),
         sources: sources(living, reading.checkpoints, metadata),
     })

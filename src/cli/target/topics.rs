@@ -8,9 +8,10 @@ use std::sync::Arc;
 use super::Candidate;
 use super::identity::read_meta;
 use crate::cli::CliError;
-use crate::cluster::{FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
+use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
 use crate::disk::RealStorage;
 use crate::engine::{TopicConfigs, read_metadata_dir, read_node_files};
+use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::LogConfig;
@@ -20,6 +21,28 @@ use crate::settings::{Overrides, Settings, apply_overrides, read_topic_config};
 const MAX_FINDINGS: usize = 5;
 /// The metadata log's dir.
 const METADATA_DIR: &str = "__cluster_metadata-0";
+
+/// What is wrong with a metadata log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum MetadataDamage {
+    /// Single records could not be used.
+    RecordsSkipped,
+    /// A stretch of it is missing or cannot be read.
+    PartLost,
+}
+
+impl MetadataDamage {
+    fn of(folded: &FoldedDir) -> Option<Self> {
+        let is_gap = |of: &FoldFinding| matches!(of, FoldFinding::Gap { .. });
+        // An older snapshot and the log stand in for a damaged snapshot; where they cannot, there is a gap.
+        let mut given_up = folded.given_up.iter();
+        let breaks_off = given_up.any(|(file, _)| PartitionFile::parse(file).is_log());
+        if breaks_off || folded.findings.iter().any(is_gap) {
+            return Some(Self::PartLost);
+        }
+        (!folded.findings.is_empty()).then_some(Self::RecordsSkipped)
+    }
+}
 
 /// What is known of topics.
 #[derive(Debug, Clone, Default)]
@@ -32,6 +55,8 @@ pub struct TopicSettings {
     pub named: BTreeMap<String, Overrides>,
     /// The metadata of this host, where it was read.
     pub image: Option<Arc<MetadataImage>>,
+    /// Why the image may lack settings.
+    pub(super) damage: Option<MetadataDamage>,
     /// What the disk says of the node's quorum and format; `None` without a metadata log.
     pub node: Option<NodeMetadata>,
     /// Whether the dirs are those of a ZooKeeper-mode broker, which keeps no metadata on its disk.
@@ -91,7 +116,7 @@ pub fn topic_settings(
     let folded = dir
         .as_ref()
         .filter(|_| may_read)
-        .and_then(|dir| read_image(dir, &mut topics.findings));
+        .and_then(|dir| read_image(dir, &mut topics));
     topics.node = dir
         .as_ref()
         .map(|dir| node_metadata(candidate, (dir, log_dirs), folded.as_ref()));
@@ -204,7 +229,8 @@ fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> 
 }
 
 /// Folds the metadata log.
-fn read_image(dir: &Path, findings: &mut Vec<Finding>) -> Option<FoldedDir> {
+fn read_image(dir: &Path, topics: &mut TopicSettings) -> Option<FoldedDir> {
+    let findings = &mut topics.findings;
     let finding = |text: String| {
         Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text)
             .next("Name the topics' settings with --topic-config FILE.")
@@ -226,11 +252,13 @@ fn read_image(dir: &Path, findings: &mut Vec<Finding>) -> Option<FoldedDir> {
                 let text = format!("{}: {more} more records could not be used", dir.display());
                 findings.push(finding(text));
             }
+            topics.damage = MetadataDamage::of(&folded);
             Some(folded)
         }
         Ok(None) => None,
         Err(error) => {
             findings.push(finding(error.sentence()));
+            topics.damage = Some(MetadataDamage::PartLost);
             None
         }
     }

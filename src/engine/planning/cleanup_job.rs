@@ -110,10 +110,18 @@ pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<MadeCle
     for path in &spec.log_dirs {
         dirs.push(CleanupDir::read(storage, path)?);
     }
+    // What lies behind a mount or a link frees nothing of the volume that is to become free.
+    let mut elsewhere = BTreeSet::new();
+    if let CleanupWish::Free(_) = spec.wish {
+        for dir in dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path)) {
+            elsewhere.extend(dir.on_other_devices(storage)?);
+        }
+    }
     let leftovers: Vec<Leftover> = dirs
         .iter()
         .filter(|dir| spec.on.contains(&dir.facts.path))
         .flat_map(|dir| dir.leftovers(storage, spec))
+        .filter(|of| !elsewhere.contains(&of.log_dir.join(&of.dir_name)))
         .filter(|of| {
             let key = (of.log_dir.clone(), of.dir_name.clone(), of.kind);
             spec.only.as_ref().is_none_or(|only| only.contains(&key))
@@ -130,6 +138,7 @@ pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<MadeCle
         .iter()
         .filter(|log| spec.on.contains(&log.log_dir))
         .filter(|log| !in_the_way.contains(&(log.log_dir.clone(), log.dir_name.clone())))
+        .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
         .map(|log| with_evidence(spec, log))
         .collect();
     let chosen = plan_cleanup(spec.wish, &leftovers, &logs);
@@ -148,7 +157,7 @@ pub fn make_cleanup(storage: &dyn Storage, spec: &CleanupSpec) -> Result<MadeCle
         GroupCommits::unasked()
     };
     let meant = dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path));
-    let partitions = meant.flat_map(CleanupDir::partitions).collect();
+    let partitions = meant.flat_map(|dir| dir.partitions(&elsewhere)).collect();
     let choice = Choice {
         leftovers: &leftovers,
         logs: &logs,
@@ -229,8 +238,18 @@ impl CleanupDir {
         Ok(Self { facts, logs })
     }
 
-    fn partitions(&self) -> impl Iterator<Item = PartitionBytes> {
-        self.logs.iter().filter_map(|log| {
+    /// Returns its dirs that lie on another device than itself.
+    fn on_other_devices(&self, storage: &dyn Storage) -> Result<Vec<PathBuf>, EngineError> {
+        let device = storage.stat(&self.facts.path)?.device;
+        let is_elsewhere = |dir: &PathBuf| storage.stat(dir).is_ok_and(|of| of.device != device);
+        let dirs = self.logs.iter().map(|log| self.facts.path.join(&log.name));
+        Ok(dirs.filter(is_elsewhere).collect())
+    }
+
+    fn partitions(&self, elsewhere: &BTreeSet<PathBuf>) -> impl Iterator<Item = PartitionBytes> {
+        let is_here =
+            move |log: &&CleanupLog| !elsewhere.contains(&self.facts.path.join(&log.name));
+        self.logs.iter().filter(is_here).filter_map(|log| {
             let DirName::Normal(partition) = &log.parsed else {
                 return None;
             };
@@ -358,12 +377,12 @@ impl CleanupDir {
 }
 
 /// Returns a log without the records that may lie nowhere else: where nothing says who is in sync, only what retention
-/// deletes anyway may go.
+/// deletes anyway, or is presumed to, may go.
 fn with_evidence(spec: &CleanupSpec, log: &FreeableLog) -> FreeableLog {
     let mut log = log.clone();
     if (spec.replicas)(&log.topic_partition).is_none() {
         let past = log.segments.iter().take_while(|of| of.past_retention);
-        let count = past.count();
+        let count = past.count().max(log.presumed_past);
         log.segments.truncate(count);
     }
     log
@@ -416,6 +435,7 @@ mod tests {
                 }],
                 mirrors: vec![],
                 unknown_mirrors: vec![],
+                presumed_past: 0,
             }],
             kafka_version: KafkaVersion::new(4, 4, 0),
             version_source: String::new(),

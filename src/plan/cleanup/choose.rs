@@ -206,6 +206,7 @@ mod tests {
             segments: segments.collect(),
             mirrors: Vec::new(),
             unknown_mirrors: Vec::new(),
+            presumed_past: 0,
         }
     }
 

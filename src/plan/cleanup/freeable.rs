@@ -84,5 +84,6 @@ fn log_of(facts: &LogFacts, segments: Vec<FreeableSegment>) -> Option<FreeableLo
         segments,
         mirrors: Vec::new(),
         unknown_mirrors: Vec::new(),
+        presumed_past: 0,
     })
 }

@@ -87,6 +87,8 @@ pub struct FreeableLog {
     pub mirrors: Vec<MirrorCopy>,
     /// Why it is not known whether others have it, a sentence each.
     pub unknown_mirrors: Vec<String>,
+    /// How many of its oldest segments are past retention only by settings or a clock that may be wrong.
+    pub presumed_past: usize,
 }
 
 /// How far a mirror has copied a log.
@@ -111,6 +113,14 @@ impl MirrorCopy {
 }
 
 impl FreeableLog {
+    /// Counts what is past retention as good records, as the verdicts may be wrong; it is still offered.
+    pub fn doubt_verdicts(&mut self) {
+        for segment in self.segments.iter_mut().take_while(|of| of.past_retention) {
+            segment.past_retention = false;
+            self.presumed_past += 1;
+        }
+    }
+
     /// Names the mirrors, and why others are `unknown`: what one of them is not known to have counts as good records, also
     /// where retention deletes it.
     #[must_use]

@@ -4,6 +4,7 @@ mod acting;
 mod asking;
 mod bad_input;
 mod cleaning;
+mod cleanup_doubts;
 mod confirm;
 mod deciding;
 mod fleet;
@@ -16,7 +17,7 @@ mod preflight;
 mod refusals;
 mod segments;
 mod shapes;
-mod stopping;
+pub(crate) mod stopping;
 mod stored_flags;
 mod truncating;
 mod undoing;
@@ -24,7 +25,7 @@ mod untouched;
 mod usage;
 mod verify;
 mod volumes;
-mod watch;
+pub(crate) mod watch;
 
 /// Compares with `tests/snapshots`, where all snapshots are.
 fn assert_snapshot(name: &str, text: &str) {

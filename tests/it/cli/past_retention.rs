@@ -139,7 +139,7 @@ fn topics_that_are_named_go_alone_and_one_that_is_not_there_is_refused() {
 }
 
 #[test]
-fn a_clock_that_is_far_from_the_last_write_makes_it_class_c() {
+fn a_clock_that_is_far_from_the_last_write_takes_no_more_than_a_size_without_metadata() {
     let tree = tree();
     let written = std::fs::metadata(tree.path("topics")).unwrap();
     let old = written.modified().unwrap() - Duration::from_hours(2);
@@ -153,6 +153,19 @@ fn a_clock_that_is_far_from_the_last_write_makes_it_class_c() {
     assert_eq!(ran.summary()["class"], json!(null));
     let said = cleanup(&tree, &[]).out;
     assert!(said.contains("the clock lies 2 h"), "{said}");
+    let free = [
+        "cleanup",
+        "--free",
+        "1KiB",
+        "--on",
+        "d1",
+        "--quarantine",
+        "none",
+        "--json",
+    ];
+    let ran = run(&tree.path("."), &[&NAMED[..], &free].concat()).exits(3);
+    assert_eq!(ran.summary()["class"], "C");
+    assert_eq!(ran.kind("partition")[0]["lost_bytes"], SEGMENT);
 }
 
 #[test]
@@ -211,7 +224,7 @@ fn what_went_comes_back_from_a_quarantine_and_without_one_the_undo_says_why_not(
     assert_eq!(contents(&tree.path("d1")), after);
 }
 
-fn walk(dir: &std::path::Path) -> Vec<std::path::PathBuf> {
+pub(super) fn walk(dir: &std::path::Path) -> Vec<std::path::PathBuf> {
     let mut paths = Vec::new();
     for entry in std::fs::read_dir(dir).unwrap() {
         let path = entry.unwrap().path();

@@ -292,7 +292,9 @@ fn each_kind_of_retention_and_cleanup_has_its_fields() {
         "--quarantine",
         "none",
     ];
-    let cleanup = look(&free);
+    // Which lines there are depends on the age of the records.
+    let now = demo.now.0.to_string();
+    let cleanup = look(&[&free[..], &["--now", &now]].concat());
     let relocation = look(&["move", some, "--to", dirs[1]]);
     let shown =
         |name: &str, ran: &Ran| format!("# {name}\n{}\n", shapes(std::slice::from_ref(ran)));

@@ -201,6 +201,7 @@ fn log(name: &str, past: i64, all: i64) -> FreeableLog {
             .collect(),
         mirrors: vec![],
         unknown_mirrors: vec![],
+        presumed_past: 0,
     }
 }
 

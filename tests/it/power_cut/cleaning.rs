@@ -100,6 +100,7 @@ impl Host {
             segments,
             mirrors: Vec::new(),
             unknown_mirrors: Vec::new(),
+            presumed_past: 0,
         })
     }
 

@@ -1,0 +1,185 @@
+//! `cleanup` where something is not as it seems: settings that are not known, a clock, a mount, an open file.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::time::{Duration, SystemTime};
+
+use tempfile::TempDir;
+
+use super::past_retention::walk;
+use crate::support::apply::copy_tree;
+use crate::support::fixture::Tree;
+use crate::support::lock::hold_lock;
+use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::{Ran, run};
+
+const METADATA: &str = "data1/__cluster_metadata-0";
+const PAST: &str = "--past-retention";
+const FREE: &str = "--free 1GiB --on data1";
+/// A time at which all records of the demo are past a week's retention.
+const NOW: Duration = Duration::from_secs(2_000_000_000);
+
+/// A crashed broker whose files were written `hours` before [`NOW`].
+fn crashed(hours: u64) -> TempDir {
+    let home = tempfile::tempdir().unwrap();
+    krescue::demo::write_crashed(home.path()).unwrap();
+    let written = SystemTime::UNIX_EPOCH + NOW - Duration::from_hours(hours);
+    for path in walk(home.path()) {
+        fs::File::open(path).unwrap().set_modified(written).unwrap();
+    }
+    home
+}
+
+fn cleanup(home: &Path, words: &str) -> Ran {
+    let line = format!("--kafka-version 4.4.0 cleanup {words} --quarantine none --json");
+    run(home, &line.split(' ').collect::<Vec<_>>())
+}
+
+fn plan(home: &TempDir, words: &str) -> Ran {
+    let now = NOW.as_millis();
+    cleanup(
+        home.path(),
+        &format!("{words} --log-dirs data1,data2 --now {now}"),
+    )
+}
+
+/// Returns the logs whose heads go, with the bytes that count as lost.
+fn cut(ran: &Ran) -> BTreeMap<String, u64> {
+    let findings = ran.kind("finding").into_iter();
+    findings
+        .filter(|line| line["code"] == "log_start_moves")
+        .map(|line| {
+            (
+                line["partition"].as_str().unwrap().to_owned(),
+                line["lost_bytes"].as_u64().unwrap(),
+            )
+        })
+        .collect()
+}
+
+#[test]
+fn a_clock_that_is_far_from_the_last_write_makes_it_class_c() {
+    for (hours, class) in [(0, "B"), (2, "C")] {
+        let home = crashed(hours);
+        for words in [PAST, "--free 1MiB --on data1"] {
+            let ran = plan(&home, words).exits(3);
+            assert_eq!(ran.summary()["class"], class, "{words}");
+            assert!(cut(&ran).values().all(|lost| (*lost > 0) == (hours > 0)));
+            assert_eq!(ran.out.contains("the clock lies 2 h"), hours > 0);
+        }
+    }
+}
+
+#[test]
+fn without_metadata_all_that_goes_is_a_loss_and_what_looks_compacted_stays() {
+    let home = crashed(0);
+    fs::remove_dir_all(home.path().join(METADATA)).unwrap();
+    let is_compacted = |log: &String| {
+        ["__", "users", "sessions"]
+            .iter()
+            .any(|of| log.starts_with(of))
+    };
+    for words in [PAST, FREE] {
+        let ran = plan(&home, words).exits(3);
+        assert_eq!(ran.summary()["class"], "C");
+        assert_eq!(ran.finding("topic_config_unknown")["severity"], "warning");
+        let cut = cut(&ran);
+        assert!(!cut.keys().any(is_compacted), "{cut:?}");
+        assert!(cut.values().all(|lost| *lost > 0), "{cut:?}");
+        assert!(ran.out.contains("sessions, users are not known"));
+    }
+    // Only its policy makes such a topic known.
+    let topics = "users cleanup.policy=delete\nsessions retention.ms=1\n";
+    fs::write(home.path().join("topics"), topics).unwrap();
+    let ran = plan(&home, "--past-retention --topic-config topics").exits(3);
+    assert_eq!(ran.summary()["class"], "B");
+    let compacted: Vec<_> = cut(&ran).into_keys().filter(is_compacted).collect();
+    assert_eq!(compacted, ["users-0"]);
+}
+
+#[test]
+fn a_damaged_metadata_log_lets_nothing_pass_as_harmless() {
+    let home = crashed(0);
+    let log = home.path().join(METADATA).join("00000000000000000000.log");
+    let mut bytes = fs::read(&log).unwrap();
+    // Behind the topics' records: what was set later is not known.
+    *bytes.last_mut().unwrap() ^= 1;
+    fs::write(&log, &bytes).unwrap();
+    let ran = plan(&home, PAST).exits(3);
+    assert!(cut(&ran)["orders-0"] > 0);
+    assert!(ran.out.contains("all that goes counts as good records"));
+    // Before them: nothing is.
+    bytes[400] ^= 1;
+    fs::write(&log, &bytes).unwrap();
+    let ran = plan(&home, PAST).exits(4);
+    assert!(ran.err.contains("--topic-config"), "{}", ran.err);
+    assert_eq!(cut(&plan(&home, FREE).exits(3)), BTreeMap::new());
+}
+
+#[test]
+fn the_limits_of_the_broker_alone_can_be_applied_and_a_value_that_kafka_refuses_cannot() {
+    let tree = Tree::t4();
+    tree.write("d1/.kafka_cleanshutdown", "");
+    tree.write("server.properties", "log.retention.hours=1\n");
+    tree.write("topics", "t retention.ms=forever\n");
+    let words = "--past-retention --config server.properties --log-dirs d1 --apply --yes-to-all";
+    cleanup(&tree.path("."), &format!("{words} --topic-config topics")).exits(4);
+    assert!(tree.t0(0, "log").exists());
+    let ran = cleanup(&tree.path("."), words).exits(0);
+    assert_eq!(ran.summary()["class"], "C");
+    assert!(!tree.t0(2000, "log").exists() && tree.t0(3000, "log").exists());
+}
+
+#[test]
+fn what_lies_behind_a_mount_in_a_log_dir_frees_nothing_of_its_volume() {
+    if !inside() {
+        return;
+    }
+    let home = crashed(0);
+    let (log, aside) = (
+        home.path().join("data1/orders-1"),
+        home.path().join("aside"),
+    );
+    fs::write(log.join("00000000000000000007.log.deleted"), [7; 5000]).unwrap();
+    let freed = |words: &str| {
+        let lines = plan(&home, words).exits(3).kind("partition").into_iter();
+        let lines = lines.filter(|line| line["dir_name"] == "orders-1");
+        lines
+            .filter_map(|line| line["freed_bytes"].as_u64())
+            .sum::<u64>()
+    };
+    assert!(freed(FREE) > 0);
+    fs::rename(&log, &aside).unwrap();
+    mount_tmpfs(&log, "size=64m");
+    copy_tree(&aside.join("."), &log);
+    assert_eq!(freed(FREE), 0);
+    assert!(freed(PAST) > 0);
+    let ran = run(home.path(), &["--log-dirs", "data1", "volumes", "--json"]);
+    let mut warnings = ran.kind("finding");
+    warnings.retain(|line| line["text"].as_str().unwrap().contains("behind a mount"));
+    assert_eq!(warnings.len(), 1, "{}", ran.out);
+    assert_eq!(warnings[0]["file"], "orders-1");
+}
+
+#[test]
+fn beside_a_broker_a_dir_in_which_a_file_is_open_is_refused() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    mount_tmpfs(&tree.path("d2"), "size=1m");
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "u-0", 1);
+    let leftover = "d2/u-0/00000000000000000007.log.deleted";
+    tree.write(leftover, [7; 5000]);
+    let _lock = hold_lock(&tree.path("d1"));
+    let words = "--free 1KiB --on d2 --log-dirs d1,d2 --beside-broker --apply --yes-to-all";
+    let open = fs::File::open(tree.path("d2/u-0/00000000000000000000.log")).unwrap();
+    let ran = cleanup(&tree.path("."), words).exits(4);
+    assert!(ran.err.contains("0.log open or mapped"), "{}", ran.err);
+    assert!(tree.path(leftover).exists());
+    drop(open);
+    cleanup(&tree.path("."), words).exits(0);
+    assert!(!tree.path(leftover).exists());
+}
