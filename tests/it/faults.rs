@@ -9,7 +9,7 @@ use krescue::engine::{JobOutcome, MadePlan, PlanSpec, PlanStore, plan_here};
 use krescue::plan::retention::{HighWatermark, TimeSource};
 use krescue::plan::{HandOver, OnLoss};
 use krescue::terms::{KafkaVersion, Timestamp};
-use nix::libc::{EACCES, EINTR, EIO, EMFILE, ENOSPC, EROFS};
+use nix::libc::{EACCES, EINTR, EIO, EMFILE, ENOENT, ENOSPC, EROFS};
 
 use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::faults::{Call, Fault, FaultyStorage};
@@ -382,4 +382,47 @@ fn an_io_error_under_retention_is_a_finding_and_no_verdict_by_a_guess() {
         reading.findings[0].1.code,
         krescue::log::FindingCode::LogDir
     );
+}
+
+#[test]
+fn what_a_living_broker_deletes_while_it_is_listed_is_no_finding() {
+    let tree = Tree::t4();
+    tree.add_partition("d1", "u-0", 2);
+    let storage = FaultyStorage::new(|call| {
+        let gone = [
+            "u-0",
+            "t-0/00000000000000000000.timeindex",
+            "t-0/00000000000000000000.log",
+        ];
+        if gone.iter().any(|name| call.path.ends_with(name)) {
+            Fault::Fails(ENOENT)
+        } else {
+            Fault::None
+        }
+    });
+    let dirs = [tree.path("d1")];
+    let usage = krescue::engine::survey_all(&storage, &dirs, Timestamp(0))
+        .remove(0)
+        .unwrap();
+    assert!(usage.is_whole && usage.logs.iter().all(|log| log.error.is_none()));
+    assert_eq!(usage.logs.iter().map(|log| log.segments).sum::<u64>(), 4);
+    let unreadable = |beside| {
+        let spec = krescue::engine::RetentionSpec {
+            log_dirs: dirs.to_vec(),
+            selection: None,
+            beside,
+            is_sole_in_sync: Arc::new(|_| true),
+            is_compacted: Arc::new(|_| false),
+            threads: None,
+        };
+        let read = krescue::engine::read_retention(&storage, &spec, &|| true).unwrap();
+        assert_eq!(read.logs.len(), 1);
+        let of_dir = read.findings.iter().map(|(_, finding)| finding);
+        let mut all = of_dir.chain(&read.logs[0].findings);
+        all.any(|of| of.code == krescue::log::FindingCode::Unreadable)
+    };
+    assert!(!unreadable(krescue::engine::Beside::LiveBroker {
+        bytes_per_second: None
+    }));
+    assert!(unreadable(krescue::engine::Beside::Nobody));
 }

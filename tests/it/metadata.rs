@@ -292,6 +292,55 @@ fn a_log_that_begins_behind_the_snapshot_is_a_gap_and_one_of_an_older_epoch_is_l
     );
 }
 
+const LOG: &str = "00000000000000000000.log";
+
+fn fold_log(bytes: &[u8]) -> FoldedDir {
+    fold(&Files::from([(LOG.to_owned(), bytes.to_vec())]), None)
+}
+
+#[test]
+fn a_torn_log_ends_at_its_last_whole_batch_and_a_corrupt_one_says_so() {
+    for node in nodes() {
+        let mut bytes = node.dir[LOG].clone();
+        let middle = (0..20).fold(0, |at, _| at + first_batch(&bytes[at..]));
+        let before = fold_log(&bytes[..middle]).image;
+        assert_ne!(before, fold_log(&bytes).image);
+        for more in [5, 30, 65] {
+            let torn = fold_log(&bytes[..middle + more]);
+            assert_eq!(torn.image, before);
+            assert_eq!(torn.given_up, []);
+        }
+        bytes[middle + 65] ^= 1;
+        let corrupt = fold_log(&bytes);
+        assert_eq!(corrupt.image, before);
+        assert_eq!(corrupt.given_up[0].0, LOG);
+    }
+}
+
+#[test]
+fn a_record_of_a_newer_kafka_is_skipped_with_what_may_be_missing() {
+    // The end of a batch of one NoOpRecord: the value's length, frame 1, type 20, version 0, no tags; no headers.
+    const NO_OP: [u8; 6] = [8, 1, 20, 0, 0, 0];
+    let whole = nodes().pop().unwrap().dir.remove(LOG).unwrap();
+    let mut batch = 0..first_batch(&whole);
+    while !whole[batch.clone()].ends_with(&NO_OP) {
+        batch = batch.end..batch.end + first_batch(&whole[batch.end..]);
+    }
+    // A type that there is not, and a ConfigRecord of a later version.
+    for kind in [[120, 0], [4, 99]] {
+        let mut bytes = whole.clone();
+        bytes[batch.end - 4..batch.end - 2].copy_from_slice(&kind);
+        let crc = crc32c::crc32c(&bytes[batch.start + 21..batch.end]);
+        bytes[batch.start + 17..batch.start + 21].copy_from_slice(&crc.to_be_bytes());
+        let folded = fold_log(&bytes);
+        assert_eq!(folded.image, fold_log(&whole).image);
+        let [finding @ FoldFinding::UnknownRecord { .. }] = folded.findings.as_slice() else {
+            panic!("{:?}", folded.findings)
+        };
+        assert!(finding.to_string().contains("may be missing"));
+    }
+}
+
 fn first_batch(bytes: &[u8]) -> usize {
     12 + usize::try_from(u32::from_be_bytes(bytes[8..12].try_into().unwrap())).unwrap()
 }

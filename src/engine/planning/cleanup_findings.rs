@@ -83,3 +83,34 @@ pub(super) fn unfinished_finding() -> Finding {
     Finding::new(FindingCode::SwapIncomplete, Severity::Warning, text)
         .next("Recover the log first (recover --partition), then clean up.")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::EvidenceSource;
+
+    #[test]
+    fn a_cut_head_spreads_to_the_other_replicas_or_was_the_last_copy() {
+        let told = |isr: &[i32]| {
+            let evidence = ReplicaEvidence {
+                broker: Some(1),
+                isr: isr.to_vec(),
+                leader: Some(2),
+                as_of: Timestamp(0),
+                source: EvidenceSource::Disk,
+                ends: vec![],
+            };
+            head_finding(&evidence, Timestamp(90_000), DeletionCost::Records)
+        };
+        let spreads = told(&[1, 2]);
+        assert_eq!(spreads.code, FindingCode::OtherReplicas);
+        for words in ["90 s ago", "once this broker leads", "delete the same"] {
+            assert!(spreads.text.contains(words), "{}", spreads.text);
+        }
+        let alone = told(&[1]);
+        assert_eq!(
+            (alone.code, alone.severity),
+            (FindingCode::LastInSyncCopy, Severity::Loss)
+        );
+    }
+}

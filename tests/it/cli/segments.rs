@@ -221,3 +221,32 @@ fn every_setting_of_a_topic_is_a_line_with_the_levels_behind_it() {
         "{text}"
     );
 }
+
+#[test]
+fn a_hanging_transaction_and_the_peak_of_a_size_limit_are_told_of_a_real_broker() {
+    let home = tempfile::tempdir().unwrap();
+    krescue::demo::write_crashed(home.path()).unwrap();
+    std::fs::write(
+        home.path().join("topics"),
+        "orders retention.bytes=1048576\n",
+    )
+    .unwrap();
+    for (partition, words) in [
+        (
+            "sessions-0",
+            "HELD by open transaction of producer 8 since 501",
+        ),
+        (
+            "orders-1",
+            "1.00 MiB x 3 partitions x RF 1 = 3.00 MiB; at its peak 3.20 MiB, and up to 192 KiB wait as .deleted",
+        ),
+    ] {
+        let named = ["--log-dirs", "data1,data2", "--topic-config", "topics"];
+        let said = run(
+            home.path(),
+            &[&named[..], &["segments", partition]].concat(),
+        )
+        .out;
+        assert!(said.contains(words), "{said}");
+    }
+}

@@ -6,7 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::namespace::{inside, mount, mount_tmpfs};
 use crate::support::program::{Ran, run};
 use crate::support::volumes::remount_tmpfs;
 
@@ -307,4 +307,65 @@ fn a_segment_that_is_missing_from_a_log_is_told_where_no_broker_runs() {
     );
     let _lock = crate::support::lock::hold_lock(&tree.path("d1"));
     assert!(!look().codes().contains(&"segment_missing".to_owned()));
+}
+
+#[test]
+fn a_log_file_without_all_its_blocks_is_told() {
+    let tree = Tree::t4();
+    let holes = || {
+        let ran = run(&tree.path("."), &["--log-dirs", "d1", "volumes", "--json"]);
+        let mut findings = ran.kind("finding").into_iter();
+        findings.find(|line| line["text"].as_str().unwrap().contains("have no block"))
+    };
+    assert_eq!(holes(), None);
+    let log = std::fs::File::options()
+        .write(true)
+        .open(tree.t0(3000, "log"));
+    log.unwrap().set_len(4 << 20).unwrap();
+    assert_eq!(holes().unwrap()["file"], "t-0");
+}
+
+#[test]
+fn a_dir_is_cordoned_by_the_configuration() {
+    let tree = Tree::t4();
+    tree.add_log_dir("d2", 2);
+    let [d1, d2] = ["d1", "d2"].map(|dir| tree.path(dir).display().to_string());
+    for (value, first) in [(d2.as_str(), "online"), ("*", "cordoned")] {
+        tree.write(
+            "server.properties",
+            format!("log.dirs={d1},{d2}\ncordoned.log.dirs={value}\n"),
+        );
+        let ran = run(
+            &tree.path("."),
+            &["--config", "server.properties", "volumes", "--json"],
+        );
+        assert_eq!(volume(&ran, "d1")["state"], first);
+        assert_eq!(volume(&ran, "d2")["state"], "cordoned");
+    }
+}
+
+#[test]
+fn two_bind_mounts_of_one_volume_share_its_space() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    mount_tmpfs(&tree.path("v"), "size=4m");
+    for (name, number) in [("b1", 1), ("b2", 2)] {
+        let source = format!("v/{name}");
+        tree.add_log_dir(&source, number);
+        std::fs::create_dir(tree.path(name)).unwrap();
+        mount(
+            &["--bind", tree.path(&source).to_str().unwrap()],
+            &tree.path(name),
+        );
+    }
+    let ran = run(
+        &tree.path("."),
+        &["--log-dirs", "d1,b1,b2", "volumes", "--json"],
+    );
+    let (first, second) = (volume(&ran, "b1"), volume(&ran, "b2"));
+    assert_eq!(first["shares_with"], Value::Null);
+    assert_eq!(second["shares_with"], first["dir"]);
+    assert_eq!(second["total"], 4 << 20);
 }
