@@ -123,16 +123,18 @@ impl Host<'_> {
         let serves = |partition: &usize| !full.join(format!("t-{partition}")).is_dir();
         let (healthy, lost): (Vec<usize>, Vec<usize>) = (0..PARTITIONS).partition(serves);
         assert!(!healthy.is_empty() && !lost.is_empty());
-        // Whatever the append comes to: it may lie in the log although the client hears of an error.
+        // Whatever the append comes to: it may lie in the log although the client hears of an error. Should it
+        // not arrive, the next checkpoint of high watermarks fails the dir.
         let _ = self
             .shell
-            .try_run(&format!("produce-one t {} 3 10000", lost[0]));
+            .try_run(&format!("attempt t {} 3 10000", lost[0]));
         let limit = Instant::now() + PATIENCE;
-        let is_given_up = || {
-            let free = !matches!(look_at_lock(&full), Ok(LockState::Held { .. }));
-            free && users_in(std::slice::from_ref(&full)).is_empty()
-        };
-        while !is_given_up() {
+        // Each collection costs the start of a JVM, and none helps before the dir is given up.
+        while matches!(look_at_lock(&full), Ok(LockState::Held { .. })) {
+            assert!(Instant::now() < limit, "the full dir is still served");
+            std::thread::sleep(Duration::from_millis(50));
+        }
+        while !users_in(std::slice::from_ref(&full)).is_empty() {
             let users = || users_in(std::slice::from_ref(&full));
             assert!(Instant::now() < limit, "{:?}", users());
             // An index that failed stays mapped until the JVM's next collection.

@@ -14,7 +14,7 @@ use krescue::terms::TopicPartition;
 
 use crate::loading::work_folder;
 use crate::support::admin::Admin;
-use crate::support::broker::Broker;
+use crate::support::broker::{Broker, free_ports};
 use crate::support::config_text::{as_text, source_number};
 use crate::support::kafka::Kafka;
 use crate::support::source::SETTINGS;
@@ -115,8 +115,35 @@ fn image_and_answer(version: &str) {
         "{version}: {compared} settings of {TOPICS} topics, {} partitions and their places: no difference",
         ours.len()
     );
+    if version == "4.4.0" {
+        let image = image_of_a_plain_broker(&kafka, &broker);
+        assert_eq!(compare_settings(&configs, &image, &text), compared);
+        assert_eq!(partitions_of(&image), partitions);
+        assert_eq!(places_of(&image, &folder), places);
+    }
     broker.kill();
     fs::remove_dir_all(&folder).unwrap();
+}
+
+/// Lets a node that is no controller join, kills it, and returns the image on its disk: it serves only once it has caught up.
+fn image_of_a_plain_broker(kafka: &Arc<Kafka>, controller: &Broker) -> MetadataImage {
+    let folder = controller.folder().join("plain");
+    let listener = format!("PLAINTEXT://127.0.0.1:{}", free_ports(1)[0]);
+    // Of two lines with one key the later counts.
+    let settings = format!(
+        "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@127.0.0.1:{}\n\
+         listeners={listener}\nadvertised.listeners={listener}",
+        controller.seat.ports().1
+    );
+    let mut plain = Broker::create(Arc::clone(kafka), &folder, &[&settings]);
+    plain.start();
+    plain.kill();
+    let dir = folder.join("data1/__cluster_metadata-0");
+    let folded = read_metadata_dir(&RealStorage, &dir, None)
+        .unwrap()
+        .unwrap();
+    assert_eq!(folded.findings, []);
+    folded.image
 }
 
 /// Compares every setting and its source; returns how many.

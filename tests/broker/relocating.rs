@@ -32,6 +32,11 @@ fn a_broker_serves_what_was_moved_and_what_was_left_3_9_1() {
 }
 
 #[test]
+fn a_broker_serves_what_was_moved_and_what_was_left_4_0_2() {
+    moved_and_cleaned("4.0.2");
+}
+
+#[test]
 fn a_broker_serves_what_was_moved_and_what_was_left_4_4_0() {
     moved_and_cleaned("4.4.0");
 }
@@ -90,6 +95,37 @@ fn start_of(answer: &Answer, topic: &str) -> i64 {
     start
 }
 
+/// Returns the key of a topic's segment size, and how many times larger all sizes must be for six records to fill the smallest
+/// segment that it takes.
+fn segment_key_and_scale(kafka: &Kafka) -> (&'static str, u32) {
+    if kafka.knows_segment_key() {
+        (kafka.segment_key(), 1)
+    } else {
+        ("segment.bytes", 16)
+    }
+}
+
+/// Appends ten segments of six records.
+fn produce(shell: &mut Admin, kafka: &Kafka, topic: &str) {
+    let (_, scale) = segment_key_and_scale(kafka);
+    shell.run(&format!("produce {topic} 0 60 {}", 10_000 * scale));
+}
+
+/// Makes the topics, each with a group that has read ten of its records.
+fn create_topics(shell: &mut Admin, kafka: &Kafka) {
+    let (key, scale) = segment_key_and_scale(kafka);
+    let by_size = format!("retention.bytes={}", 150_000 * scale);
+    for (topic, more) in [
+        ("oldest", "retention.ms=-1"),
+        ("past", by_size.as_str()),
+        ("moved", "retention.ms=-1"),
+    ] {
+        shell.run(&format!("create {topic} 1 {key}={} {more}", 65_536 * scale));
+        produce(shell, kafka, topic);
+        assert_eq!(shell.run(&format!("consume readers {topic} 10")), "0 9");
+    }
+}
+
 fn moved_and_cleaned(version: &str) {
     let kafka = Kafka::resolve(version);
     let folder = work_folder(&format!("relocating-{version}"));
@@ -99,17 +135,7 @@ fn moved_and_cleaned(version: &str) {
     let mut broker = Broker::create(Arc::clone(&kafka), &node, &settings);
     broker.start();
     let mut shell = Admin::start(&kafka, &broker.bootstrap());
-    let key = kafka.segment_key();
-    for (topic, more) in [
-        ("oldest", "retention.ms=-1"),
-        ("past", "retention.bytes=150000"),
-        ("moved", "retention.ms=-1"),
-    ] {
-        shell.run(&format!("create {topic} 1 {key}=65536 {more}"));
-        shell.run(&format!("produce {topic} 0 60 10000"));
-        let read = shell.run(&format!("consume readers {topic} 10"));
-        assert_eq!(read, "0 9");
-    }
+    create_topics(&mut shell, &kafka);
     let mut command = kafka.attached("256m", "GoOn");
     let death = folder.join("death");
     command.arg(broker.bootstrap()).arg(&death);
@@ -136,14 +162,8 @@ fn moved_and_cleaned(version: &str) {
     let past = start_of(&past, "past");
     assert!((20..60).contains(&past), "{past}");
     let (on, _) = place(&node, "oldest-0");
-    let words = [
-        "cleanup",
-        "--free",
-        "150KiB",
-        "--quarantine",
-        "none",
-        "--on",
-    ];
+    let size = format!("{}KiB", 150 * segment_key_and_scale(&kafka).1);
+    let words = ["cleanup", "--free", &size, "--quarantine", "none", "--on"];
     let freed = done(
         &node,
         version,
@@ -222,7 +242,7 @@ fn cleaned_once_more(
     kafka: &Arc<Kafka>,
     node: &Path,
 ) -> i64 {
-    shell.run("produce past 0 60 10000");
+    produce(shell, kafka, "past");
     broker.stop();
     let twin = node.with_extension("twin");
     fs::create_dir(&twin).unwrap();

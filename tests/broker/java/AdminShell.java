@@ -117,6 +117,21 @@ public final class AdminShell {
                     .mapToLong(dir -> dir.replicaInfos().size()).sum();
                 return "" + held;
             }
+            // attempt TOPIC PARTITION COUNT SIZE: gives up soon, where a producer tries a failed log dir for two minutes
+            case "attempt" -> {
+                Properties properties = new Properties();
+                properties.put("bootstrap.servers", bootstrap);
+                properties.put("acks", "1");
+                properties.put("enable.idempotence", "false");
+                ByteArraySerializer bytes = new ByteArraySerializer();
+                KafkaProducer<byte[], byte[]> hasty = new KafkaProducer<>(properties, bytes, bytes);
+                byte[] value = new byte[Integer.parseInt(words[4])];
+                for (int number = 0; number < Integer.parseInt(words[3]); number++) {
+                    hasty.send(new ProducerRecord<>(words[1], Integer.valueOf(words[2]), null, value));
+                }
+                hasty.close(Duration.ofSeconds(3));
+                return "";
+            }
             // produce TOPIC PARTITION COUNT SIZE; produce-one waits for the leader alone
             case "produce", "produce-one" -> {
                 KafkaProducer<byte[], byte[]> producer = words[0].equals("produce") ? this.producer : careless;
