@@ -20,6 +20,9 @@ pub struct PreflightArgs {
     /// What a stop would cost, rather than a start: how long it takes, who falls below min.insync.replicas
     #[arg(long, conflicts_with_all = ["fix", "apply", "failed"])]
     pub stop: bool,
+    /// How long the stop may take until the broker is killed, where no unit says so: terminationGracePeriodSeconds, docker stop -t
+    #[arg(long, value_name = "SECONDS", requires = "stop")]
+    pub grace: Option<u64>,
     /// What was on this log dir, which failed: what has no other copy, what to do before and after the boot
     #[arg(long, value_name = "DIR", conflicts_with_all = ["fix", "apply"])]
     pub failed: Option<PathBuf>,

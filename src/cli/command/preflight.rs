@@ -16,7 +16,8 @@ use crate::engine::{MadePlan, PlanStore, Reading};
 use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{
-    AtBoot, BootFacts, FixInputs, Problem, check_failed, check_stop, plan_fixes,
+    AtBoot, BootFacts, FixInputs, Grace, Problem, check_failed, check_stop, failed_verdict,
+    plan_fixes, stop_verdict,
 };
 use crate::plan::{PlanAct, RecoveryPlan};
 
@@ -61,7 +62,7 @@ pub(in crate::cli) fn preflight(
         check_down(&look)?;
     }
     if args.stop {
-        return stop(&mut run, &look);
+        return stop(&mut run, &look, args.grace);
     }
     if let Some(dir) = &args.failed {
         return failed(&mut run, &look, dir);
@@ -107,19 +108,17 @@ pub(in crate::cli) fn preflight(
 }
 
 /// Says what a stop costs.
-fn stop(run: &mut PlanRun<'_>, look: &Look) -> Result<Exit, CliError> {
+fn stop(run: &mut PlanRun<'_>, look: &Look, grace: Option<u64>) -> Result<Exit, CliError> {
     let facts = boot_facts(run.context, look, Ports::Leave);
-    let stop = stop_facts(look);
+    let mut stop = stop_facts(look);
+    if let Some(seconds) = grace {
+        let source = "--grace".to_owned();
+        stop.grace = Grace::Seconds { seconds, source };
+    }
     let line = look.run_line(run.context, "preflight", Reading::Structure);
     run.with_report(|report| Ok(report.run(&line)?))?;
     let problems = check_stop(&facts, &stop);
-    end(run, &problems, |counts| match counts {
-        [0, 0, 0] => "SAFE TO STOP".to_owned(),
-        [0, 0, warnings] => format!("it can be stopped; {warnings} warnings"),
-        [fatal, loss, _] => {
-            format!("DO NOT STOP: {fatal} problems, {loss} topics would be offline")
-        }
-    })
+    end(run, &problems, &stop_verdict(&facts, &problems))
 }
 
 /// Says what was on a log dir that failed, and what to do.
@@ -139,32 +138,20 @@ fn failed(run: &mut PlanRun<'_>, look: &Look, dir: &Path) -> Result<Exit, CliErr
     })?;
     let line = look.run_line(run.context, "preflight", Reading::Structure);
     run.with_report(|report| Ok(report.run(&line)?))?;
-    end(run, &problems, |[_, loss, _]| match loss {
-        0 => "every partition of it has another replica in sync".to_owned(),
-        loss => format!("{loss} partitions of it have no other replica in sync: save them first"),
-    })
+    end(run, &problems, &failed_verdict(&facts, &known))
 }
 
-/// Prints problems and what they amount to: fatal ones, losses, warnings.
-fn end(
-    run: &mut PlanRun<'_>,
-    problems: &[Problem],
-    words: impl FnOnce([usize; 3]) -> String,
-) -> Result<Exit, CliError> {
+/// Prints problems and what they amount to.
+fn end(run: &mut PlanRun<'_>, problems: &[Problem], verdict: &str) -> Result<Exit, CliError> {
     run.with_report(|report| {
         for problem in problems {
             report.problem(problem)?;
         }
         Ok(())
     })?;
-    let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(|severity| {
-        let of_it = problems
-            .iter()
-            .filter(|problem| problem.finding.severity == severity);
-        of_it.count()
-    });
-    run.note(&words(counts))?;
-    let exit = if counts == [0, 0, 0] {
+    run.note(verdict)?;
+    let is_routine = |problem: &Problem| problem.finding.severity == Severity::Routine;
+    let exit = if problems.iter().all(is_routine) {
         Exit::Ok
     } else {
         Exit::Findings

@@ -30,7 +30,7 @@ pub struct BootRates {
 }
 
 /// What real brokers did: 1.4 to 1.8 GB/s a thread, 10 ms and three syncs a log; the disk is a guess until it is measured.
-pub(super) const ASSUMED: BootRates = BootRates {
+pub const ASSUMED: BootRates = BootRates {
     thread: 1.4e9,
     disk: 400e6,
     per_log: 0.02,

@@ -12,7 +12,7 @@ use crate::terms::{KafkaVersion, TopicPartition, Uuid};
 
 /// Bytes a second at which replicas are fetched again, assumed.
 const FETCH_RATE: u64 = 100_000_000;
-/// Up to here leaders of a failed dir are created anew in another one.
+/// Up to here leaders of a failed dir are always created anew in another one; 4.4.0 does it where the dir fails in a boot.
 const RECREATES_BELOW: KafkaVersion = KafkaVersion::new(4, 1, 0);
 
 /// What lay on a dir.
@@ -84,18 +84,43 @@ pub fn check_failed(facts: &BootFacts, path: &Path) -> Result<Vec<Problem>, Stri
     Ok(problems)
 }
 
+/// Returns whether the partitions of a failed dir have other copies, a sentence.
+pub fn failed_verdict(facts: &BootFacts, path: &Path) -> String {
+    let failed = facts.dirs.iter().find(|dir| dir.path == path);
+    let known = failed.zip(facts.config.node_id);
+    let Some(lost) = known.and_then(|(failed, node)| on_dir(facts, failed, node)) else {
+        return "NOT KNOWN what was on it: it may hold the only copy of partitions, so keep the disk".to_owned();
+    };
+    match lost.iter().filter(|lost| lost.in_sync.is_empty()).count() {
+        0 => "every partition of it has another replica in sync".to_owned(),
+        alone => format!("{alone} partitions of it have no other replica in sync: save them first"),
+    }
+}
+
 fn on_dir(facts: &BootFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<Lost>> {
     let image = facts.image.as_ref()?;
     let id = failed_id(facts, failed, node)?;
+    let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
+    let elsewhere: BTreeSet<&str> = others
+        .flat_map(LogDirFacts::logs)
+        .map(|log| log.dir_name.as_str())
+        .collect();
     let mut all = Vec::new();
     for (name, topic) in image.topics() {
         for (number, partition) in &topic.partitions {
-            let at = partition.replicas.iter().position(|id| *id == node);
-            if at.and_then(|at| partition.directories.get(at)) != Some(&id) {
+            let Some(at) = partition.replicas.iter().position(|id| *id == node) else {
                 continue;
-            }
+            };
             let partition_of = TopicPartition::new(name, *number);
             let dir_name = partition_of.to_string();
+            let was_here = match partition.directories.get(at) {
+                Some(assigned) if !is_reserved(*assigned) => *assigned == id,
+                // Where the metadata names no dir, what no other dir has was on this one.
+                _ => !elsewhere.contains(dir_name.as_str()),
+            };
+            if !was_here {
+                continue;
+            }
             all.push(Lost {
                 bytes: failed
                     .partitions
@@ -129,9 +154,10 @@ fn tell_lost(facts: &BootFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> 
     let (alone, shared): (Vec<&Lost>, Vec<&Lost>) =
         lost.iter().partition(|lost| lost.in_sync.is_empty());
     for lost in &alone {
-        let bytes = lost
-            .bytes
-            .map_or_else(|| "? bytes".to_owned(), |bytes| format!("{bytes} bytes"));
+        let bytes = lost.bytes.map_or_else(
+            || "its size cannot be read".to_owned(),
+            |bytes| format!("{bytes} bytes"),
+        );
         problems.push(
             Problem::new(
                 FindingCode::FailedDisk,
@@ -154,7 +180,11 @@ fn tell_lost(facts: &BootFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> 
             bytes / FETCH_RATE / 60 + 1,
             FETCH_RATE / 1_000_000
         ),
-        None => "? bytes".to_owned(),
+        None => format!(
+            "about 1 min for each {} GB; their sizes cannot be read here, the others tell them: {}",
+            FETCH_RATE * 60 / 1_000_000_000,
+            sizes_command(&shared)
+        ),
     };
     let as_of = facts
         .image
@@ -175,6 +205,20 @@ fn tell_lost(facts: &BootFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> 
         .dir(&failed.path),
     );
     problems
+}
+
+/// Returns the command that asks the brokers in sync how large their copies are.
+fn sizes_command(shared: &[&Lost]) -> String {
+    let peers: BTreeSet<i32> = shared
+        .iter()
+        .flat_map(|lost| &lost.in_sync)
+        .copied()
+        .collect();
+    let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
+    format!(
+        "kafka-log-dirs.sh --bootstrap-server HOST:PORT --describe --broker-list {}",
+        peers.join(",")
+    )
 }
 
 /// Takes the dir out of the configuration, before the boot: the line.
@@ -237,14 +281,16 @@ fn replacement(facts: &BootFacts, failed: &LogDirFacts) -> Problem {
         ))
 }
 
-/// What a 3.9 or 4.0 broker did meanwhile, and what comes of it when the old disk returns.
+/// What the broker did meanwhile, and what comes of it when the old disk returns.
 fn created_anew(facts: &BootFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) -> Option<Problem> {
-    if facts.version >= RECREATES_BELOW {
-        return None;
-    }
+    let creates = if facts.version < RECREATES_BELOW {
+        "creates"
+    } else {
+        "may create"
+    };
     let alone = lost?.iter().filter(|lost| lost.in_sync.is_empty()).count();
     let text = format!(
-        "Kafka {} creates leaders of a failed dir anew and empty in another log dir ({alone} partitions without another \
+        "Kafka {} {creates} leaders of a failed dir anew and empty in another log dir ({alone} partitions without another \
          replica): once the old disk is back, the boot dies of \"Duplicate log directories\"",
         facts.version
     );
@@ -257,4 +303,55 @@ fn created_anew(facts: &BootFacts, failed: &LogDirFacts, lost: Option<&[Lost]>) 
                  empty, and --fix sets it aside",
             ),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::super::facts::SmallFile;
+    use super::super::testing::{facts, log, log_dir};
+    use super::*;
+    use crate::cluster::image_of;
+
+    /// `t-0` of 27 GB lies on `/a`, a sole copy on `/b`; the metadata names no dirs.
+    fn broker(isr: Vec<i32>) -> BootFacts {
+        let mut failed = log_dir("/a", false, vec![log("t-0", 0, &[27_000_000_000])]);
+        let meta = "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\ndirectory.id=yfNGtVMURdq3XsgDPNkbNA\n";
+        failed.meta = SmallFile::Bytes(meta.into());
+        let mut facts = facts(vec![
+            failed,
+            log_dir("/b", false, vec![log("u-0", 0, &[1])]),
+        ]);
+        facts.config.node_id = Some(1);
+        facts.image = Some(Arc::new(image_of(&[("t", isr), ("u", vec![1])])));
+        facts
+    }
+
+    #[test]
+    fn what_is_fetched_again_is_told_with_its_time_or_with_who_knows_its_size() {
+        let told = |facts: &BootFacts| {
+            check_failed(facts, Path::new("/a"))
+                .unwrap()
+                .remove(0)
+                .finding
+                .text
+        };
+        let mut facts = broker(vec![1, 2, 3]);
+        let text = told(&facts);
+        assert!(
+            text.contains("27000000000 bytes, about 5 min at 100 MB/s"),
+            "{text}"
+        );
+        facts.dirs[0].partitions.clear();
+        let text = told(&facts);
+        assert!(text.contains("--describe --broker-list 2,3"), "{text}");
+    }
+
+    #[test]
+    fn a_sole_copy_counts_though_the_metadata_names_no_dir_for_it() {
+        let verdict = |isr| failed_verdict(&broker(isr), Path::new("/a"));
+        assert!(verdict(vec![1]).starts_with("1 partitions of it have no other"));
+        assert!(verdict(vec![1, 2]).starts_with("every partition"));
+    }
 }

@@ -27,15 +27,15 @@ mod testing;
 mod twice;
 mod volumes;
 
-pub use boot_time::{BootRates, BootTime, DirReads, boot_time, dir_reads};
+pub use boot_time::{ASSUMED, BootRates, BootTime, DirReads, boot_time, dir_reads};
 pub use facts::{
     Access, BootFacts, BootUser, CheckpointFacts, ConfigFacts, ControllerFacts, DirState,
     EntryFacts, ExpectedMount, HostFacts, Limit, LockFacts, LogDirFacts, MetadataKept,
     PartitionFacts, PortFacts, SegmentFacts, SmallFile, VolumeFacts, VolumeKept,
 };
-pub use failed::check_failed;
+pub use failed::{check_failed, failed_verdict};
 pub use fixes::{FixInputs, plan_fixes};
 pub use leader_epochs::needs_log_epochs;
 pub use problem::{AtBoot, Fix, Problem, Rule};
 pub use rules::{RULES, check_boot};
-pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds};
+pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verdict};

@@ -304,3 +304,50 @@ fn clock(facts: &BootFacts) -> Option<Problem> {
             .next("set the clock before the start: chronyc tracking, timedatectl")
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::{facts, log, log_dir};
+    use super::*;
+    use crate::terms::Timestamp;
+
+    fn told(facts: &BootFacts) -> Vec<String> {
+        let problems = leftovers(facts).into_iter();
+        problems.map(|problem| problem.finding.text).collect()
+    }
+
+    #[test]
+    fn leftover_dirs_are_summed_by_kind() {
+        let left =
+            |partition, kind, bytes| log(&format!("t-{partition}.{:032x}-{kind}", 7), 0, &[bytes]);
+        let logs = vec![
+            log("t-0", 0, &[1000]),
+            left(1, "delete", 1),
+            left(2, "delete", 2),
+            left(3, "stray", 4),
+            left(4, "future", 8),
+        ];
+        let told = told(&facts(vec![log_dir("/a", true, logs)]));
+        let sums: Vec<_> = told
+            .iter()
+            .filter_map(|text| text.split(':').next())
+            .collect();
+        assert_eq!(
+            sums,
+            [
+                "2 -delete dirs, 3 bytes",
+                "1 -stray dirs, 4 bytes",
+                "1 -future dirs, 8 bytes"
+            ]
+        );
+    }
+
+    #[test]
+    fn a_clock_more_than_an_hour_behind_the_files_is_told() {
+        let mut facts = facts(vec![log_dir("/a", true, vec![log("t-0", 0, &[1])])]);
+        facts.host.clock = Some(Timestamp(-3_600_000));
+        assert_eq!(told(&facts), [""; 0]);
+        facts.host.clock = Some(Timestamp(-7_200_000));
+        assert!(told(&facts)[0].contains("120 minutes after this host's clock"));
+    }
+}

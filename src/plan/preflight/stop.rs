@@ -88,6 +88,30 @@ pub fn check_stop(facts: &BootFacts, stop: &StopFacts) -> Vec<Problem> {
     problems
 }
 
+/// Returns what the problems of [`check_stop`] amount to, a sentence.
+pub fn stop_verdict(facts: &BootFacts, problems: &[Problem]) -> String {
+    let findings = || problems.iter().map(|problem| &problem.finding);
+    let counts = [Severity::Fatal, Severity::Loss, Severity::Warning]
+        .map(|severity| findings().filter(|of| of.severity == severity).count());
+    let below = findings()
+        .filter(|of| of.code == FindingCode::BelowMinIsr)
+        .count();
+    match counts {
+        [0, 0, 0] => "SAFE TO STOP".to_owned(),
+        [0, 0, _] if facts.image.is_none() || facts.config.node_id.is_none() => {
+            "NOT KNOWN whether other replicas are in sync: ask the cluster before the stop"
+                .to_owned()
+        }
+        [0, 0, _] if below > 0 => format!(
+            "DO NOT STOP YET: {below} topics would fall below min.insync.replicas and refuse writes with acks=all"
+        ),
+        [0, 0, warnings] => format!("it can be stopped; {warnings} warnings"),
+        [fatal, loss, _] => {
+            format!("DO NOT STOP: {fatal} problems, {loss} topics would be offline")
+        }
+    }
+}
+
 fn told(code: FindingCode, severity: Severity, text: String) -> Problem {
     Problem::new(code, AtBoot::Nothing, text).severity(severity)
 }
@@ -131,7 +155,7 @@ fn grace(facts: &BootFacts, stop: &StopFacts) -> Vec<Problem> {
             );
             problems.push(
                 told(FindingCode::StopTooSlow, Severity::Warning, text).next(format!(
-                    "docker stop -t {wanted}; terminationGracePeriodSeconds: {wanted}"
+                    "docker stop -t {wanted}; terminationGracePeriodSeconds: {wanted}; say what it is with --grace SECONDS"
                 )),
             );
         }
@@ -536,5 +560,23 @@ mod tests {
         );
         let down = check_stop(&facts, &StopFacts::default());
         assert_eq!(of(&down, FindingCode::CrashCost), []);
+    }
+
+    #[test]
+    fn only_enough_others_in_sync_make_a_stop_safe() {
+        let verdict = |isr: Option<Vec<i32>>| {
+            let mut facts = two_dirs();
+            facts.config.node_id = Some(1);
+            facts.image = isr.map(|isr| Arc::new(image_of(&[("t", isr)])));
+            let stop = StopFacts {
+                min_isr: Some(2),
+                ..with_grace(300)
+            };
+            stop_verdict(&facts, &check_stop(&facts, &stop))
+        };
+        assert_eq!(verdict(Some(vec![1, 2, 3])), "SAFE TO STOP");
+        assert!(verdict(Some(vec![1, 2])).starts_with("DO NOT STOP YET: 1 topics"));
+        assert!(verdict(Some(vec![1])).starts_with("DO NOT STOP:"));
+        assert!(verdict(None).starts_with("NOT KNOWN"));
     }
 }

@@ -230,3 +230,43 @@ pub(super) fn advice(facts: &BootFacts) -> Vec<Problem> {
     }
     problems
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::facts::VolumeFacts;
+    use super::super::testing::{facts, log_dir};
+    use super::*;
+
+    #[test]
+    fn mount_options_that_make_a_crash_dearer_are_named() {
+        for (options, kept, wanted) in [
+            ("rw,async,dirsync,barrier=1", VolumeKept::Disk, vec![]),
+            ("rw,barrier=0", VolumeKept::Disk, vec!["with nobarrier"]),
+            (
+                "sync,data=writeback",
+                VolumeKept::Disk,
+                vec!["with data=writeback", "with sync"],
+            ),
+            ("rw", VolumeKept::Elsewhere, vec!["locks and renames"]),
+        ] {
+            let mut dir = log_dir("/a", true, Vec::new());
+            dir.volume = Some(VolumeFacts {
+                device: 1,
+                mount_point: "/a".into(),
+                fs_type: String::new(),
+                options: options.to_owned(),
+                read_only: false,
+                kept,
+                available: 0,
+                free: 0,
+                block: 4096,
+                free_inodes: None,
+            });
+            let told = advice(&facts(vec![dir]));
+            assert_eq!(told.len(), wanted.len(), "{options}");
+            for (problem, word) in told.iter().zip(wanted) {
+                assert!(problem.finding.text.contains(word), "{problem:?}");
+            }
+        }
+    }
+}

@@ -5,10 +5,11 @@ use std::path::Path;
 
 use krescue::demo::write_crashed;
 
+use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{Ran, run};
 
 /// The demo's log dirs with the configuration of their broker.
-fn broker(folder: &Path, more: &str) {
+pub(crate) fn broker(folder: &Path, more: &str) {
     write_crashed(folder).unwrap();
     let dirs: Vec<String> = ["data1", "data2"]
         .iter()
@@ -125,9 +126,12 @@ fn a_failed_disk_is_walked_through_with_the_sole_copies_first() {
         line["text"]
             .as_str()
             .unwrap()
-            .contains("Duplicate log directories")
+            .contains("may create leaders of a failed dir anew")
     });
-    assert!(!again, "4.4.0 does not");
+    assert!(
+        again,
+        "a real 4.4.0 does where the dir fails while it loads"
+    );
     // The disk is gone as a whole: its id is the one that no other dir has.
     fs::remove_dir_all(tmp.path().join("data2")).unwrap();
     let ran = preflight(tmp.path(), "4.4.0", &["--failed", &dir]).exits(3);
@@ -138,4 +142,65 @@ fn a_failed_disk_is_walked_through_with_the_sole_copies_first() {
         .count();
     assert_eq!(alone, on_disk);
     preflight(tmp.path(), "4.4.0", &["--failed", "/elsewhere"]).exits(2);
+}
+
+/// Returns the last line of a preflight in words, which ends with `exit`.
+#[track_caller]
+fn verdict(folder: &Path, more: &[&str], exit: i32) -> String {
+    let words = ["--config", "server.properties", "preflight"];
+    let ran = run(folder, &[&words, more].concat()).exits(exit);
+    ran.out.lines().last().unwrap().to_owned()
+}
+
+#[test]
+fn a_failed_disk_that_took_the_metadata_log_with_it_gets_no_all_clear() {
+    let tmp = tempfile::tempdir().unwrap();
+    broker(tmp.path(), "");
+    fs::remove_dir_all(tmp.path().join("data1")).unwrap();
+    let told = verdict(tmp.path(), &["--failed", "data1"], 3);
+    assert!(told.contains("NOT KNOWN what was on it"), "{told}");
+}
+
+/// Makes `kafka.service` a unit of this namespace; it starts the broker of `folder`.
+pub(crate) fn install_unit(folder: &Path, more: &str) {
+    mount_tmpfs(Path::new("/run"), "");
+    fs::create_dir_all("/run/systemd/system").unwrap();
+    let home = folder.display();
+    let start = format!("{home}/bin/kafka-server-start.sh {home}/server.properties");
+    let unit = format!("[Service]\nExecStart={start}\n{more}");
+    fs::write("/run/systemd/system/kafka.service", unit).unwrap();
+}
+
+#[test]
+fn the_grace_and_the_signal_of_a_unit_decide_whether_a_stop_is_safe() {
+    if !inside() {
+        return;
+    }
+    let tmp = tempfile::tempdir().unwrap();
+    let home = tmp.path();
+    // No partition hangs on this node.
+    broker(home, "node.id=2\n");
+    for (setting, named) in [
+        (
+            "TimeoutStopSec=2",
+            "killed after 2 s (TimeoutStopSec= in /run",
+        ),
+        ("KillSignal=SIGKILL", "SIGKILL (KillSignal= in /run"),
+    ] {
+        install_unit(home, setting);
+        let found = preflight(home, "4.4.0", &["--stop"]).finding("stop_too_slow");
+        assert!(found["text"].as_str().unwrap().contains(named), "{found}");
+        assert!(verdict(home, &["--stop"], 3).contains("DO NOT STOP"));
+    }
+    install_unit(home, "TimeoutStopSec=1h");
+    assert!(verdict(home, &["--stop"], 0).contains("SAFE TO STOP"));
+}
+
+#[test]
+fn a_grace_that_is_named_decides_whether_a_stop_is_safe() {
+    let tmp = tempfile::tempdir().unwrap();
+    broker(tmp.path(), "node.id=2\n");
+    let told = |grace, exit| verdict(tmp.path(), &["--stop", "--grace", grace], exit);
+    assert!(told("2", 3).contains("DO NOT STOP"));
+    assert!(told("3600", 0).contains("SAFE TO STOP"));
 }
