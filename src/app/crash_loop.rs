@@ -1,17 +1,28 @@
 //! Whether boots fail one after the other, who will end the present one, and what is shorter: to wait or to recover offline.
 
-use crate::observe::server_log::BootPhase;
+use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::observe::{Attempt, BootReport, History, Span};
+use crate::plan::preflight::ASSUMED;
 use crate::terms::Timestamp;
 
 use super::text;
 
 /// How much longer than a boot a limit is to be.
 const MARGIN: u64 = 2;
-/// What a stop, and a boot that has nothing to read, take together at least, in seconds.
+/// What a stop, and a boot that has nothing to read, are assumed to take together, in seconds.
 const RESTART_S: u64 = 60;
 /// How far the ends of killed boots may lie apart and still be one limit, in percent.
 const ALIKE: i64 = 25;
+/// What is to be raised where the kernel kills.
+const MORE_MEMORY: &str =
+    "the memory limit (MemoryMax=, resources.limits.memory), or lower the heap (KAFKA_HEAP_OPTS)";
+/// Bytes a second that the disk of a log dir is assumed to give.
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a whole, positive constant"
+)]
+const DISK_RATE: u64 = ASSUMED.disk as u64;
 
 /// What is known of the present boot.
 #[derive(Debug, Clone, Copy)]
@@ -24,10 +35,19 @@ pub struct Prospect<'a> {
     pub now: Timestamp,
     /// How long the boot still takes; `None` if nobody knows.
     pub left: Option<Span>,
-    /// Bytes that it reads in all.
-    pub bytes_total: Option<u64>,
-    /// Bytes a second at which krescue reads batches here, else those that the rest of the boot is expected to go at.
-    pub rate: Option<u64>,
+    /// How many seconds krescue takes to read what this boot reads, and how that is known.
+    pub offline: Option<(u64, Basis)>,
+}
+
+/// What the time of an offline recovery rests on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// krescue has read batches here.
+    Measured,
+    /// It is at least as fast as the broker.
+    BrokerPace,
+    /// The broker hangs on processors, so krescue is taken to go as fast as a usual disk.
+    UsualDisk,
 }
 
 /// What follows.
@@ -37,6 +57,8 @@ pub struct Foresight {
     pub crash_loop: Option<String>,
     /// Who ends this boot before it is done, and when.
     pub killed: Option<Kill>,
+    /// Who may end it, and when, where nobody knows how long it still takes.
+    pub limit: Option<Kill>,
     /// What to do, a sentence.
     pub advice: Option<String>,
 }
@@ -56,6 +78,7 @@ pub struct Kill {
 pub fn foresee(prospect: &Prospect<'_>) -> Foresight {
     let mut foresight = Foresight {
         killed: kill(prospect),
+        limit: possible_kill(prospect),
         ..Foresight::default()
     };
     foresight.crash_loop = crash_loop(prospect, foresight.killed.as_ref());
@@ -66,14 +89,7 @@ pub fn foresee(prospect: &Prospect<'_>) -> Foresight {
 /// Judges the boot of a report; `rate` is that at which krescue reads batches here, if it was measured.
 pub fn foresee_report(look: &BootReport, history: &History, rate: Option<u64>) -> Foresight {
     let loading = look.phase <= BootPhase::Loading;
-    // krescue is at least as fast as the broker will be over what is left.
-    let of_boot = || {
-        let progress = look.progress?;
-        let left = progress.bytes_total.saturating_sub(progress.bytes_done);
-        let seconds = u64::try_from(progress.left?.likely_ms / 1000).ok()?;
-        left.checked_div(seconds)
-    };
-    foresee(&Prospect {
+    let mut foresight = foresee(&Prospect {
         history,
         began: look.began,
         now: look.at,
@@ -81,29 +97,69 @@ pub fn foresee_report(look: &BootReport, history: &History, rate: Option<u64>) -
             .progress
             .and_then(|progress| progress.left)
             .filter(|_| loading),
-        bytes_total: look.progress.map(|progress| progress.bytes_total),
-        rate: rate.or_else(of_boot),
+        offline: offline(look, rate),
+    });
+    foresight.limit.take_if(|_| !loading);
+    foresight
+}
+
+/// Returns the crash loop of a broker that is down, as a sentence; `None` if there is none.
+pub fn while_down(history: &History) -> Option<String> {
+    let failed = &history.failed;
+    (failed.len() >= 2).then(|| {
+        format!(
+            "CRASH LOOP: {} boots in a row, {}",
+            failed.len(),
+            ends(failed)
+        )
+    })
+}
+
+/// Returns how many seconds krescue takes for all that a boot reads. A broker that waits for its disks is not beaten.
+fn offline(look: &BootReport, rate: Option<u64>) -> Option<(u64, Basis)> {
+    let progress = look.progress?;
+    if let Some(rate) = rate {
+        return Some((progress.bytes_total.checked_div(rate)?, Basis::Measured));
+    }
+    let left = progress.bytes_total.saturating_sub(progress.bytes_done);
+    let seconds = u64::try_from(progress.left?.likely_ms / 1000).ok()?;
+    let as_broker = progress
+        .bytes_total
+        .checked_div(left.checked_div(seconds)?)?;
+    let dirs = look.dirs.iter().filter_map(|dir| dir.progress);
+    let by_disk = dirs.map(|dir| dir.bytes_total / DISK_RATE).max()?;
+    Some(if progress.on_processor && by_disk < as_broker {
+        (by_disk, Basis::UsualDisk)
+    } else {
+        (as_broker, Basis::BrokerPace)
     })
 }
 
 /// Returns the limit that this boot will not keep at its present rate.
 fn kill(prospect: &Prospect<'_>) -> Option<Kill> {
     let began = prospect.began?;
-    let left = prospect.left?;
-    let needs = prospect
-        .now
-        .0
-        .saturating_sub(began.0)
-        .saturating_add(left.likely_ms);
-    let (limit, who, setting) = limit(prospect)?;
-    let limit_ms = i64::try_from(limit).ok()?;
-    if needs <= limit_ms {
-        return None;
-    }
-    let minutes = u64::try_from(needs)
-        .ok()?
-        .saturating_mul(MARGIN)
-        .div_ceil(60_000);
+    let age = prospect.now.0.saturating_sub(began.0);
+    let needs = u64::try_from(age.saturating_add(prospect.left?.likely_ms)).ok()?;
+    let limit = limit(prospect.history, 2).filter(|(ms, ..)| *ms < needs)?;
+    Some(kill_by(limit, began, needs))
+}
+
+/// Returns the limit that lies ahead of a boot whose end is not known. One boot before is enough: a pod keeps no more.
+fn possible_kill(prospect: &Prospect<'_>) -> Option<Kill> {
+    let began = prospect.began.filter(|_| prospect.left.is_none())?;
+    let limit = limit(prospect.history, 1)?;
+    // How far the last boot came in its time is all that tells what a whole one needs.
+    let needs = prospect.history.failed.last().and_then(|last| {
+        let lasted = u64::try_from(last.lasted_ms?).ok()?;
+        lasted.saturating_mul(100).checked_div(last.share()?)
+    });
+    let needs = needs.unwrap_or(0).max(limit.0);
+    Some(kill_by(limit, began, needs)).filter(|kill| kill.at > prospect.now)
+}
+
+/// Returns what a limit does to a boot that `needs` so many ms.
+fn kill_by((ms, who, setting): Limit<'_>, began: Timestamp, needs: u64) -> Kill {
+    let minutes = needs.saturating_mul(MARGIN).div_ceil(60_000);
     let raise = match setting {
         Setting::Unit(unit, key) => format!(
             "systemctl edit {unit}: [Service] {key}={minutes}min, then systemctl daemon-reload; it counts from the next start on"
@@ -112,57 +168,75 @@ fn kill(prospect: &Prospect<'_>) -> Option<Kill> {
             "the probe's budget to {minutes} min: startupProbe with periodSeconds: 10 and failureThreshold: {}",
             minutes * 6
         ),
-        Setting::Unknown => format!("whatever ends the broker, to more than {minutes} min"),
+        Setting::Memory => MORE_MEMORY.to_owned(),
+        Setting::Unknown => format!(
+            "whatever ends the broker (a pod's startupProbe, a unit's TimeoutStartSec), to more than {minutes} min"
+        ),
     };
-    Some(Kill {
-        at: Timestamp(began.0.saturating_add(limit_ms)),
+    Kill {
+        at: Timestamp(began.0.saturating_add_unsigned(ms)),
         who,
         raise,
-    })
+    }
 }
 
 /// What can be raised.
 enum Setting<'a> {
     Unit(&'a str, &'static str),
     Probe,
+    Memory,
     Unknown,
 }
 
-/// Returns the limit of a boot in ms, what sets it, and where: the unit's, else the age at which boots before were ended.
-fn limit<'a>(prospect: &Prospect<'a>) -> Option<(u64, String, Setting<'a>)> {
-    let supervision = &prospect.history.supervision;
+/// The limit of a boot in ms, what sets it, and where.
+type Limit<'a> = (u64, String, Setting<'a>);
+
+/// Says whether boots ended without a word, and the cgroup or the kernel tells of kills for memory that account for them.
+fn lacks_memory(history: &History) -> bool {
+    let supervision = &history.supervision;
+    let silent = history
+        .failed
+        .iter()
+        .filter(|of| of.end == BootEnd::Killed)
+        .count();
+    let in_cgroup = supervision.cgroup.as_ref().and_then(|of| of.oom_kills);
+    silent > 0 && (in_cgroup > Some(0) || supervision.kills.len() >= silent)
+}
+
+/// Returns the unit's limit, else the age at which the boots before were ended, if they are `at_least` so many.
+fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
+    let supervision = &history.supervision;
     if let Some(unit) = &supervision.unit
         && let Some((ms, key)) = unit.deadline()
     {
         let who = format!("{key}={} of {}", text::duration(ms / 1000), unit.name);
         return Some((ms, who, Setting::Unit(&unit.name, key)));
     }
-    let ends = prospect
-        .history
-        .failed
-        .iter()
-        .filter(|attempt| attempt.was_killed());
+    let ends = history.failed.iter().filter(|attempt| attempt.was_killed());
     let ages: Vec<i64> = ends.filter_map(|attempt| attempt.lasted_ms).collect();
     let (least, most) = (*ages.iter().min()?, *ages.iter().max()?);
-    let alike = ages.len() >= 2 && (most - least) * 100 <= most * ALIKE;
+    let alike = ages.len() >= at_least && (most - least) * 100 <= most * ALIKE;
     if !alike {
         return None;
     }
     let ms = u64::try_from(most).ok()?;
     let age = text::duration(ms / 1000);
-    Some(if supervision.in_pod {
-        let who = format!(
-            "a probe, which ended the {} boots before at about {age}",
-            ages.len()
-        );
-        (ms, who, Setting::Probe)
+    let (who, setting) = if lacks_memory(history) {
+        ("lack of memory, which", Setting::Memory)
+    } else if supervision.in_pod {
+        ("a probe, which", Setting::Probe)
     } else {
-        let who = format!(
-            "whatever ended the {} boots before at about {age}",
-            ages.len()
-        );
-        (ms, who, Setting::Unknown)
-    })
+        ("whatever", Setting::Unknown)
+    };
+    let boots = match ages.len() {
+        1 => "boot".to_owned(),
+        more => format!("{more} boots"),
+    };
+    Some((
+        ms,
+        format!("{who} ended the {boots} before at about {age}"),
+        setting,
+    ))
 }
 
 fn crash_loop(prospect: &Prospect<'_>, kill: Option<&Kill>) -> Option<String> {
@@ -250,13 +324,35 @@ fn ordinal(number: usize) -> String {
     }
 }
 
-/// Compares what is left of this boot with a stop, an offline recovery and a boot that reads nothing.
+/// Returns what to do, with what was assumed for it.
 fn advice(prospect: &Prospect<'_>, kill: Option<&Kill>) -> Option<String> {
+    if lacks_memory(prospect.history) {
+        return Some(format!(
+            "memory: the kernel has killed for it, and more time does not help; raise {MORE_MEMORY}"
+        ));
+    }
+    let ways = shorter_way(prospect, kill)?;
+    let pace = match prospect.offline {
+        None => return Some(ways),
+        Some((_, Basis::Measured)) => String::new(),
+        Some((_, Basis::BrokerPace)) => "the broker's own pace, ".to_owned(),
+        Some((_, Basis::UsualDisk)) => format!(
+            "{} MB/s a log dir, as the broker waits for processors and not for disks; ",
+            DISK_RATE / 1_000_000
+        ),
+    };
+    let restart = text::duration(RESTART_S);
+    Some(format!(
+        "{ways} (assumed: {pace}{restart} to stop and start)"
+    ))
+}
+
+/// Compares what is left of this boot with a stop, an offline recovery and a boot that reads nothing.
+fn shorter_way(prospect: &Prospect<'_>, kill: Option<&Kill>) -> Option<String> {
     let left = u64::try_from(prospect.left?.likely_ms).ok()?.div_ceil(1000);
     let offline = prospect
-        .bytes_total
-        .zip(prospect.rate.filter(|rate| *rate > 0))
-        .map(|(bytes, rate)| bytes / rate + RESTART_S);
+        .offline
+        .map(|(seconds, _)| seconds.saturating_add(RESTART_S));
     let offline_text = offline.map_or_else(
         || "an unknown time".to_owned(),
         |s| format!("about {}", text::duration(s)),
@@ -282,7 +378,7 @@ fn advice(prospect: &Prospect<'_>, kill: Option<&Kill>) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::observe::server_log::{BootEnd, LineTime};
+    use crate::observe::server_log::LineTime;
     use crate::observe::{Cgroup, Supervision, UnitLimits};
 
     const MIN: i64 = 60_000;
@@ -323,8 +419,7 @@ mod tests {
                 likely_ms: left_min * MIN,
                 most_ms: left_min * MIN,
             }),
-            bytes_total: Some(600 << 30),
-            rate: Some(1 << 30),
+            offline: Some((600, Basis::Measured)),
         }
     }
 
@@ -406,7 +501,7 @@ mod tests {
     #[test]
     fn the_shorter_way_is_advised() {
         let history = History::default();
-        // 600 GiB at 1 GiB/s: 11 min with the restart.
+        // 11 min with the restart.
         let long = foresee(&prospect(&history, 90)).advice.unwrap();
         assert!(
             long.starts_with(
@@ -417,8 +512,29 @@ mod tests {
         let short = foresee(&prospect(&history, 5)).advice.unwrap();
         assert!(
             short.starts_with("wait: 5 min are left")
-                && short.ends_with("stopping throws all progress away"),
+                && short.ends_with(
+                    "stopping throws all progress away (assumed: 1 min to stop and start)"
+                ),
             "{short}"
         );
+    }
+
+    #[test]
+    fn kills_for_memory_are_not_blamed_on_a_probe() {
+        let mut history = killed_twice();
+        history.supervision.in_pod = true;
+        history.supervision.cgroup = Some(Cgroup {
+            oom_kills: Some(2),
+            ..Cgroup::default()
+        });
+        let seen = foresee(&prospect(&history, 29));
+        let kill = seen.killed.unwrap();
+        assert!(kill.who.starts_with("lack of memory"), "{kill:?}");
+        assert_eq!(kill.raise, MORE_MEMORY);
+        assert!(seen.advice.unwrap().starts_with("memory:"));
+        // The kernel sends no SIGTERM.
+        history.failed[0].end = history.failed[1].end.clone();
+        let kill = foresee(&prospect(&history, 29)).killed.unwrap();
+        assert!(kill.who.starts_with("a probe"), "{kill:?}");
     }
 }

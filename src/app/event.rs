@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
+
 use crate::engine::{JobEvent, Progress};
-use crate::observe::BootReport;
+use crate::observe::{BootReport, History};
 use crate::plan::volumes::FileUsage;
 use crate::plan::{LivePlan, RecoveryPlan};
 use crate::terms::{Position, Timestamp};
@@ -59,7 +61,7 @@ pub struct Field {
 }
 
 /// What a verify came to.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Verified {
     /// Logs that were read.
     pub logs: u64,
@@ -160,6 +162,8 @@ pub enum Event {
     ApplyFailed(String),
     /// The broker's boot was looked at.
     Boot(Box<BootReport>),
+    /// The boots of a broker that is down were looked up.
+    PastBoots(Box<History>),
     /// Bytes were read.
     Bytes {
         /// Whose.

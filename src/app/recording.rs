@@ -9,18 +9,22 @@
 //! ```
 //!
 //! Facts only: no key, no command, no file's content. Times are ms since 1970. A field that is missing has its default; a
-//! kind of fact that this krescue does not know is left out, and counted.
+//! kind of fact that this krescue does not know is left out, and counted. Plans, retention and MirrorMaker 2 are not recorded.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::BootReport;
+use crate::engine::JobEvent;
+use crate::log::Finding;
+use crate::observe::{BootReport, History};
 use crate::terms::Timestamp;
 
-use super::event::Event;
+use super::event::{Event, Verified};
 use super::facts::{BrokerFacts, LogDirFacts, PartitionFacts};
-use super::state::{ClusterFacts, Logs, World};
+use super::state::{ClusterFacts, Logs, VolumesFacts, World};
 
 /// The layout of the lines: 1 had no facts of a cluster, which is all that parts them.
 const LAYOUT: u32 = 2;
@@ -78,6 +82,21 @@ pub enum Fact {
     Listed(Vec<LogDirFacts>),
     /// A look at its boot.
     Boot(Box<BootReport>),
+    /// Its boots before, while it is down.
+    PastBoots(Box<History>),
+    /// A whole look at its volumes.
+    Volumes(Box<VolumesFacts>),
+    /// What a scan or a verify found.
+    Found {
+        /// In which log dir.
+        log_dir: PathBuf,
+        /// In which log, if in one.
+        dir_name: Option<String>,
+        /// What.
+        finding: Box<Finding>,
+    },
+    /// What a verify came to.
+    Verified(Verified),
     /// A look at the living cluster.
     Cluster(Box<ClusterFacts>),
     /// No broker of it answered.
@@ -88,7 +107,17 @@ pub enum Fact {
 }
 
 /// The kinds of [`Fact`] as lines name them.
-const KINDS: [&str; 5] = ["broker", "listed", "boot", "cluster", "cluster_lost"];
+const KINDS: [&str; 9] = [
+    "broker",
+    "listed",
+    "boot",
+    "past_boots",
+    "volumes",
+    "found",
+    "verified",
+    "cluster",
+    "cluster_lost",
+];
 
 /// A line behind the first.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -125,6 +154,18 @@ impl Recorded {
             Fact::Broker(broker) => Event::Opened(broker),
             Fact::Listed(dirs) => Event::Listed(dirs),
             Fact::Boot(report) => Event::Boot(report),
+            Fact::PastBoots(history) => Event::PastBoots(history),
+            Fact::Volumes(facts) => Event::Volumes(Ok(Arc::from(facts))),
+            Fact::Found {
+                log_dir,
+                dir_name,
+                finding,
+            } => Event::Work(JobEvent::Finding {
+                log_dir,
+                dir_name,
+                finding: *finding,
+            }),
+            Fact::Verified(verified) => Event::Verified(verified),
             Fact::Cluster(facts) => Event::Cluster(facts),
             Fact::ClusterLost { cause } => Event::ClusterLost { cause, at: self.at },
         }
@@ -153,12 +194,29 @@ impl Fact {
             Event::Opened(broker) => Self::Broker(broker.clone()),
             Event::Listed(dirs) => Self::Listed(dirs.clone()),
             Event::Boot(report) => Self::Boot(report.clone()),
+            Event::PastBoots(history) => Self::PastBoots(history.clone()),
+            Event::Volumes(Ok(facts)) => Self::of_volumes(facts)?,
+            Event::Work(JobEvent::Finding {
+                log_dir,
+                dir_name,
+                finding,
+            }) => Self::Found {
+                log_dir: log_dir.clone(),
+                dir_name: dir_name.clone(),
+                finding: Box::new(finding.clone()),
+            },
+            Event::Verified(verified) => Self::Verified(*verified),
             Event::Cluster(facts) => Self::Cluster(facts.clone()),
             Event::ClusterLost { cause, .. } => Self::ClusterLost {
                 cause: cause.clone(),
             },
             _ => return None,
         })
+    }
+
+    fn of_volumes(facts: &VolumesFacts) -> Option<Self> {
+        let is_whole = facts.report.is_whole();
+        is_whole.then(|| Self::Volumes(Box::new(facts.clone())))
     }
 }
 
@@ -176,7 +234,9 @@ pub fn known(world: &World) -> Vec<Fact> {
     let cluster = world.cluster.facts.clone();
     let cluster = cluster.map(|facts| Fact::Cluster(Box::new(facts)));
     let all = broker.into_iter().chain(listed).chain(boot);
-    all.chain(cluster).collect()
+    let past = world.past_boots.clone().map(Box::new).map(Fact::PastBoots);
+    let volumes = world.volumes.as_deref().and_then(Fact::of_volumes);
+    all.chain(past).chain(volumes).chain(cluster).collect()
 }
 
 fn listing(logs: &Logs) -> Vec<LogDirFacts> {

@@ -7,6 +7,7 @@ use crate::plan::{Ask, PlanAct, StopState, Verdict};
 use super::boot_words;
 use super::broken_job::{broken_off, killed};
 use super::confirm::PlanSummary;
+use super::crash_loop::while_down;
 use super::facts::Presence;
 use super::replica_words;
 use super::state::{Beside, State, Work, WorkKind, World, seconds};
@@ -60,6 +61,7 @@ impl Situation {
             .or_else(|| is_decided_only(world))
             .or_else(|| full_volume(world))
             .or_else(|| fails(world))
+            .or_else(|| down_in_loop(world))
             .or_else(|| unclean(world))
             .or_else(|| volumes(world))
             .unwrap_or_else(|| fine(world))
@@ -70,6 +72,10 @@ fn not_open(world: &World) -> Option<Situation> {
     if let Some(cause) = &world.list_error {
         let text = format!("the log dirs could not be listed: {cause}");
         return Some(Situation::new(Urgency::Work, text, "r"));
+    }
+    if world.broker.is_none() && world.choices.is_empty() && world.mirror.is_some() {
+        let text = "no broker on this host: only the mirror is shown".to_owned();
+        return Some(Situation::new(Urgency::Fine, text, ""));
     }
     if world.broker.is_none() {
         let text = match world.choices.len() {
@@ -150,6 +156,13 @@ pub(super) fn deletes(world: &World) -> bool {
 fn crash_loop(world: &World) -> Option<Situation> {
     let boot = world.boot.as_ref().filter(|boot| !boot.is_up())?;
     let text = boot.foresight(world.measured_rate).crash_loop?;
+    Some(Situation::new(Urgency::Danger, text, ":recover"))
+}
+
+/// Boots failed one after the other before anybody watched; a plan is newer than that.
+fn down_in_loop(world: &World) -> Option<Situation> {
+    let history = world.failed_boots().filter(|_| world.plan.is_none())?;
+    let text = format!("down, {}", while_down(history)?);
     Some(Situation::new(Urgency::Danger, text, ":recover"))
 }
 

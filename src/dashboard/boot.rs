@@ -28,6 +28,8 @@ const LOOK: Duration = Duration::from_millis(250);
 const LOG_LOOKS: u32 = 4;
 /// How often it is looked how far a broker has caught up.
 const CATCH_UP: Duration = Duration::from_secs(2);
+/// How old a process may be, in ms, for replicas out of sync to be the rest of its boot.
+const YOUNG_MS: i64 = 24 * 3_600_000;
 
 /// A boot that is watched; it ends with the value.
 #[derive(Debug)]
@@ -85,12 +87,14 @@ impl Watching {
         let Some(log) = self.wait_for_log() else {
             return;
         };
+        let mut catch_up = CatchUpWatch::find(&self.look);
         let (told_by, logs) = match log {
             Ok(log) => (ToldBy::Log(Box::new(log)), None),
             Err(no_log) => {
                 let ports = client_ports(&self.look.candidate.broker);
-                // A broker that is up does not boot; without a port nothing would say when it is.
-                if ports.is_empty() || is_listening(Path::new(PROC), self.life.pid, &ports) {
+                let is_up = is_listening(Path::new(PROC), self.life.pid, &ports);
+                // A broker that is back does not boot; without a port nothing would say when it is up.
+                if ports.is_empty() || is_up && !self.catches_up(catch_up.as_mut(), None) {
                     return;
                 }
                 let Some(dirs) = self.loaded_dirs() else {
@@ -117,7 +121,6 @@ impl Watching {
             ),
         });
         let mut last: Option<BootReport> = None;
-        let mut catch_up = CatchUpWatch::find(&self.look);
         let mut first_pass = FirstPassWatch::start(&self.context, &self.look.candidate);
         while !self.stop.load(Ordering::Relaxed) {
             let look = match watch.look(now(), LOOK) {
@@ -127,8 +130,12 @@ impl Watching {
                 }
             };
             let Some(look) = look else { continue };
-            // A broker that was up before anybody looked does not boot.
-            if last.is_none() && look.end.is_some() {
+            let incarnation = watch.boot().and_then(|boot| boot.incarnation.clone());
+            let incarnation = incarnation.as_deref();
+            // A broker that was back before anybody looked does not boot.
+            if let (None, Some(end)) = (&last, &look.end)
+                && !(*end == BootEnd::Up && self.catches_up(catch_up.as_mut(), incarnation))
+            {
                 return;
             }
             if !has_logs {
@@ -140,8 +147,6 @@ impl Watching {
             let mut look = look;
             look.first_pass = first_pass.look();
             if look.phase > BootPhase::Loading {
-                let boot = watch.boot();
-                let incarnation = boot.and_then(|boot| boot.incarnation.as_deref());
                 look.catch_up = catch_up.as_mut().and_then(|of| of.look(incarnation));
             }
             if last.as_ref().is_none_or(|last| changed(last, &look)) {
@@ -157,6 +162,17 @@ impl Watching {
         if let Some(last) = last {
             self.after_start(watch, last, catch_up);
         }
+    }
+
+    /// Says whether a broker that is up has the second half of its boot still to do.
+    fn catches_up(&self, watch: Option<&mut CatchUpWatch>, incarnation: Option<&str>) -> bool {
+        let began = self.life.began_ms(Path::new(PROC));
+        let is_young = began.is_some_and(|began| now().0 - began < YOUNG_MS);
+        let seen = watch
+            .filter(|_| is_young)
+            .and_then(|watch| watch.look(incarnation));
+        // A node that is only a controller never registers as a broker.
+        seen.is_some_and(|seen| seen.partitions > 0 && seen.is_behind())
     }
 
     /// Follows a broker that has started: its log a while, and until all its partitions are in sync.

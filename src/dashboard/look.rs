@@ -1,7 +1,7 @@
 //! Looking at a broker beside the screen: what it is, what lies in its log dirs, which job runs on them.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
@@ -16,6 +16,7 @@ use crate::engine::{
     EngineError, JobId, JobState, JobSummary, PlanStore, Reading, list_jobs, start_plan,
 };
 use crate::log::Severity;
+use crate::observe::History;
 use crate::plan::preflight::check_boot;
 use crate::terms::Timestamp;
 
@@ -128,6 +129,10 @@ pub(super) fn look_at(
             let boot = boot_facts(&context, &look, Ports::Look);
             add_problems(&mut listed, &check_boot(&boot));
             tell(News::Event(Event::Listed(listed)));
+        }
+        if let (Some(unit), target::Presence::Down) = (&look.candidate.unit, &look.presence) {
+            let history = History::of_unit(Path::new("/"), unit);
+            tell(News::Event(Event::PastBoots(Box::new(history))));
         }
         // Last, as nobody waits for it: a job's end is followed by a look.
         if let Some(state_dir) = &context.settings.state_dir {

@@ -1,12 +1,14 @@
 //! Segments that are missing from the middle of a log: no boot notices, and readers skip what they held without a word.
 
+use serde::{Deserialize, Serialize};
+
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::terms::Offset;
 
 use super::{Finding, FindingCode, Severity};
 
 /// Offsets that no segment of a log holds, between two that are there.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OffsetGap {
     /// The base offset of the segment before.
     pub after: Offset,
@@ -17,7 +19,7 @@ pub struct OffsetGap {
 }
 
 /// What a search for gaps found, and what it did not look at.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct GapSearch {
     /// The gaps, in order.
     pub gaps: Vec<OffsetGap>,

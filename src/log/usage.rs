@@ -123,7 +123,7 @@ impl UsageKind {
 }
 
 /// How much some files take.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Usage {
     /// How many files.
     pub files: u64,
@@ -143,7 +143,7 @@ impl Usage {
 }
 
 /// Usage by kind.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct UsageByKind([Usage; UsageKind::ALL.len()]);
 
 impl UsageByKind {

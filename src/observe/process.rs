@@ -346,4 +346,29 @@ mod tests {
             None
         );
     }
+
+    #[test]
+    fn jars_and_log_of_a_broker_in_a_container_are_found_through_its_root() {
+        let tmp = tempfile::tempdir().unwrap();
+        let proc = tmp.path();
+        let words = ["java", "-cp", "libs/*", "kafka.Kafka", "server.properties"];
+        fake(proc, 7, &words, Some("/pod"));
+        for dir in ["self/ns", "7/ns", "7/fd", "7/root/pod/libs"] {
+            fs::create_dir_all(proc.join(dir)).unwrap();
+        }
+        for (link, to) in [
+            ("self/ns/mnt", "mnt:[1]"),
+            ("7/ns/mnt", "mnt:[2]"),
+            ("7/fd/9", "/pod/server.log"),
+        ] {
+            std::os::unix::fs::symlink(to, proc.join(link)).unwrap();
+        }
+        fs::write(proc.join("7/root/pod/libs/kafka_2.13-4.1.2.jar"), "").unwrap();
+        let found = find_brokers(proc).brokers.remove(0);
+        let inside = "/pod/server.properties".into();
+        assert_eq!(found.config, ProcessConfig::Elsewhere { inside });
+        assert_eq!(found.version.unwrap().version, KafkaVersion::new(4, 1, 2));
+        let log = crate::observe::log_file_of(proc, 7).unwrap();
+        assert_eq!(log, Some(proc.join("7/root/pod/server.log")));
+    }
 }

@@ -45,6 +45,8 @@ pub struct BrokerUnit {
     pub cwd: Option<PathBuf>,
     /// The release of the jars beside its command.
     pub version: Option<JarVersion>,
+    /// Where Kafka's scripts have it log to: in `LOG_DIR`, else beside them.
+    pub server_log: Option<PathBuf>,
 }
 
 /// Looks for units under `root` (`/`; another folder in tests), sorted by name.
@@ -134,6 +136,8 @@ fn unit(root: &Path, name: String, file: &Path) -> Option<BrokerUnit> {
             .iter()
             .find_map(|dir| version_of_jar_dir(&under(dir))),
     };
+    let logs = settings.environment.get("LOG_DIR").map(|dir| absolute(dir));
+    let logs = logs.or_else(|| Some(script.parent()?.parent()?.join("logs")));
     Some(BrokerUnit {
         name,
         file: source,
@@ -148,6 +152,7 @@ fn unit(root: &Path, name: String, file: &Path) -> Option<BrokerUnit> {
             .collect(),
         cwd,
         version,
+        server_log: logs.map(|dir| dir.join("server.log")),
     })
 }
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use serde::{Deserialize, Serialize};
+
 use crate::log::UsageKind;
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::volumes::{LogUsage, VolumeReport, VolumeRow};
@@ -14,7 +16,7 @@ use super::table::{Direction, Filter};
 use super::volume_items::{FilesOfLog, UsageItem, UsageKey, items_of};
 
 /// What was seen of the volumes.
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct VolumesFacts {
     /// The log dirs, in the order of the configuration.
     pub report: VolumeReport,

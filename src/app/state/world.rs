@@ -10,6 +10,7 @@ use crate::app::effect::PlanRequest;
 use crate::app::facts::{BrokerChoice, BrokerFacts, Presence};
 use crate::app::session::Session;
 use crate::engine::JobOutcome;
+use crate::observe::History;
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanAct, RecoveryPlan, StopState};
 use crate::terms::Timestamp;
 
@@ -164,6 +165,8 @@ pub struct World {
     pub volumes: Option<Arc<VolumesFacts>>,
     /// The broker's boot that is watched, or was last.
     pub boot: Option<Boot>,
+    /// Its boots as they were looked up when it was down last.
+    pub past_boots: Option<History>,
     /// The living cluster.
     pub cluster: ClusterView,
     /// What is asked of it now: a plan, or that it is carried out.
@@ -179,6 +182,16 @@ pub struct World {
 }
 
 impl World {
+    /// Returns the boots before and who ends boots, while the broker is down and something tells of a boot that failed.
+    pub fn failed_boots(&self) -> Option<&History> {
+        let history = self.past_boots.as_ref()?;
+        let supervision = &history.supervision;
+        let restarts = supervision.unit.as_ref().and_then(|unit| unit.restarts);
+        let tells =
+            !history.failed.is_empty() || !supervision.kills.is_empty() || restarts > Some(0);
+        (tells && matches!(self.presence(), Some(Presence::Down))).then_some(history)
+    }
+
     /// Returns whether the broker runs, as far as that is known.
     pub fn presence(&self) -> Option<&Presence> {
         self.broker.as_ref().map(|broker| &broker.presence)

@@ -83,6 +83,7 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
         Event::FreeOffer(offer) => free_space::on_offer(state, offer, &mut effects),
         Event::Kept(items) => acts::show_kept(state, items, &mut effects),
         Event::Boot(report) => boot::on_look(state, *report, &mut effects),
+        Event::PastBoots(history) => state.world.past_boots = Some(*history),
         Event::Cluster(facts) => {
             state.world.cluster.facts = Some(*facts);
             state.world.cluster.lost = None;

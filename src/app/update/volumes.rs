@@ -26,8 +26,8 @@ pub(super) fn ask(state: &mut State, effects: &mut Vec<Effect>) {
 /// Asks for it anew.
 pub(super) fn read(state: &mut State, effects: &mut Vec<Effect>) {
     if state.setup.subject == Subject::Recording {
-        let text = "a recording tells nothing of volumes";
-        state.view.volumes.error = Some(text.to_owned());
+        let text = "the recording has told nothing of volumes so far";
+        state.view.volumes.error = state.world.volumes.is_none().then(|| text.to_owned());
         return;
     }
     if state.world.broker.is_some() && !state.view.volumes.is_reading {
@@ -104,6 +104,10 @@ pub(super) fn enter(state: &mut State, effects: &mut Vec<Effect>) {
     if let Some(facts) = state.shown().volumes.clone()
         && let Some((dir, name)) = state.view.volumes.enter(&facts.report)
     {
+        if state.setup.subject == Subject::Recording {
+            let why = "a recording tells nothing of files".to_owned();
+            return on_files(state, (dir, name), Err(why));
+        }
         effects.push(Effect::ListFiles { dir, name });
     }
 }

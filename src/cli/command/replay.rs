@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader, Read, Write};
 
 use crate::app::boot_words::{self, Told};
 use crate::app::recording::{Fact, Header, Recorded};
-use crate::app::{replica_words, text};
+use crate::app::{crash_loop, replica_words, text};
 use crate::cli::args::ReplayArgs;
 use crate::cli::{CliError, Exit};
 
@@ -137,6 +137,34 @@ fn tell(recording: &Recording, out: &mut dyn Write) -> Result<Exit, CliError> {
                 if let Some(end) = &look.end {
                     writeln!(out, "{}", boot_words::ended(end))?;
                 }
+            }
+            Fact::PastBoots(history) => {
+                if let Some(text) = crash_loop::while_down(history) {
+                    writeln!(out, "{clock} {text}")?;
+                }
+            }
+            Fact::Volumes(facts) => {
+                for row in &facts.report.rows {
+                    let free = row.facts.space.map(|space| text::bytes(space.free));
+                    let free = free.as_deref().unwrap_or(text::UNKNOWN);
+                    writeln!(out, "{clock} {}: {free} free", row.facts.dir.display())?;
+                }
+            }
+            Fact::Found {
+                log_dir,
+                dir_name,
+                finding,
+            } => {
+                let place = log_dir.join(dir_name.as_deref().unwrap_or_default());
+                writeln!(out, "{clock} {}: {}", place.display(), finding.text)?;
+            }
+            Fact::Verified(verified) => {
+                let logs = text::plural(verified.logs, "log", "logs");
+                writeln!(
+                    out,
+                    "{clock} verified {logs}: {} with findings",
+                    verified.bad
+                )?;
             }
             Fact::Cluster(facts) => {
                 writeln!(out, "{clock} {}", replica_words::state(facts))?;

@@ -67,6 +67,8 @@ pub(crate) struct BootLine<'a> {
     pub(crate) crash_loop: Option<String>,
     /// When something will end this boot before it is done, what does it, and what to raise.
     pub(crate) killed_at: Option<String>,
+    /// The same, also where it is not known whether the boot is done by then.
+    pub(crate) limit_at: Option<String>,
     pub(crate) killed_by: Option<String>,
     pub(crate) raise: Option<String>,
     /// Whether the controller keeps clients from the broker; `null` before the logs are loaded, or if nobody knows.

@@ -1,9 +1,13 @@
 //! The boots before the present one, as the log tells of them.
 
+use std::path::Path;
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
-use crate::observe::server_log::{Boot, BootEnd, Boots, LineTime};
-use crate::observe::supervisor::Supervision;
+use crate::observe::server_log::{Boot, BootEnd, Boots, LineTime, LogSource};
+use crate::observe::supervisor::{Supervision, supervision_by};
+use crate::observe::{find_units, open_under};
 
 /// A boot that is over.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,21 +37,51 @@ pub(super) fn failed_before(boots: &Boots, present: &Boot) -> Vec<Attempt> {
         .all()
         .iter()
         .take_while(|boot| !std::ptr::eq(*boot, present));
+    failed_of(before)
+}
+
+impl History {
+    /// Returns what is known of the boots of a `unit` whose broker is down; `root` is `/`, another folder in tests.
+    pub fn of_unit(root: &Path, unit: &str) -> Self {
+        let mut supervision = supervision_by(root, Some(unit));
+        let boots = boots_of_unit(root, unit).unwrap_or_else(|| {
+            supervision.unseen.push(format!(
+                "its log (journalctl -u {unit} | krescue watch --log -)"
+            ));
+            Boots::default()
+        });
+        Self {
+            failed: failed_of(boots.all().iter()),
+            supervision,
+        }
+    }
+}
+
+fn boots_of_unit(root: &Path, unit: &str) -> Option<Boots> {
+    let unit = find_units(root).into_iter().find(|of| of.name == unit)?;
+    let mut log = LogSource::file(&open_under(root, &unit.server_log?)).ok()?;
+    let mut boots = Boots::default();
+    log.take(&mut boots, Duration::ZERO).ok()?;
+    log.finish(&mut boots);
+    Some(boots)
+}
+
+/// Returns those that failed since one came up. All are `over`, so one that tells of no end was killed.
+fn failed_of<'a>(over: impl Iterator<Item = &'a Boot>) -> Vec<Attempt> {
     let mut failed: Vec<Attempt> = Vec::new();
-    for boot in before {
-        match &boot.end {
+    for boot in over {
+        match boot.end.clone().unwrap_or(BootEnd::Killed) {
             // Up, or it got so far that its work was not lost.
-            Some(BootEnd::Up) => failed.clear(),
-            Some(end) => failed.push(Attempt {
+            BootEnd::Up => failed.clear(),
+            end => failed.push(Attempt {
                 began: boot.began,
                 lasted_ms: boot
                     .began
                     .zip(boot.last)
                     .map(|(began, last)| last.0 - began.0),
                 logs: boot.logs(),
-                end: end.clone(),
+                end,
             }),
-            None => {}
         }
     }
     failed.retain(|attempt| attempt.began.is_some() || attempt.logs.1 > 0);

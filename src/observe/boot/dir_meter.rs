@@ -318,6 +318,7 @@ impl DirMeter {
         };
         self.progress.bytes_per_s = self.pace.rate();
         self.progress.left = self.pace.left(&left);
+        self.progress.on_processor = self.pace.hangs_on_processor(left.threads);
     }
 }
 

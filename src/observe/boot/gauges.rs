@@ -1,6 +1,7 @@
 //! What a broker's metrics say of its boot.
 
 use crate::observe::metrics::{BootMetrics, MetricsPoll};
+use crate::observe::server_log::{Boot, BootLog};
 use crate::terms::Timestamp;
 
 /// What the metrics said last.
@@ -35,5 +36,15 @@ impl Gauges {
         let mut left = self.said.logs_left.iter();
         let (_, left) = left.find(|(of, _)| of == dir)?;
         logs.checked_sub(*left)
+    }
+
+    /// Returns how many segments a log in work has, from 4.0 on told by nothing else where its files cannot be seen: only
+    /// where one thread works in its log dir is it sure which gauge is of which log.
+    pub(super) fn segments(&self, boot: &Boot, work: &BootLog) -> Option<u64> {
+        let others = boot.working.values().filter(|other| other.dir == work.dir);
+        let left = self.said.segments_left.iter();
+        let mut left = left.filter(|left| left.dir == work.dir && left.segments > 0);
+        let only = left.next().filter(|_| left.next().is_none())?;
+        (others.count() == 1).then_some(work.segments_done + only.segments)
     }
 }

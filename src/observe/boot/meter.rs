@@ -41,6 +41,8 @@ pub struct BootMeter {
     counted: usize,
     /// Whether the threads' counters say what lies between the log's lines.
     by_threads: bool,
+    /// The share of a core that a quota leaves the broker, 1 at most.
+    core_share: f64,
 }
 
 impl BootMeter {
@@ -61,7 +63,15 @@ impl BootMeter {
             dirs,
             counted: 0,
             by_threads: false,
+            core_share: 1.0,
         }
+    }
+
+    /// Takes the cores that a quota allows. Below one, Java's compiler gets so much less done for each byte that is read:
+    /// at 22 % of a core the warm-up of 4.4.0 lasted its whole boot.
+    pub(super) fn under_quota(mut self, cores: Option<f64>) -> Self {
+        self.core_share = cores.map_or(1.0, |cores| cores.min(1.0));
+        self
     }
 
     /// Measures at `now_ms`; `reads` are what the recovery threads have read, if they may be seen.
@@ -92,8 +102,9 @@ impl BootMeter {
             });
             dir.place(boot, own.as_ref());
         }
-        let all_cost = self.dirs.iter().map(DirMeter::cost_done).sum();
-        let all_left = self.dirs.iter().map(DirMeter::cost_left).sum();
+        let warming =
+            |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
+        let (all_cost, all_left) = (warming(DirMeter::cost_done), warming(DirMeter::cost_left));
         for (index, dir) in self.dirs.iter_mut().enumerate() {
             let cpu = threads.as_ref().and_then(|(reads, counts)| {
                 let first: usize = counts.iter().take(index).sum();
@@ -136,6 +147,8 @@ impl BootMeter {
             });
         }
         all.left = left.flatten();
+        let mut busy = self.dirs.iter().filter(|dir| dir.is_busy()).peekable();
+        all.on_processor = busy.peek().is_some() && busy.all(|dir| dir.progress.on_processor);
         all
     }
 
@@ -415,5 +428,23 @@ mod tests {
         told.say("Skipping recovery of 1 logs from /d since clean shutdown file was found");
         let progress = told.at(&[1]);
         assert_eq!((progress.bytes_done, progress.bytes_total), (0, 0));
+    }
+
+    #[test]
+    fn under_a_quota_a_boot_is_still_getting_faster_after_a_gigabyte() {
+        let left_ms = |cores| {
+            let mut told = Told::of(vec![log("/a", "t-0", &[(0, 6000)])]);
+            told.meter = told.meter.under_quota(cores);
+            told.say("Loading logs from log dirs ArrayBuffer(/a)");
+            told.say("Recovering 1 logs from /a since no clean shutdown file was found");
+            told.begin("/a", "t-0", 0);
+            for second in 0..20 {
+                told.at(&[second * 60]);
+            }
+            told.meter.progress().left.unwrap().likely_ms
+        };
+        assert_eq!(left_ms(Some(4.0)), left_ms(None));
+        let (quota, free) = (left_ms(Some(0.22)), left_ms(None));
+        assert!(quota * 4 < free * 3, "{quota} {free}");
     }
 }

@@ -92,6 +92,16 @@ struct Speed {
 impl Pace {
     /// Takes what was done at a moment, no more often than it is worth keeping.
     pub(super) fn take(&mut self, sample: Sample) {
+        // A clock that was set back takes the samples with it: their distances stay true.
+        let set_back = self
+            .samples
+            .back()
+            .map_or(0, |last| last.at_ms - sample.at_ms);
+        if set_back > 0 {
+            for older in &mut self.samples {
+                older.at_ms -= set_back;
+            }
+        }
         let elapsed = self
             .samples
             .front()
@@ -166,6 +176,16 @@ impl Pace {
             likely_ms: whole(likely),
             most_ms: whole(f64::midpoint(worst, likely).max(likely / warm.max(0.2))),
         })
+    }
+
+    /// Says whether `threads` were seen to hang on processors, so that their disk could give more.
+    pub(super) fn hangs_on_processor(&self, threads: usize) -> bool {
+        let first = self.samples.iter().find(|first| first.cpu_ms.is_some());
+        let last = self.samples.back().filter(|last| last.cpu_ms.is_some());
+        let speed = first
+            .zip(last)
+            .and_then(|(first, last)| self.speed(first, last, threads));
+        speed.is_some_and(|speed| speed.bytes.is_finite() && speed.on_processor >= 1.0)
     }
 
     /// Returns the first sample at or after `at_ms`.
@@ -357,5 +377,27 @@ mod tests {
             Some(0)
         );
         assert_eq!(Pace::default().left(&left(1.0)), None);
+    }
+
+    #[test]
+    fn a_clock_that_is_set_back_leaves_the_time_left_as_it_was() {
+        let (mut pace, _) = fed(500.0, 4_000.0);
+        let rest = left(6_000.0 * MB);
+        let before = pace.left(&rest).unwrap().likely_ms;
+        let mut last = *pace.samples.back().unwrap();
+        last.at_ms -= 3_600_000;
+        pace.take(last);
+        assert_eq!(pace.left(&rest).unwrap().likely_ms, before);
+    }
+
+    #[test]
+    fn only_threads_that_are_seen_to_be_busy_hang_on_processors() {
+        let (mut pace, _) = fed(500.0, 4_000.0);
+        assert!(pace.hangs_on_processor(1));
+        assert!(!pace.hangs_on_processor(4), "each waits most of the time");
+        for sample in &mut pace.samples {
+            sample.cpu_ms = None;
+        }
+        assert!(!pace.hangs_on_processor(1));
     }
 }

@@ -22,6 +22,9 @@ pub struct BootProgress {
     pub bytes_per_s: Option<u64>,
     /// How long it still takes.
     pub left: Option<Span>,
+    /// Whether its threads were seen to hang on processors rather than on the disk.
+    #[serde(default)]
+    pub on_processor: bool,
 }
 
 /// A log dir of a booting broker.
@@ -127,7 +130,7 @@ pub struct BootReport {
     /// Which source says how many bytes are done; `None` before any does.
     #[serde(default)]
     pub bytes_by: Option<BootSource>,
-    /// When the process began.
+    /// When the process began; by its log where no process is known.
     pub began: Option<Timestamp>,
     /// The boots before, and who could end this one; told once.
     pub history: Option<History>,

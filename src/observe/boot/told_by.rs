@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use crate::observe::server_log::{Boots, LogSource};
+use crate::observe::server_log::{Boots, LineTime, LogSource};
 use crate::terms::Timestamp;
 
 use super::report::{BootSource, SourceReport};
@@ -74,6 +74,16 @@ impl ToldBy {
             Self::Log(log) => log.zone_ms(),
             Self::Signs(_) => Some(0),
         }
+    }
+
+    /// Returns a time of the log on the clock here. An input has no file that tells its zone, so its last line is taken to
+    /// have been written about when it came, at `log_at`.
+    pub(super) fn time_here(&self, time: LineTime, log_at: Timestamp) -> Option<Timestamp> {
+        let zone = match self {
+            Self::Log(log) if !log.is_file() => LineTime::zone_of(log.last_time()?, log_at.0),
+            _ => self.zone_ms()?,
+        };
+        Some(Timestamp(time.0 - zone))
     }
 
     /// Returns whether more comes, where no process is known: see [`LogSource::is_over`]; `before` is what was known before.

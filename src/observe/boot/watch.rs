@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::observe::metrics::MetricsPoll;
-use crate::observe::server_log::{Boot, BootEnd, BootLog, BootPhase, BootTrouble, Boots, LineTime};
-use crate::observe::supervisor::{KernelKill, kernel_kill_of, supervision_of};
+use crate::observe::server_log::{Boot, BootEnd, BootPhase, BootTrouble, Boots, LineTime};
+use crate::observe::supervisor::{KernelKill, cpu_quota_of, kernel_kill_of, supervision_of};
 use crate::terms::Timestamp;
 
 use super::attempts::{History, failed_before};
@@ -105,7 +105,7 @@ impl BootWatch {
             process,
             told_by,
             boots: Boots::default(),
-            meter: logs.map(BootMeter::new),
+            meter: meter_of(logs, process),
             origin,
             is_another: false,
             threads: Counters::default(),
@@ -119,7 +119,7 @@ impl BootWatch {
 
     /// Takes what the boot reads, learned after it was begun to be watched.
     pub fn take_logs(&mut self, logs: Option<Vec<LogBytes>>) {
-        self.meter = logs.map(BootMeter::new);
+        self.meter = meter_of(logs, self.process);
         self.told = Told::default();
     }
 
@@ -347,7 +347,7 @@ impl BootWatch {
                 segments: work
                     .segments
                     .or(seen.map(|seen| seen.segments))
-                    .or_else(|| self.segments_by_metrics(boot, work)),
+                    .or_else(|| self.gauges.segments(boot, work)),
                 bytes_done: seen.map_or(0, |seen| seen.bytes_done),
                 bytes_total: seen.map(|seen| seen.bytes_total),
             })
@@ -362,6 +362,8 @@ impl BootWatch {
             };
             Some((place(&done.dir)?, name.clone()))
         });
+        let by_log = || self.told_by.time_here(boot.began?, self.log_at?);
+        let began = self.began_ms.map(Timestamp).or_else(by_log);
         let report = BootReport {
             at: now,
             phase: if end.is_some() {
@@ -373,7 +375,7 @@ impl BootWatch {
             finished: finished.collect(),
             segments_done: boot.segments_done,
             progress: self.meter.as_ref().map(BootMeter::progress),
-            began: self.began_ms.map(Timestamp),
+            began,
             history: self.history(boots, boot),
             troubles: self.new_troubles(boot),
             refused: boot.refused,
@@ -484,14 +486,10 @@ impl BootWatch {
         let told_by = self.told_by.reports(self.log_at, is_unseen, now);
         threads.into_iter().chain(told_by).chain(metrics).collect()
     }
+}
 
-    /// Returns how many segments a log in work has, from 4.0 on told by nothing else where its files cannot be seen: only
-    /// where one thread works in its log dir is it sure which gauge is of which log.
-    fn segments_by_metrics(&self, boot: &Boot, work: &BootLog) -> Option<u64> {
-        let others = boot.working.values().filter(|other| other.dir == work.dir);
-        let left = self.gauges.said.segments_left.iter();
-        let mut left = left.filter(|left| left.dir == work.dir && left.segments > 0);
-        let only = left.next().filter(|_| left.next().is_none())?;
-        (others.count() == 1).then_some(work.segments_done + only.segments)
-    }
+/// Returns the meter of a boot that reads `logs` in `process`.
+fn meter_of(logs: Option<Vec<LogBytes>>, process: Option<ProcessLife>) -> Option<BootMeter> {
+    let cores = process.and_then(|life| cpu_quota_of(Path::new("/"), life.pid));
+    Some(BootMeter::new(logs?).under_quota(cores))
 }

@@ -155,6 +155,11 @@ impl LogSource {
         Some(now_ms - tail.written_at().ok()?)
     }
 
+    /// Returns the time of the last line that was read.
+    pub fn last_time(&self) -> Option<LineTime> {
+        self.reader.last_time()
+    }
+
     /// Returns how far the log's clock is ahead of UTC, in ms; `None` where that does not show.
     pub fn zone_ms(&self) -> Option<i64> {
         let From::File(tail, _) = &self.from else {

@@ -1,4 +1,4 @@
-//! The memory limit of a process' cgroup, of both versions.
+//! The memory limit and the CPU quota of a process' cgroup, of both versions.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -52,6 +52,29 @@ pub(super) fn cgroup_of(root: &Path, text: &str) -> Option<Cgroup> {
     found
 }
 
+/// Returns the cores that process `pid` may use by the smallest quota of its cgroup and those above; `None` for no limit.
+pub(in crate::observe) fn cpu_quota_of(root: &Path, pid: u32) -> Option<f64> {
+    let text = fs::read_to_string(root.join(format!("proc/{pid}/cgroup"))).ok()?;
+    let mut quotas = Vec::new();
+    for line in text.lines() {
+        let mut fields = line.splitn(3, ':').skip(1);
+        let (controllers, path) = (fields.next()?, fields.next()?);
+        let mount = root.join("sys/fs/cgroup").join(controllers);
+        let groups = Path::new(path.trim_start_matches('/')).ancestors();
+        quotas.extend(groups.filter_map(|group| quota(&mount.join(group))));
+    }
+    quotas.into_iter().min_by(f64::total_cmp)
+}
+
+/// Returns the quota of one cgroup in cores; `max` and -1 spell "no limit".
+fn quota(dir: &Path) -> Option<f64> {
+    let text = |name: &str| fs::read_to_string(dir.join(name)).ok();
+    let both = text("cpu.max")
+        .or_else(|| Some(text("cpu.cfs_quota_us")? + &text("cpu.cfs_period_us")?))?;
+    let mut numbers = both.split_whitespace().map(|word| word.parse::<u32>().ok());
+    Some(f64::from(numbers.next()??) / f64::from(numbers.next()??))
+}
+
 fn read(dir: &Path, path: &str, [max, now, events]: [&str; 3]) -> Option<Cgroup> {
     let text = |name: &str| fs::read_to_string(PathBuf::from(dir).join(name)).ok();
     let number = |name: &str| text(name)?.trim().parse::<u64>().ok();
@@ -97,5 +120,26 @@ mod tests {
             (None, Some(7), None)
         );
         assert_eq!(cgroup_of(tmp.path(), "0::/elsewhere\n"), None);
+    }
+
+    #[test]
+    fn the_smallest_quota_above_a_process_counts() {
+        let tmp = tempfile::tempdir().unwrap();
+        for (path, text) in [
+            ("proc/1/cgroup", "0::/pod/kafka\n"),
+            ("sys/fs/cgroup/pod/cpu.max", "25000 100000\n"),
+            ("sys/fs/cgroup/pod/kafka/cpu.max", "200000 100000\n"),
+            ("proc/2/cgroup", "3:cpu,cpuacct:/k\n"),
+            ("sys/fs/cgroup/cpu,cpuacct/k/cpu.cfs_quota_us", "50000\n"),
+            ("sys/fs/cgroup/cpu,cpuacct/k/cpu.cfs_period_us", "100000\n"),
+            ("proc/3/cgroup", "0::/free\n"),
+            ("sys/fs/cgroup/free/cpu.max", "max 100000\n"),
+        ] {
+            let path = tmp.path().join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        }
+        let quotas = [1, 2, 3].map(|pid| cpu_quota_of(tmp.path(), pid));
+        assert_eq!(quotas, [Some(0.25), Some(0.5), None]);
     }
 }

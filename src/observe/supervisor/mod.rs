@@ -9,6 +9,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 pub use cgroup::Cgroup;
+pub(super) use cgroup::cpu_quota_of;
 pub use kernel::KernelKill;
 pub use systemd::UnitLimits;
 
@@ -37,14 +38,22 @@ pub(super) fn kernel_kill_of(root: &Path, pid: u32, began_s: u64) -> Option<Kern
 
 /// Looks who supervises process `pid`; `root` is `/`, another folder in tests.
 pub fn supervision_of(root: &Path, pid: u32) -> Supervision {
-    let mut seen = Supervision::default();
     let text = std::fs::read_to_string(root.join(format!("proc/{pid}/cgroup")));
     let text = text.unwrap_or_default();
-    seen.in_pod = text.contains("kubepods");
-    seen.cgroup = cgroup::cgroup_of(root, &text);
-    if let Some(unit) = super::process::unit_of_cgroup(&text) {
-        seen.unit = Some(systemd::unit_limits(root, &unit));
+    let unit = super::process::unit_of_cgroup(&text);
+    Supervision {
+        in_pod: text.contains("kubepods"),
+        cgroup: cgroup::cgroup_of(root, &text),
+        ..supervision_by(root, unit.as_deref())
     }
+}
+
+/// Returns what is known without a process: the limits of `unit`, and what the kernel killed.
+pub(super) fn supervision_by(root: &Path, unit: Option<&str>) -> Supervision {
+    let mut seen = Supervision {
+        unit: unit.map(|unit| systemd::unit_limits(root, unit)),
+        ..Supervision::default()
+    };
     match kernel::kernel_kills(&root.join("dev/kmsg")) {
         Ok(kills) => seen.kills = kills,
         Err(error) => seen.unseen.push(format!("the kernel's messages ({error})")),

@@ -2,12 +2,14 @@
 
 use std::path::PathBuf;
 
+use serde::{Deserialize, Serialize};
+
 use crate::log::{GapSearch, Usage, UsageByKind, UsageKind};
 use crate::terms::Timestamp;
 
 /// Bytes that a log took in during the last 10 minutes and the last 24 hours, by its segments' times; they say nothing of
 /// what was deleted meanwhile.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Written {
     /// In the last 10 minutes.
     pub minutes: u64,
@@ -16,7 +18,7 @@ pub struct Written {
 }
 
 /// One dir of a log dir.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogUsage {
     /// Its name.
     pub name: String,
@@ -75,7 +77,7 @@ pub struct FileUsage {
 }
 
 /// Something in a log dir that is not Kafka's.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ForeignEntry {
     /// Its path inside the log dir.
     pub name: String,
@@ -86,7 +88,7 @@ pub struct ForeignEntry {
 }
 
 /// What lies in a log dir.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct DirUsage {
     /// Its dirs, as far as they were looked at.
     pub logs: Vec<LogUsage>,
@@ -114,7 +116,7 @@ impl DirUsage {
 }
 
 /// What a file system says of its space, in bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpaceFacts {
     /// All.
     pub total: u64,
@@ -151,7 +153,8 @@ impl SpaceFacts {
 }
 
 /// Why a log dir is not served, or will not be.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum DirProblem {
     /// It cannot be looked at.
     Missing {
@@ -184,7 +187,7 @@ pub enum DirProblem {
 }
 
 /// Deleted files that processes still hold, summed by process.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldBytes {
     /// The process.
     pub pid: u32,
@@ -199,7 +202,7 @@ pub struct HeldBytes {
 }
 
 /// What was seen of a log dir.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeFacts {
     /// The log dir, as the configuration names it.
     pub dir: PathBuf,

@@ -61,7 +61,7 @@ impl Written {
 }
 
 /// What a rate was got from.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum GrowthSource {
     /// Two looks at the volume: what was written less what was freed.
@@ -71,7 +71,7 @@ pub enum GrowthSource {
 }
 
 /// A rate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Growth {
     /// Bytes a second; negative where the volume empties.
     pub bytes_per_s: i64,

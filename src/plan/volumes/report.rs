@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::{DirProblem, Growth, HeldBytes, UsedSample, VolumeFacts, Written, growth};
 use crate::format::quantity::size_text;
@@ -17,7 +17,7 @@ const GROWABLE_SHARE: u64 = 16;
 const WORTH_TELLING: u64 = 1 << 20;
 
 /// The state of a log dir, in one word.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DirState {
     /// It can be used.
@@ -64,7 +64,7 @@ impl DirState {
 }
 
 /// A log dir and its volume.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeRow {
     /// What was seen.
     pub facts: VolumeFacts,
@@ -123,7 +123,7 @@ impl VolumeRow {
 }
 
 /// All log dirs.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VolumeReport {
     /// One a log dir, in the order of the configuration.
     pub rows: Vec<VolumeRow>,
@@ -605,5 +605,25 @@ mod tests {
         assert_eq!(row(90), (Some(1000), 0));
         assert_eq!(row(80), (Some(0), 1));
         assert_eq!(row(50), (Some(0), 1));
+    }
+
+    #[test]
+    fn what_the_broker_may_not_get_of_the_free_space_is_told() {
+        let told = |options: &str, reserved: u64| {
+            let mut facts = facts("/a", vec![]);
+            options.clone_into(&mut facts.options);
+            facts.space.as_mut().unwrap().free_root += reserved;
+            let report = VolumeReport::of(vec![facts], &[], Timestamp(0), 100);
+            let findings = report.findings(&report.rows[0]).into_iter();
+            findings.map(|of| of.text).collect::<String>()
+        };
+        assert_eq!(told("rw,noquota", 0), "");
+        assert_eq!(
+            told("rw", 5 * GIB),
+            format!("{} are reserved for root", size_text(5 * GIB))
+        );
+        for options in ["rw,usrquota", "prjquota,rw", "rw,usrjquota=aquota.user"] {
+            assert!(told(options, 0).contains("with quotas"), "{options}");
+        }
     }
 }

@@ -6,6 +6,7 @@ use ratatui::layout::Rect;
 use ratatui::style::Style;
 
 use crate::app::confirm::class_word;
+use crate::app::crash_loop::while_down;
 use crate::app::facts::Presence;
 use crate::app::killers::killers;
 use crate::app::lines::{hand_over_word, short_hash};
@@ -171,6 +172,7 @@ fn facts(state: &State, theme: &Theme) -> Vec<Fact> {
         facts.push(("boots", text, theme.busy));
         facts.extend(foresight_facts(state, boot, theme));
     }
+    facts.extend(failed_boot_facts(world, theme));
     facts.extend(plan_facts(state, world, theme));
     if let Some(ended) = &world.ended {
         let did = ended.did.map_or_else(
@@ -215,6 +217,33 @@ fn facts(state: &State, theme: &Theme) -> Vec<Fact> {
         let label = if number == 0 { "metadata" } else { "" };
         facts.push((label, line.clone(), theme.text));
     }
+    facts
+}
+
+/// Returns how the boots of a broker that is down ended, and who can end the next.
+fn failed_boot_facts(world: &World, theme: &Theme) -> Vec<Fact> {
+    let Some(history) = world.failed_boots() else {
+        return Vec::new();
+    };
+    let last = history
+        .failed
+        .last()
+        .map(|last| boot_words::ended(&last.end));
+    let mut facts = vec![
+        (
+            "boots",
+            while_down(history).unwrap_or_default(),
+            theme.danger,
+        ),
+        ("last boot", last.unwrap_or_default(), theme.warn),
+        ("can end it", killers(history).join(" · "), theme.warn),
+        (
+            "not seen",
+            history.supervision.unseen.join(" · "),
+            theme.dim,
+        ),
+    ];
+    facts.retain(|(_, text, _)| !text.is_empty());
     facts
 }
 

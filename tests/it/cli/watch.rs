@@ -5,9 +5,10 @@ use std::io::{BufRead as _, Read as _, Write as _};
 use std::process::{Command, Stdio};
 
 use crate::server_log::logs;
+use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock;
-use crate::support::program::{Ran, run};
+use crate::support::program::{Ran, program, run};
 
 fn watch(name: &str, arguments: &[&str]) -> Ran {
     let tmp = tempfile::tempdir().unwrap();
@@ -288,18 +289,18 @@ fn the_standard_input_is_watched_to_its_end() {
 }
 
 /// Writes a line of a broker's log with the present time.
-fn say(mut log: &fs::File, text: &str) {
+pub(crate) fn say(mut log: &fs::File, text: &str) {
     let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
     let now = now.strftime("%Y-%m-%d %H:%M:%S,%3f");
     writeln!(log, "[{now}] INFO {text}").unwrap();
 }
 
-const BEGUN: [&str; 3] = [
+pub(crate) const BEGUN: [&str; 3] = [
     "Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)",
     "Loading logs from log dirs ArrayBuffer(/data) (kafka.log.LogManager)",
     "Recovering 9 logs from /data since no clean shutdown file was found (kafka.log.LogManager)",
 ];
-const STARTED: &str =
+pub(crate) const STARTED: &str =
     "[KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
 
 #[test]
@@ -502,4 +503,86 @@ fn boots_that_fail_one_after_the_other_are_told() {
         told.starts_with("CRASH LOOP: third boot") && told.contains("each killed at about"),
         "{told}"
     );
+}
+
+/// Reads lines until one has `what`, a minute of them at most.
+#[track_caller]
+fn line_with(lines: &mut impl Iterator<Item = std::io::Result<String>>, what: &str) -> String {
+    let mut before = Vec::new();
+    for line in lines.take(60).map(Result::unwrap) {
+        if line.contains(what) {
+            return line;
+        }
+        before.push(line);
+    }
+    panic!("no {what} in {before:#?}");
+}
+
+#[test]
+fn an_input_alone_tells_when_the_boot_may_be_killed_and_what_to_raise() {
+    let tmp = tempfile::tempdir().unwrap();
+    let mut child = program(tmp.path())
+        .env("TZ", "UTC")
+        .args(["--log-dirs", "none", "watch", "--log", "-"])
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let now = jiff::Timestamp::now();
+    let at = |minutes| now + jiff::SignedDuration::from_mins(minutes);
+    let mut input = child.stdin.take().unwrap();
+    let mut write = |lines: &[(i64, &str)]| {
+        // The pod's clock is two hours ahead.
+        let time = |minutes: i64| at(minutes + 120).strftime("%Y-%m-%d %H:%M:%S,%3f");
+        let lines: Vec<String> = lines
+            .iter()
+            .map(|(minutes, text)| format!("[{}] INFO {text}\n", time(*minutes)))
+            .collect();
+        input.write_all(lines.concat().as_bytes()).unwrap();
+    };
+    let mut lines = std::io::BufReader::new(child.stdout.take().unwrap()).lines();
+    write(&[
+        (-12, BEGUN[0]),
+        (-2, "Terminating process due to signal SIGTERM (x)"),
+    ]);
+    line_with(&mut lines, "ended");
+    write(&BEGUN.map(|text| (-1, text)));
+    let told = line_with(&mut lines, "may be killed");
+    let when = format!("at {}", at(9).strftime("%H:%M:%S"));
+    for what in [when.as_str(), "at about 10 min", "startupProbe", "20 min"] {
+        assert!(told.contains(what), "{what}: {told}");
+    }
+    drop(input);
+    assert_eq!(child.wait().unwrap().code(), Some(1));
+}
+
+#[test]
+fn what_the_first_retention_pass_deletes_is_told_while_the_logs_load() {
+    let tmp = tempfile::tempdir().unwrap();
+    super::stopping::broker(tmp.path(), "");
+    let log = fs::File::create(tmp.path().join("server.log")).unwrap();
+    let broker = FakeBroker::writing(
+        &tmp.path().join("server.properties"),
+        log.try_clone().unwrap(),
+    );
+    say(&log, BEGUN[0]);
+    let mut child = program(tmp.path())
+        .args([
+            "--config",
+            "server.properties",
+            "--now",
+            "4000000000000",
+            "watch",
+        ])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = std::io::BufReader::new(child.stdout.take().unwrap()).lines();
+    let told = line_with(
+        &mut lines,
+        "30 s after the logs are loaded, retention deletes",
+    );
+    assert!(told.contains("orders"), "{told}");
+    drop(broker);
+    assert_eq!(child.wait().unwrap().code(), Some(1));
 }

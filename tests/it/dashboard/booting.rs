@@ -1,12 +1,13 @@
 //! A broker that boots, as the dashboard shows it: rows of its own log dirs, its threads, what it loses, how it ends.
 
+use krescue::app::crash_loop::foresee_report;
 use krescue::app::facts::{BrokerFacts, Presence};
 use krescue::app::recording::{Fact, Recorded};
 use krescue::app::situation::{Situation, Urgency};
 use krescue::app::{Effect, Event};
 use krescue::observe::server_log::{BootEnd, BootEvent, BootPhase, BootTrouble, LineTime};
 use krescue::observe::{
-    Attempt, BootProgress, BootReport, BootSource, DirReport, History, SourceReport, Span,
+    Attempt, BootProgress, BootReport, BootSource, CatchUp, DirReport, History, SourceReport, Span,
     Supervision, UnitLimits, WorkReport,
 };
 use krescue::plan::StopState;
@@ -47,6 +48,7 @@ fn dir(index: usize, logs: (u64, u64), bytes: (u64, u64), seconds: i64) -> DirRe
             bytes_total: bytes.1 * KIB,
             bytes_per_s: Some(12 * KIB),
             left: Some(span(seconds)),
+            on_processor: false,
         }),
     }
 }
@@ -100,6 +102,7 @@ fn middle() -> BootReport {
             bytes_total: 709 * KIB,
             bytes_per_s: Some(24 * KIB),
             left: Some(span(36)),
+            on_processor: false,
         }),
         began: Some(Timestamp(NOW.0 - 40_000)),
         history: None,
@@ -343,4 +346,58 @@ fn a_boot_fits_every_size() {
             }
         }
     }
+}
+
+#[test]
+fn offline_is_advised_where_the_broker_waits_for_processors_and_not_for_its_disk() {
+    let advice = |on_processor| {
+        // 240 GB at 50 MB/s.
+        let progress = Some(BootProgress {
+            bytes_done: 60_000_000_000,
+            bytes_total: 240_000_000_000,
+            bytes_per_s: Some(50_000_000),
+            left: Some(span(3600)),
+            on_processor,
+        });
+        let mut look = BootReport {
+            progress,
+            ..middle()
+        };
+        look.dirs[0].progress = progress;
+        foresee_report(&look, &History::default(), None)
+            .advice
+            .unwrap()
+    };
+    let told = advice(true);
+    assert!(
+        told.contains("is shorter: about 11 min against 1 h"),
+        "{told}"
+    );
+    assert!(told.contains("(assumed: 400 MB/s a log dir"), "{told}");
+    let told = advice(false);
+    assert!(told.starts_with("wait:"), "{told}");
+    assert!(told.contains("(assumed: the broker's own pace"), "{told}");
+}
+
+#[test]
+fn a_broker_that_is_up_is_not_back_before_it_is_in_sync() {
+    let up = |not_in_sync| BootReport {
+        phase: BootPhase::Ended,
+        end: Some(BootEnd::Up),
+        works: Vec::new(),
+        catch_up: Some(CatchUp {
+            fenced: Some(false),
+            partitions: 9,
+            not_in_sync,
+            first: Some("orders-2".to_owned()),
+            as_of: Some(NOW),
+        }),
+        ..middle()
+    };
+    let mut session = with(up(4));
+    keep_at("overview-catch-up", &mut session, (80, 24));
+    let told = Situation::of(&session.state).text;
+    assert!(told.contains("4 of 9 partitions not in sync yet"), "{told}");
+    session.event(Event::Boot(Box::new(up(0))));
+    assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
 }

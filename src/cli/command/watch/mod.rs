@@ -225,6 +225,7 @@ impl Follow<'_> {
     /// Writes a line a second until the boot has ended, or the broker is in sync.
     fn run(&mut self, until_in_sync: bool) -> Result<Exit, CliError> {
         let mut last: Option<Instant> = None;
+        let mut first: Option<Instant> = None;
         loop {
             // Counters are to be read often; a log tells by itself when there is more of it.
             let patience = if self.watch.has_process() { TICK } else { LINE };
@@ -238,7 +239,14 @@ impl Follow<'_> {
                 }
                 continue;
             };
-            let ended = look.end.clone();
+            // An input may begin with boots that are over, and bring the present one a moment later.
+            let may_be_old = first.get_or_insert_with(Instant::now).elapsed() < SETTLE
+                && look.progress.is_none()
+                && self.is_open_input();
+            let ended = look
+                .end
+                .clone()
+                .filter(|end| *end == BootEnd::Up || !may_be_old);
             let is_ours = self.watch.is_ours();
             if is_ours {
                 look.first_pass = self.first_pass.as_mut().and_then(FirstPassWatch::look);
@@ -266,6 +274,11 @@ impl Follow<'_> {
                 Some(end) => return self.finish(&end, Then::Nothing, look.kernel_kill.as_ref()),
             }
         }
+    }
+
+    /// Says whether an input alone tells of the boot, and has not ended.
+    fn is_open_input(&self) -> bool {
+        !self.watch.has_process() && !self.watch.is_by_file_alone() && self.watch.may_tell_more()
     }
 
     /// Gives up a boot of which a file alone tells, once it has begun to load log dirs of this host and nobody holds them:

@@ -159,6 +159,13 @@ impl<'a> Report<'a> {
                 kill.who, kill.raise
             ))?;
         }
+        if let (Some(limit), None) = (&now.limit, &self.said.limit) {
+            let at = crate::app::text::clock(limit.at, &jiff::tz::TimeZone::system());
+            self.note(&format!(
+                "may be killed at {at}, unless it is up by then, by {}; raise {}",
+                limit.who, limit.raise
+            ))?;
+        }
         let word = |advice: &Option<String>| {
             advice
                 .as_ref()
@@ -206,7 +213,8 @@ fn boot_line<'a>(
     history: Option<&'a History>,
     foresight: Foresight,
 ) -> BootLine<'a> {
-    let kill = foresight.killed;
+    let killed_at = foresight.killed.as_ref().and_then(|kill| time(kill.at));
+    let kill = foresight.killed.or(foresight.limit);
     let (logs_done, logs_total) = look.logs();
     let progress = look.progress;
     let left = progress.and_then(|progress| progress.left);
@@ -233,7 +241,8 @@ fn boot_line<'a>(
         could_end_it: history.map(killers).unwrap_or_default(),
         not_seen: history.map_or(&[], |history| &history.supervision.unseen),
         crash_loop: foresight.crash_loop,
-        killed_at: kill.as_ref().and_then(|kill| time(kill.at)),
+        killed_at,
+        limit_at: kill.as_ref().and_then(|kill| time(kill.at)),
         killed_by: kill.as_ref().map(|kill| kill.who.clone()),
         raise: kill.map(|kill| kill.raise),
         fenced: look.catch_up.as_ref().and_then(|seen| seen.fenced),
