@@ -168,6 +168,9 @@ pub struct ClusterMetadata {
     pub timestamp: Option<Timestamp>,
     /// The brokers by id, with their rack.
     pub brokers: BTreeMap<i32, Option<String>>,
+    /// The host of each broker's first listener, where the metadata log tells it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub hosts: BTreeMap<i32, String>,
     /// The topics.
     pub topics: BTreeMap<String, TopicMetadata>,
 }
@@ -177,9 +180,12 @@ pub struct ClusterMetadata {
 pub struct TopicMetadata {
     /// The replicas of each partition.
     pub replicas: BTreeMap<i32, Vec<i32>>,
+    /// The `directory.id` of each replica's log dir, by partition and broker; only of topics whose content is read.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub directories: BTreeMap<i32, BTreeMap<i32, String>>,
     /// The topic's own settings.
     pub configs: BTreeMap<String, String>,
-    /// What is in force for the topic, its brokers' settings and Kafka's defaults too; a live cluster alone tells it.
+    /// What is in force for the topic, its brokers' settings and Kafka's defaults too; from disk only dynamic retention.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub in_force: BTreeMap<String, String>,
 }
@@ -308,7 +314,7 @@ impl ClusterFacts {
         self.topic(topic)?.configs.get(key).map(String::as_str)
     }
 
-    /// Returns what is in force for a topic: its own setting, else what a live cluster said; `None` where neither tells.
+    /// Returns what is in force for a topic: its own setting, else its brokers'; `None` where neither tells.
     pub fn topic_setting(&self, topic: &str, key: &str) -> Option<&str> {
         let topic = self.topic(topic)?;
         let own = topic.configs.get(key).or_else(|| topic.in_force.get(key));
@@ -383,9 +389,9 @@ impl ClusterFacts {
         connectors
     }
 
-    /// Returns the states of connectors and tasks in topics whose name holds `word`.
-    pub fn statuses(&self, word: &str) -> Vec<&StatusFact> {
-        let topics = self.logs.keys().filter(|topic| topic.contains(word));
+    /// Returns the states of connectors and tasks in topics that `is_wanted` picks.
+    pub fn statuses(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<&StatusFact> {
+        let topics = self.logs.keys().filter(|topic| is_wanted(topic));
         topics
             .flat_map(|topic| self.contents(topic))
             .filter_map(|content| match &content.folded {

@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::GroupFacts;
-use super::facts::{ClusterFacts, Facts};
+use super::facts::{ClusterFacts, Facts, LogFacts};
 use super::filter::Taken;
 use super::flow::Flow;
-use super::translate::{
-    is_consumer_group, known_checkpoint, partition_syncs, read_again, translate,
-};
+use super::syncs::PartitionSyncs;
+use super::translate::{is_consumer_group, known_checkpoint, partition_syncs, read_again};
 use crate::terms::{Offset, Timestamp};
 
 /// What told a position.
@@ -48,6 +47,10 @@ pub enum PositionNote {
     BeyondEnd,
     /// The position lay before the target's first record; that is taken, and what lies between is gone.
     BeforeStart,
+    /// The target was cut or made anew: only syncs since then count, and a commit before them starts at its first record.
+    TargetReset,
+    /// A filter is not understood, and no checkpoint shows that the flow takes the group and the topic.
+    FilterUnknown,
 }
 
 impl std::fmt::Display for PositionNote {
@@ -58,6 +61,8 @@ impl std::fmt::Display for PositionNote {
             Self::TargetAhead => "its commit on the target is ahead: records would be skipped",
             Self::BeyondEnd => "beyond the target's end: the end is taken",
             Self::BeforeStart => "before the target's first record: that is taken",
+            Self::TargetReset => "the target was cut or made anew: what it had before is gone",
+            Self::FilterUnknown => "whether the flow's filters take it cannot be told",
         })
     }
 }
@@ -98,7 +103,7 @@ impl FailoverPosition {
     }
 }
 
-/// Returns the positions of all groups that a flow's filters let pass, in the order of group, topic, partition.
+/// Returns the positions of all groups that a flow's filters do not leave out, in the order of group, topic, partition.
 ///
 /// Groups are those of the source and those with checkpoints, so a source whose disks are gone still has some.
 pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
@@ -106,11 +111,11 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
     let target = facts.clusters.get(&flow.name.target);
     let mut places: BTreeSet<(String, String, i32)> = BTreeSet::new();
     for (name, group) in source.and_then(ClusterFacts::groups).unwrap_or_default() {
-        if !is_consumer_group(group) || flow.filter_group(name) != Taken::Yes {
+        if !is_consumer_group(group) || flow.filter_group(name).known() == Some(false) {
             continue;
         }
         for (topic, partitions) in &group.commits {
-            if flow.filter_topic(topic) == Taken::Yes {
+            if flow.filter_topic(topic).known() != Some(false) {
                 let here = partitions.keys();
                 places.extend(here.map(|it| (name.to_owned(), topic.clone(), *it)));
             }
@@ -157,34 +162,42 @@ fn position(
         .as_ref()
         .and_then(|groups| commit_of(groups.get(group)?, topic));
     let target_group = on_target.as_ref().and_then(|groups| groups.get(group));
-    let target_commit = target_group
-        .and_then(|group| commit_of(group, &remote_topic))
-        .map(|(offset, _)| offset);
+    let there = target_group.and_then(|group| commit_of(group, &remote_topic));
+    let target_commit = there.map(|(offset, _)| offset);
     let checkpoint = known_checkpoint(facts, flow, (group, &remote_topic, partition));
     let syncs = partition_syncs(facts, flow, topic, partition).flatten();
     let mut notes = vec![];
     if target_group.is_some_and(|group| group.is_active()) {
         notes.push(PositionNote::Active);
     }
-
-    let mut told: Vec<(Offset, PositionSource)> = vec![];
-    if let Some((commit, _)) = upstream {
-        let fresh = translate(facts, flow, (group, topic, partition), commit)
-            .translated
-            .and_then(super::Translated::downstream);
-        told.extend(fresh.map(|at| (at, PositionSource::Translation)));
-        let best = syncs.and_then(|syncs| syncs.best_pair(commit));
-        told.extend(best.map(|pair| {
-            let behind = i64::from(pair.upstream < commit);
-            (pair.downstream.plus(behind), PositionSource::AllSyncs)
-        }));
+    if checkpoint.is_none()
+        && [flow.filter_group(group), flow.filter_topic(topic)].contains(&Taken::Unknown)
+    {
+        notes.push(PositionNote::FilterUnknown);
     }
+    let known = upstream.map(|(commit, _)| commit);
+    let newest = known.or(checkpoint.map(|it| it.upstream));
     // A checkpoint of a later commit than the group's last one is from before it was set back.
     let stale = checkpoint
         .zip(upstream)
         .is_some_and(|(checkpoint, (commit, _))| checkpoint.upstream > commit);
-    if let Some(checkpoint) = checkpoint.filter(|_| !stale) {
-        told.push((checkpoint.downstream, PositionSource::Checkpoint));
+    let mut told: Vec<(Offset, PositionSource)> = vec![];
+    let mut trusted = target_commit;
+    if let Some(reset) = syncs.and_then(PartitionSyncs::last_reset) {
+        // MirrorMaker 2 goes on translating by the old pairs, so even a checkpoint written since may skip records.
+        notes.push(PositionNote::TargetReset);
+        let at = by_all_syncs(syncs, newest).unwrap_or(Offset::ZERO);
+        told.push((at, PositionSource::AllSyncs));
+        let was_read_since = there.is_some_and(|(commit, when)| {
+            when > Some(reset.timestamp) && checkpoint.is_none_or(|it| commit > it.downstream)
+        });
+        trusted = trusted.filter(|_| was_read_since || notes.contains(&PositionNote::Active));
+    } else {
+        let fresh = known.and_then(|commit| syncs?.store.translate(commit).downstream());
+        told.extend(fresh.map(|at| (at, PositionSource::Translation)));
+        told.extend(by_all_syncs(syncs, known).map(|at| (at, PositionSource::AllSyncs)));
+        let current = checkpoint.filter(|_| !stale);
+        told.extend(current.map(|it| (it.downstream, PositionSource::Checkpoint)));
     }
     let rewound = stale
         || checkpoint.is_some_and(|checkpoint| checkpoint.highest_upstream > checkpoint.upstream);
@@ -192,7 +205,7 @@ fn position(
     let best = told
         .into_iter()
         .max_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
-    let chosen = match (target_commit, best) {
+    let chosen = match (trusted, best) {
         (Some(commit), _) if notes.contains(&PositionNote::Active) => {
             Some((commit, PositionSource::TargetCommit))
         }
@@ -218,26 +231,14 @@ fn position(
         (Some(commit), None) => Some((commit, PositionSource::TargetCommit)),
         (_, best) => best,
     };
-    let log = facts
-        .clusters
-        .get(&flow.name.target)
-        .and_then(|target| target.log(&remote_topic, partition));
-    let mut at = chosen.map(|(at, _)| at);
-    if let (Some(position), Some(log)) = (at, log) {
-        if position > log.log_end_offset {
-            notes.push(PositionNote::BeyondEnd);
-            at = Some(log.log_end_offset);
-        } else if position < log.log_start_offset {
-            notes.push(PositionNote::BeforeStart);
-            at = Some(log.log_start_offset);
-        }
-    }
-    let known = upstream.map(|(commit, _)| commit);
+    let target = facts.clusters.get(&flow.name.target);
+    let log = target.and_then(|target| target.log(&remote_topic, partition));
+    let at = chosen.map(|(at, _)| within(log, at, &mut notes));
     Some(FailoverPosition {
         group: group.to_owned(),
         topic: topic.to_owned(),
         partition,
-        upstream: known.or(checkpoint.map(|it| it.upstream)),
+        upstream: newest,
         committed_at: upstream.and_then(|(_, at)| at),
         target_commit,
         checkpoint: checkpoint.map(|it| it.downstream),
@@ -249,4 +250,26 @@ fn position(
         notes,
         remote_topic,
     })
+}
+
+/// Translates a commit by all syncs that are left.
+fn by_all_syncs(syncs: Option<&PartitionSyncs>, commit: Option<Offset>) -> Option<Offset> {
+    let commit = commit?;
+    let pair = syncs?.best_pair(commit)?;
+    Some(pair.downstream.plus(i64::from(pair.upstream < commit)))
+}
+
+/// Returns the offset of `log` that is nearest to `at`, and notes it where that is another.
+fn within(log: Option<&LogFacts>, at: Offset, notes: &mut Vec<PositionNote>) -> Offset {
+    match log {
+        Some(log) if at > log.log_end_offset => {
+            notes.push(PositionNote::BeyondEnd);
+            log.log_end_offset
+        }
+        Some(log) if at < log.log_start_offset => {
+            notes.push(PositionNote::BeforeStart);
+            log.log_start_offset
+        }
+        _ => at,
+    }
 }

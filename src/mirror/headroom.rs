@@ -4,6 +4,9 @@ use super::facts::{Facts, UncopiedFact};
 use super::flow::Flow;
 use crate::terms::{Offset, Timestamp};
 
+/// Kafka's default of `retention.ms`: 7 days.
+const DEFAULT_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
+
 /// Which retention takes a record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum RetainedBy {
@@ -33,9 +36,16 @@ pub struct Headroom {
     pub bytes: Option<i64>,
     /// When those are written, at the rate of writing since that record.
     pub by_size: Option<Timestamp>,
+    /// Whether `by_time` is by Kafka's default: log dirs do not tell what `server.properties` sets.
+    pub by_default: bool,
 }
 
 impl Headroom {
+    /// Says whether the earlier limit is one that nothing told.
+    pub fn is_assumed(&self) -> bool {
+        self.by_default && matches!(self.first(), Some((_, RetainedBy::Time)))
+    }
+
     /// Returns when it goes and by which limit, of the two the earlier.
     pub fn first(&self) -> Option<(Timestamp, RetainedBy)> {
         let time = self.by_time.map(|at| (at, RetainedBy::Time));
@@ -67,12 +77,12 @@ pub(super) fn headroom(
             limit.filter(|limit| *limit >= 0)
         };
         let newest = source.log(topic, partition)?.newest_timestamp;
-        Some(of(
-            first,
-            limit("retention.ms"),
-            limit("retention.bytes"),
-            newest,
-        ))
+        let by_default = source.topic_setting(topic, "retention.ms").is_none();
+        let keeps_ms = limit("retention.ms").or(by_default.then_some(DEFAULT_RETENTION_MS));
+        Some(Headroom {
+            by_default,
+            ..of(first, keeps_ms, limit("retention.bytes"), newest)
+        })
     };
     find().unwrap_or_default()
 }
@@ -92,6 +102,7 @@ fn of(
     Headroom {
         by_time: keeps_ms.map(|keeps| Timestamp(first.timestamp.0.saturating_add(keeps))),
         bytes,
+        by_default: false,
         by_size: bytes
             .zip(behind)
             .zip(newest)

@@ -44,7 +44,7 @@ pub fn version_of(
     if let Some(given) = given {
         return (given, VersionSource::Given);
     }
-    let statuses = target.map_or_else(Vec::new, |target| target.statuses("status"));
+    let statuses = target.map_or_else(Vec::new, |target| target.statuses(|_| true));
     let told = statuses
         .iter()
         .filter(|status| status.version.is_some())

@@ -103,12 +103,7 @@ pub fn flow_status(facts: &Facts, flow: &Flow) -> FlowStatus {
             .filter(|it| it.source == flow.name.source && it.target == flow.name.target)
             .map(|beat| beat.timestamp)
             .max(),
-        tasks: target
-            .map(|target| target.statuses(&format!("status.{}.", flow.name.source)))
-            .unwrap_or_default()
-            .into_iter()
-            .cloned()
-            .collect(),
+        tasks: target.map_or_else(Vec::new, |target| tasks(flow, target)),
         hops: target.map_or_else(BTreeMap::new, |target| hops(flow, target)),
         workers: target.and_then(ClusterFacts::groups).map(|groups| {
             groups
@@ -117,6 +112,24 @@ pub fn flow_status(facts: &Facts, flow: &Flow) -> FlowStatus {
         }),
     }
     .with_known(source.is_some())
+}
+
+/// Returns the states of a flow's connectors and tasks.
+fn tasks(flow: &Flow, target: &ClusterFacts) -> Vec<StatusFact> {
+    // A dedicated worker has a topic for each source, named with dots whatever the policy's separator.
+    let own = format!("mm2-status.{}.internal", flow.name.source);
+    let dedicated = target.statuses(|topic| topic == own);
+    // In Connect all connectors share one: their configurations tell whose they are, else their names.
+    let mut connectors = target.connectors();
+    connectors
+        .retain(|(_, _, config)| config.get("source.cluster.alias") == Some(&flow.name.source));
+    let prefix = format!("{}.", flow.name);
+    let mut shared = target.statuses(|topic| !topic.starts_with("mm2-status."));
+    shared.retain(|it| {
+        it.connector.starts_with(&prefix)
+            || connectors.iter().any(|(_, name, _)| *name == it.connector)
+    });
+    dedicated.into_iter().chain(shared).cloned().collect()
 }
 
 /// Counts the flows behind each cluster whose heartbeats are on the target, by the names of their topics.

@@ -19,6 +19,7 @@ mod lag;
 mod lint;
 mod policy;
 mod promote;
+mod promote_back;
 mod promote_rights;
 mod properties;
 mod second_look;

@@ -4,16 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{ClusterFacts, Facts};
 use super::failover::{FailoverPosition, PositionNote, failover_positions};
-use super::flow::{Flow, FlowName, FlowState};
+use super::flow::Flow;
 use super::lag::flow_status;
 use super::policy::PolicyClass;
-use super::promote_rights::{WriteRights, write_rights};
+use super::promote_back::{back, only_there};
+use super::promote_rights::{WriteRights, rights_on_target, write_rights};
 use crate::terms::Timestamp;
 
 /// How long a group without members keeps its commits unless `offsets.retention.minutes` says otherwise: 7 days.
 const RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 /// Groups that are told one by one; of more the number is.
-const SHOWN_GROUPS: usize = 8;
+pub(super) const SHOWN_GROUPS: usize = 8;
 /// Rights that are told one by one.
 const SHOWN_RIGHTS: usize = 24;
 
@@ -188,7 +189,7 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
             "kafka-acls.sh --bootstrap-server HOST:PORT --add --allow-principal {who} --operation Write --operation Describe --topic {topic}"
         )
     };
-    let (told, lines) = match write_rights(facts, flow) {
+    let (mut told, lines) = match write_rights(facts, flow) {
         WriteRights::EverybodyMay => (
             vec![format!("{target} has no authorizer: everybody may write")],
             vec![],
@@ -232,6 +233,7 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
             (told.collect(), lines)
         }
     };
+    told.extend(rights_on_target(facts, flow));
     PromoteStep {
         title: "give producers the right to write",
         why: "MirrorMaker 2 copies READ of topics, never WRITE, and no rights on groups, prefixes or *"
@@ -345,126 +347,8 @@ fn write(flow: &Flow) -> PromoteStep {
     }
 }
 
-fn only_there(facts: &Facts, flow: &Flow) -> PromoteStep {
-    let own: Vec<&str> = facts
-        .clusters
-        .get(&flow.name.target)
-        .map(|target| {
-            let topics = target.topics().into_iter();
-            topics
-                .filter(|topic| {
-                    !topic.starts_with("__") && super::InternalTopic::of(topic).is_none()
-                })
-                .filter(|topic| flow.policy.source(topic).is_none())
-                .collect()
-        })
-        .unwrap_or_default();
-    PromoteStep {
-        title: "what only the target has",
-        why: "topics made there are not on the source, and go there with the way back alone"
-            .to_owned(),
-        facts: if own.is_empty() {
-            vec!["none is known".to_owned()]
-        } else {
-            vec![own.join(", ")]
-        },
-        lines: vec![],
-    }
-}
-
-fn back(facts: &Facts, flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
-    let (source, target) = (&flow.name.source, &flow.name.target);
-    let back = format!("{target}->{source}");
-    let exists = facts
-        .properties
-        .as_ref()
-        .and_then(|file| file.is_loosely_true(&format!("{back}.enabled")));
-    let written: BTreeSet<&str> = positions.iter().map(|it| it.topic.as_str()).collect();
-    let topics = if written.is_empty() {
-        "TOPICS".to_owned()
-    } else {
-        written.into_iter().collect::<Vec<_>>().join(", ")
-    };
-    let mut lines = vec![
-        format!("{back}.enabled = true"),
-        format!("{back}.topics = {topics}"),
-    ];
-    if flow.state == FlowState::Active {
-        lines.push(format!("{}.enabled = false", flow.name));
-    }
-    lines.push(format!("{back}.sync.group.offsets.enabled = true"));
-    let mut told = vec![match exists {
-        Some(true) => format!("{back} is set up in the file already"),
-        _ => format!("{back} is not set up"),
-    }];
-    told.extend(read_there(facts, flow, positions));
-    PromoteStep {
-        title: "the way back, once the source lives again",
-        why: format!(
-            "records that the source has and the target has not stay where they are; groups read again what lies between their position here and its copy on {source}"
-        ),
-        facts: told,
-        lines,
-    }
-}
-
-/// Says what groups have to read on the source once they are back.
-fn read_there(facts: &Facts, flow: &Flow, positions: &[FailoverPosition]) -> Vec<String> {
-    let FlowName { source, target } = &flow.name;
-    let status = flow_status(facts, flow);
-    let (behind, unknown) = status.behind();
-    let mut told = vec![];
-    if behind > 0 {
-        told.push(format!(
-            "{behind} records are on {source} alone: groups find them there behind what they have read here"
-        ));
-    }
-    if unknown > 0 {
-        told.push(format!(
-            "{unknown} partitions do not tell what is on {source} alone: name its log dirs"
-        ));
-    }
-    let mut again: BTreeMap<&str, Option<u64>> = BTreeMap::new();
-    for it in positions {
-        let sum = again.entry(&it.group).or_insert(Some(0));
-        *sum = sum
-            .zip(it.read_again)
-            .map(|(sum, more)| sum.saturating_add(more));
-    }
-    let mut known: Vec<(u64, &str)> = again
-        .iter()
-        .filter_map(|(group, count)| Some(((*count)?, *group)))
-        .filter(|(count, _)| *count > 0)
-        .collect();
-    known.sort_unstable_by_key(|(count, group)| (std::cmp::Reverse(*count), *group));
-    for (count, group) in known.iter().take(SHOWN_GROUPS) {
-        told.push(format!(
-            "{group} reads at most {count} records twice on the way to {target}"
-        ));
-    }
-    if known.len() > SHOWN_GROUPS {
-        told.push(format!(
-            "and {} more groups, fewer each",
-            known.len() - SHOWN_GROUPS
-        ));
-    }
-    let unsure = again.values().filter(|count| count.is_none()).count();
-    if unsure > 0 {
-        told.push(format!(
-            "of {unsure} groups it cannot be told how much they read twice"
-        ));
-    }
-    let renamed = !matches!(flow.policy.class, PolicyClass::Identity { .. });
-    if renamed {
-        told.push(format!(
-            "what was written here comes back as {target}{}TOPIC: groups on {source} subscribe to both names",
-            flow.policy.separator
-        ));
-    }
-    told
-}
-
-fn list(names: &BTreeSet<&str>) -> String {
+/// Returns the first names, and how many there are more.
+pub(super) fn list(names: &BTreeSet<&str>) -> String {
     const SHOWN: usize = 12;
     let shown: Vec<&str> = names.iter().copied().take(SHOWN).collect();
     match names.len().saturating_sub(SHOWN) {

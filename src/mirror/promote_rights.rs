@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{AclFact, Acls, ClusterFacts, Facts};
 use super::flow::Flow;
+use super::lag::flow_status;
+use super::promote::list;
 
 /// What is known of the rights to write.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,11 +53,49 @@ pub(super) fn write_rights(facts: &Facts, flow: &Flow) -> WriteRights {
             .difference(&may)
             .map(|who| (*who).to_owned())
             .collect();
-        if !lacks.is_empty() {
+        if !lacks.is_empty() && !may.contains("User:*") {
             missing.insert(topic.to_owned(), lacks);
         }
     }
     WriteRights::Missing(missing)
+}
+
+/// Says who may write to the copies and to the topics of their plain names, by the target's rules alone: after a disaster
+/// the source tells none.
+pub(super) fn rights_on_target(facts: &Facts, flow: &Flow) -> Vec<String> {
+    let alias = &flow.name.target;
+    let live = facts.clusters.get(alias).and_then(|it| it.live.as_ref());
+    let Some(Acls::Rules(rules)) = live.and_then(|it| it.acls.as_ref()) else {
+        return vec![];
+    };
+    let lags = flow_status(facts, flow).partitions;
+    let topics: BTreeSet<&str> = lags
+        .iter()
+        .filter(|it| !flow.policy.is_heartbeats(&it.topic))
+        .flat_map(|it| it.remote_topic.iter().chain([&it.topic]))
+        .map(String::as_str)
+        .collect();
+    let mut by_writers: BTreeMap<BTreeSet<&str>, BTreeSet<&str>> = BTreeMap::new();
+    for topic in topics {
+        by_writers
+            .entry(writers(rules, topic))
+            .or_default()
+            .insert(topic);
+    }
+    by_writers
+        .iter()
+        .map(|(who, topics)| {
+            let topics = list(topics);
+            if who.is_empty() {
+                format!("on {alias} no rule grants WRITE on {topics}")
+            } else {
+                format!(
+                    "on {alias} WRITE on {topics} is granted to {} alone",
+                    list(who)
+                )
+            }
+        })
+        .collect()
 }
 
 /// Returns who may write to a topic.

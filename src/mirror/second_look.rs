@@ -20,10 +20,12 @@ pub struct SecondLook {
 pub fn second_look(facts: &Facts, flows: &[Flow]) -> BTreeMap<String, SecondLook> {
     let mut looks: BTreeMap<String, SecondLook> = BTreeMap::new();
     for flow in flows.iter().filter(|flow| flow.state == FlowState::Active) {
+        // Both are asked for their ACLs, whatever else is known.
+        for alias in [&flow.name.source, &flow.name.target] {
+            looks.entry(alias.clone()).or_default();
+        }
         for lag in flow_status(facts, flow).partitions {
-            let Some((start, end)) = lag.source else {
-                continue;
-            };
+            let (start, end) = lag.source.unwrap_or((Offset::ZERO, Offset::ZERO));
             let first = lag.copied.map_or(start, |copied| copied.plus(1).max(start));
             if first < end {
                 let look = looks.entry(flow.name.source.clone()).or_default();

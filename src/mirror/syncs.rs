@@ -133,7 +133,9 @@ impl PartitionSyncs {
             let kind = event(before, pair);
             if let Some(kind) = kind {
                 if self.events.len() == EVENTS {
-                    self.events.remove(0);
+                    // Failover positions depend on the last reset, however old it is.
+                    let keeps_first = self.last_reset() == self.events.first();
+                    self.events.remove(usize::from(keeps_first));
                 }
                 self.events.push(SyncEvent {
                     kind,
@@ -158,6 +160,12 @@ impl PartitionSyncs {
             });
         }
         self.history.push(pair);
+    }
+
+    /// Returns the last time that the target was cut or made anew: its offsets of before mean other records now.
+    pub fn last_reset(&self) -> Option<&SyncEvent> {
+        let mut events = self.events.iter();
+        events.rfind(|it| it.after.downstream < it.before.downstream)
     }
 
     /// Returns the last pair at or before `commit` of all that are left, not only of those that MirrorMaker 2 keeps.

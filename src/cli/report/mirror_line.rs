@@ -163,6 +163,8 @@ pub(crate) struct MirroredPartitionLine {
     pub(crate) overtaken_at: Option<String>,
     /// By which limit: `time` or `size`.
     pub(crate) overtaken_by: Option<&'static str>,
+    /// Whether that rests on Kafka's default of `retention.ms`.
+    pub(crate) overtaken_assumed: bool,
     pub(crate) newest_copied: Option<String>,
     pub(crate) newest_written: Option<String>,
 }
@@ -192,6 +194,7 @@ impl MirroredPartitionLine {
             headroom_bytes: lag.retention.bytes,
             overtaken_at: lag.retention.first().and_then(|(at, _)| time(at)),
             overtaken_by: lag.retention.first().map(|(_, by)| by.word()),
+            overtaken_assumed: lag.retention.is_assumed(),
             newest_copied: lag.newest_copied.and_then(time),
             newest_written: lag.newest_written.and_then(time),
         }
@@ -315,6 +318,8 @@ impl PositionLine {
                     PositionNote::TargetAhead => "target_ahead",
                     PositionNote::BeyondEnd => "beyond_end",
                     PositionNote::BeforeStart => "before_start",
+                    PositionNote::TargetReset => "target_reset",
+                    PositionNote::FilterUnknown => "filter_unknown",
                 })
                 .collect(),
         }

@@ -6,7 +6,7 @@ use std::sync::atomic::AtomicU64;
 
 use super::log_end::log_end;
 use super::records::RecordReader;
-use crate::cluster::MetadataImage;
+use crate::cluster::{ConfigKey, MetadataImage, PartitionImage, TopicImage};
 use crate::disk::{
     DiskError, EntryKind, LockState, LogDirListing, Pace, ReadManner, Storage, SubDir,
     WindowBuffer, look_at_lock,
@@ -321,6 +321,9 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
             .iter()
             .map(|(partition, it)| (*partition, it.replicas.clone()))
             .collect();
+        let is_read = InternalTopic::of(name).is_some();
+        let read = topic.partitions.iter().filter(|_| is_read);
+        let directories = read.map(|(partition, it)| (*partition, directories(it)));
         let configs: BTreeMap<String, String> = image
             .topic_configs(name)
             .map(|(key, value)| (key.to_owned(), value.to_owned()))
@@ -330,7 +333,8 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
             TopicMetadata {
                 replicas,
                 configs,
-                ..TopicMetadata::default()
+                directories: directories.collect(),
+                in_force: dynamic_retention(image, topic),
             },
         )
     });
@@ -340,6 +344,36 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
             .brokers()
             .map(|(id, broker)| (id, broker.rack.clone()))
             .collect(),
+        hosts: image
+            .brokers()
+            .filter_map(|(id, broker)| Some((id, broker.endpoints.first()?.host.clone())))
+            .collect(),
         topics: topics.collect(),
     }
+}
+
+/// Returns the id of each replica's log dir, by broker.
+fn directories(partition: &PartitionImage) -> BTreeMap<i32, String> {
+    let all = partition.replicas.iter().zip(&partition.directories);
+    // Kafka reserves the first hundred ids, for "unassigned", "lost" and the like.
+    all.filter(|(_, id)| u128::from_be_bytes(id.0) >= 100)
+        .map(|(broker, id)| (*broker, id.to_string()))
+        .collect()
+}
+
+/// Returns the retention that dynamic configs give a topic: those of one of its brokers, else those of all.
+fn dynamic_retention(image: &MetadataImage, topic: &TopicImage) -> BTreeMap<String, String> {
+    let find = |key: ConfigKey| {
+        let (name, _) = key.broker.first()?;
+        let brokers = topic.partitions.values().flat_map(|it| &it.replicas);
+        let mut levels = brokers.copied().map(Some).chain([None]);
+        let value = levels.find_map(|broker| image.broker_config(broker, name))?;
+        Some((key.topic.to_owned(), value.trim().to_owned()))
+    };
+    let keys = [
+        ConfigKey::RETENTION_MS,
+        ConfigKey::RETENTION_BYTES,
+        ConfigKey::CLEANUP_POLICY,
+    ];
+    keys.into_iter().filter_map(find).collect()
 }

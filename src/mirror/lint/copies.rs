@@ -263,13 +263,13 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
         (syncs_on, syncs),
         (flow.name.target.as_str(), flow.checkpoints_topic()),
     ] {
-        let Some(cluster) = rules.cluster(alias) else {
+        let Some(cluster) = rules.cluster(alias).filter(|it| it.metadata.is_some()) else {
+            rules.silent(
+                &["W-INT-POLICY", "W-CP-GONE"],
+                format!("the metadata log of {alias}"),
+            );
             continue;
         };
-        if cluster.metadata.is_none() {
-            rules.silent(&["W-INT-POLICY"], format!("the metadata log of {alias}"));
-            continue;
-        }
         if cluster.topic(&topic).is_none() {
             let text = format!("{topic} is not on {alias}: without it no group is translated");
             rules.tell_flow(

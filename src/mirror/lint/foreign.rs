@@ -20,6 +20,7 @@ const NEXT: &str =
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
         let Some(target) = rules.cluster(&flow.name.target) else {
+            no_records(rules, &flow.name.target);
             continue;
         };
         let own = Own::of(rules, flow, target);
@@ -41,6 +42,13 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             }
         }
     }
+}
+
+fn no_records(rules: &mut Rules<'_>, alias: &str) {
+    let missing = format!(
+        "the records of the copies on {alias}: its log dirs, or --cluster {alias}=HOST:PORT"
+    );
+    rules.silent(&["E-FOREIGN"], missing);
 }
 
 /// Which producers with an id are MirrorMaker 2's own.
@@ -113,10 +121,7 @@ fn producers(
         of_topic.get(&lag.partition)
     });
     if copy.is_none() && told.is_none() {
-        let missing = format!(
-            "the records of the copies on {alias}: its log dirs, or --cluster {alias}=HOST:PORT"
-        );
-        rules.silent(&["E-FOREIGN"], missing);
+        no_records(rules, alias);
         return false;
     }
     let on_disk = copy.into_iter().flat_map(|copy| &copy.producers);

@@ -4,6 +4,7 @@ use super::rule::Rules;
 use crate::mirror::facts::Acls;
 use crate::mirror::flow::{Flow, FlowName};
 use crate::mirror::lag::flow_status;
+use crate::mirror::translate::translations;
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
@@ -86,7 +87,7 @@ fn acls(rules: &mut Rules<'_>, flow: &Flow) {
 /// Groups that the checkpoint task has perhaps not seen yet.
 fn new_groups(rules: &mut Rules<'_>, flow: &Flow) {
     if flow.bool("refresh.groups.enabled", true) != Some(false) {
-        return;
+        return young_groups(rules, flow);
     }
     rules.tell_flow(
         "I-GRP-REFRESH",
@@ -94,6 +95,41 @@ fn new_groups(rules: &mut Rules<'_>, flow: &Flow) {
         "refresh.groups.enabled is false: a group that is younger than the connector's start gets no checkpoint",
         "set refresh.groups.enabled = true, or restart MirrorMaker 2 after new groups came",
     );
+}
+
+/// Groups without any checkpoint that committed less than one refresh before the source was read.
+fn young_groups(rules: &mut Rules<'_>, flow: &Flow) {
+    let FlowName { source, target } = &flow.name;
+    let (Some(cluster), Ok(all)) = (rules.cluster(source), translations(rules.facts, flow)) else {
+        let missing = format!("the groups of {source} that the flow takes");
+        return rules.silent(&["I-GRP-REFRESH"], missing);
+    };
+    let topic = flow.checkpoints_topic();
+    let Some(checkpoints) = rules.cluster(target).and_then(|it| it.checkpoints(&topic)) else {
+        return rules.silent(&["I-GRP-REFRESH"], format!("{topic} on {target}"));
+    };
+    let seconds = flow
+        .number("refresh.groups.interval.seconds", 600)
+        .unwrap_or(600);
+    let read_at = cluster.sources.iter().map(|it| it.read_at).max();
+    let young = all.iter().filter(|it| {
+        let age = read_at
+            .zip(it.committed_at)
+            .map(|(now, at)| now.0.saturating_sub(at.0) / 1000);
+        age.is_some_and(|age| (0..seconds).contains(&age))
+            && it.downstream.is_some()
+            && !checkpoints.contains_key(&it.group)
+    });
+    let mut groups: Vec<&String> = young.map(|it| &it.group).collect();
+    groups.dedup();
+    for group in groups {
+        rules.tell_flow(
+            "I-GRP-REFRESH",
+            (flow, Some(group.clone())),
+            format!("it has no checkpoint yet: new groups are looked for every {seconds} s"),
+            "wait, or lower refresh.groups.interval.seconds",
+        );
+    }
 }
 
 fn exactly_once(rules: &mut Rules<'_>, flow: &Flow) {

@@ -14,6 +14,7 @@ const SHOWN: usize = 20;
 
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
+        heartbeats(rules, flow);
         let Some(source) = rules.cluster(&flow.name.source) else {
             let missing = format!("the topics of {}: its log dirs", flow.name.source);
             rules.silent(
@@ -25,6 +26,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
                     "W-NAME-LEN",
                     "W-NAME-COLLIDE",
                     "E-LOOP",
+                    "W-RE-PARTIAL",
                 ],
                 missing,
             );
@@ -40,21 +42,27 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
             one(rules, flow, topic);
         }
         collisions(rules, flow, &topics);
-        if let Some(target) = rules.cluster(&flow.name.target)
-            && let Some(remote) = flow.remote_topic(HEARTBEATS)
-            && target.log(&remote, 0).is_none()
-        {
-            let text = format!(
-                "{remote} is not on {}: no worker writes heartbeats into {}, so tools see no path",
-                flow.name.target, flow.name.source
-            );
-            rules.tell_flow(
-                "I-HB-MISSING",
-                (flow, None),
-                text,
-                "run a worker that writes to the source too, with heartbeats",
-            );
-        }
+    }
+}
+
+fn heartbeats(rules: &mut Rules<'_>, flow: &Flow) {
+    let Some(target) = rules.cluster(&flow.name.target) else {
+        let missing = format!("the topics of {}: its log dirs", flow.name.target);
+        return rules.silent(&["I-HB-MISSING"], missing);
+    };
+    if let Some(remote) = flow.remote_topic(HEARTBEATS)
+        && target.log(&remote, 0).is_none()
+    {
+        let text = format!(
+            "{remote} is not on {}: no worker writes heartbeats into {}, so tools see no path",
+            flow.name.target, flow.name.source
+        );
+        rules.tell_flow(
+            "I-HB-MISSING",
+            (flow, None),
+            text,
+            "run a worker that writes to the source too, with heartbeats",
+        );
     }
 }
 

@@ -90,6 +90,7 @@ pub(super) fn metadata(described: &Described, now: Timestamp) -> ClusterMetadata
             .iter()
             .map(|broker| (broker.id, broker.rack.clone()))
             .collect(),
+        hosts: BTreeMap::new(),
         topics,
     }
 }

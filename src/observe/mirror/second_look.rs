@@ -62,21 +62,21 @@ pub async fn look_again(
             here.insert(partition.partition, producers.collect());
         }
     }
-    if !look.copies.is_empty() {
-        match client.topic_acls().await {
-            Ok(None) => live.acls = Some(Acls::NoAuthorizer),
-            Ok(Some(rules)) => {
-                let rule = |rule: crate::client::TopicAcl| AclFact {
-                    topic: rule.topic,
-                    prefixed: rule.prefixed,
-                    principal: rule.principal,
-                    operation: rule.operation.to_owned(),
-                    allows: rule.allows,
-                };
-                live.acls = Some(Acls::Rules(rules.into_iter().map(rule).collect()));
-            }
-            Err(error) => found(facts, "rules for topics", error.in_one_line()),
+    match client.topic_acls().await {
+        Ok(None) => live.acls = Some(Acls::NoAuthorizer),
+        Ok(Some(rules)) => {
+            let rule = |rule: crate::client::TopicAcl| AclFact {
+                topic: rule.topic,
+                prefixed: rule.prefixed,
+                principal: rule.principal,
+                operation: rule.operation.to_owned(),
+                allows: rule.allows,
+            };
+            live.acls = Some(Acls::Rules(rules.into_iter().map(rule).collect()));
         }
+        // A source's rules only add to the advice of a promotion, which says so where they are not known.
+        Err(_) if look.copies.is_empty() => {}
+        Err(error) => found(facts, "rules for topics", error.in_one_line()),
     }
     facts.live = Some(live);
     Ok(())

@@ -105,6 +105,11 @@ fn each_thing_that_is_wrong_has_its_rule() {
 fn more_replicas_than_brokers_and_other_settings_than_in_force_are_told() {
     let mirror = Mirror::unpack("4.3.1");
     for (line, code) in [
+        (
+            "primary->secondary.sync.group.offsets.enabled = false\n",
+            "I-NOSYNC",
+        ),
+        ("primary->secondary.topics = sensor\n", "W-RE-PARTIAL"),
         ("replication.factor = 2\n", "E-RF"),
         ("checkpoints.topic.replication.factor = 3\n", "E-RF"),
         ("secondary.offset.storage.replication.factor = 3\n", "E-RF"),

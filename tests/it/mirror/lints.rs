@@ -148,6 +148,16 @@ fn a_finding_in_a_file_has_its_line_and_a_rule_without_facts_their_name() {
         let line = silent.iter().find(|line| line["code"] == code);
         line.unwrap_or_else(|| panic!("{code}: {silent:?}"))["missing"].clone()
     };
+    for (code, fact) in [
+        ("E-FOREIGN", "the records of the copies"),
+        ("W-INT-POLICY", "the metadata log"),
+        ("W-CP-GONE", "the metadata log"),
+        ("W-RE-PARTIAL", "the topics"),
+        ("I-HB-MISSING", "the topics"),
+        ("I-GRP-REFRESH", "the groups"),
+    ] {
+        assert!(missing(code).as_str().unwrap().starts_with(fact), "{code}");
+    }
     assert_eq!(missing("E-TASK-FAILED"), "the log dirs of primary");
     assert_eq!(
         missing("W-GRP-EXCL"),
@@ -276,5 +286,8 @@ fn a_promotion_is_told_in_order_with_its_facts() {
         "{:?}",
         facts("before commits expire")
     );
-    assert_eq!(facts("what only the target has"), ["other, sensor-suhu"]);
+    assert_eq!(
+        facts("what only the target has"),
+        ["local.x, other, sensor-suhu"]
+    );
 }

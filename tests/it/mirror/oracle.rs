@@ -719,3 +719,114 @@ fn a_group_that_reads_nothing_that_is_copied_gets_no_checkpoint() {
         assert_eq!(groups, ["g-in"]);
     }
 }
+
+/// Returns the position and the notes of a group with these commits on the source and on the target.
+fn goes_on(mut facts: Facts, commit: i64, there: i64) -> (i64, Vec<PositionNote>) {
+    put_group(&mut facts, "primary", "g", group(&[(TOPIC, commit)]));
+    put_group(&mut facts, "secondary", "g", group(&[(REMOTE, there)]));
+    let it = failover_positions(&facts, &flow()).remove(0);
+    (it.position.unwrap().0, it.notes)
+}
+
+#[test]
+fn nothing_from_before_a_target_was_made_anew_tells_a_position() {
+    let mut pairs = vec![(0, 0), (9, 9), (10, 0)];
+    let rebuilt = facts(((0, 15), (0, 5)), None, &pairs);
+    let kafkas = translate(&rebuilt, &flow(), ("g", TOPIC, 0), Offset(3));
+    assert_eq!(kafkas.downstream, Some(Offset(1)));
+    // However much happens after it.
+    pairs.extend((1..40).map(|it| (10 + it * 5, it)));
+    for mut facts in [rebuilt, facts(((0, 300), (0, 40)), None, &pairs)] {
+        let checkpoint = CheckpointFact {
+            upstream: Offset(3),
+            downstream: Offset(3),
+            highest_upstream: Offset(3),
+            timestamp: Timestamp(99),
+        };
+        let of_group = BTreeMap::from([(REMOTE.to_owned(), BTreeMap::from([(0, checkpoint)]))]);
+        let folded = Folded::Checkpoints(BTreeMap::from([("g".to_owned(), of_group)]));
+        let log = holding(InternalTopic::Checkpoints, folded);
+        cluster(&mut facts, "secondary").put("primary.checkpoints.internal", 0, log);
+        for (commit, at) in [(3, 0), (9, 0), (10, 0), (12, 1)] {
+            assert_eq!(
+                goes_on(facts.clone(), commit, 3),
+                (at, vec![PositionNote::TargetReset]),
+                "{commit}"
+            );
+        }
+        // The same without the source's groups.
+        put_group(&mut facts, "secondary", "g", group(&[(REMOTE, 3)]));
+        assert_eq!(
+            failover_positions(&facts, &flow())[0].position,
+            Some(Offset(0))
+        );
+    }
+}
+
+#[test]
+fn a_position_skips_nothing_and_lies_within_the_target() {
+    for (ends, there, at, note) in [
+        ((0, 90), 70, 50, PositionNote::TargetAhead),
+        ((0, 40), 0, 40, PositionNote::BeyondEnd),
+        ((60, 90), 0, 60, PositionNote::BeforeStart),
+    ] {
+        let facts = facts(((0, 90), ends), None, &[(50, 50)]);
+        assert_eq!(goes_on(facts, 50, there), (at, vec![note]));
+    }
+}
+
+#[test]
+fn a_sync_that_cannot_be_decoded_is_counted_and_the_one_before_stays() {
+    let mut content = syncs(&[(3, 3)], Thinning::default()).content.unwrap();
+    let before = content.folded.clone();
+    content.push(&InternalRecord {
+        offset: Offset(1),
+        timestamp: Timestamp(1),
+        key: &[0, 1, b't', 0, 0, 0, 0],
+        value: Some(&[0; 15]),
+    });
+    assert!(content.first_error.is_some());
+    assert_eq!((content.undecodable, content.folded), (1, before));
+}
+
+#[test]
+fn the_target_alone_tells_where_the_right_to_write_is_missing() {
+    let mut facts = facts(((0, 1), (0, 1)), None, &[]);
+    facts.clusters.remove("primary");
+    let looks = krescue::mirror::second_look(&facts, &[flow()]);
+    assert_eq!(looks["secondary"].copies.len(), 1);
+    let rules = vec![
+        acl("alice", REMOTE, "READ", true),
+        acl("mm2", "primary.^", "WRITE", true),
+    ];
+    cluster(&mut facts, "secondary").live = Some(LiveFacts {
+        acls: Some(Acls::Rules(rules)),
+        ..LiveFacts::default()
+    });
+    let steps = promote_steps(&facts, &flow(), Timestamp(0));
+    assert_eq!(
+        steps[4].facts[1..],
+        [
+            "on secondary no rule grants WRITE on t",
+            "on secondary WRITE on primary.t is granted to User:mm2 alone"
+        ]
+    );
+}
+
+#[test]
+fn where_names_are_kept_the_targets_own_topics_are_those_that_the_source_lacks() {
+    let keys = [("replication.policy.class", "IdentityReplicationPolicy")];
+    let flow = flow_with(("primary", "secondary"), &keys, NEW);
+    let mut facts = facts(((0, 1), (0, 1)), None, &[]);
+    let target = cluster(&mut facts, "secondary");
+    target.logs.clear();
+    for topic in [TOPIC, "local.x"] {
+        target.put(topic, 0, log((0, 1)));
+    }
+    let steps = promote_steps(&facts, &flow, Timestamp(0));
+    assert_eq!(steps[7].facts, ["local.x"]);
+    assert_eq!(
+        steps[8].lines[1],
+        "secondary->primary.topics = local[.]x, t"
+    );
+}

@@ -16,7 +16,7 @@ use crate::cli::report::{
 };
 use crate::cli::{CliError, Context, Exit};
 use crate::mirror::{
-    FailoverPosition, Flow, FlowStatus, failover_positions, flow_status, version_of,
+    FailoverPosition, Flow, FlowStatus, PositionNote, failover_positions, flow_status, version_of,
 };
 
 /// Runs `mirror failover`.
@@ -27,10 +27,7 @@ pub(super) fn failover(
     out: &mut dyn Write,
 ) -> Result<Exit, CliError> {
     let flow = known.flow(&args.flow)?;
-    let mut positions = failover_positions(&known.facts, flow);
-    if !args.group.is_empty() {
-        positions.retain(|it| args.group.contains(&it.group));
-    }
+    let positions = positions_of(known, flow, &args.group)?;
     if args.answers.stored().is_some() || args.restore {
         let what = (args, sources, json);
         let done = set::set(context, what, (known, flow), &positions, out)?;
@@ -80,6 +77,9 @@ pub(super) fn failover(
             }),
         })?;
     }
+    if let Some(finding) = filter_finding(flow, &positions) {
+        report.finding(finding)?;
+    }
     report.facts_findings(&known.facts)?;
     if args.set || args.answers.apply {
         let what = (args, sources, json);
@@ -89,6 +89,43 @@ pub(super) fn failover(
         }
     }
     report.end()
+}
+
+/// Returns the positions of `groups`, of all if none is named; a name without any is a usage error.
+pub(super) fn positions_of(
+    known: &Known,
+    flow: &Flow,
+    groups: &[String],
+) -> Result<Vec<FailoverPosition>, CliError> {
+    let mut positions = failover_positions(&known.facts, flow);
+    positions.retain(|it| groups.is_empty() || groups.contains(&it.group));
+    let is_absent = |group: &&String| positions.iter().all(|it| it.group != **group);
+    if let Some(group) = groups.iter().find(is_absent) {
+        let text = format!("{} has no commit or checkpoint of group {group}", flow.name);
+        let hint = format!("krescue mirror translate {} says why.", quote(group));
+        return Err(CliError::usage(text).hint(hint));
+    }
+    Ok(positions)
+}
+
+/// Tells of positions that are shown although the flow may leave them out.
+fn filter_finding(flow: &Flow, positions: &[FailoverPosition]) -> Option<MirrorFindingLine> {
+    let is_unsure = |it: &&FailoverPosition| it.notes.contains(&PositionNote::FilterUnknown);
+    let count = positions.iter().filter(is_unsure).count();
+    let error = flow.groups.error().or_else(|| flow.topics.error());
+    let cause = error.map_or_else(
+        || "a filter is not understood".to_owned(),
+        ToString::to_string,
+    );
+    let shown = text::plural(count as u64, "position", "positions");
+    (count > 0).then(|| MirrorFindingLine {
+        code: "filter_not_understood",
+        severity: "warning",
+        flow: Some(flow.name.to_string()),
+        place: None,
+        text: format!("{cause}: the table has {shown} that the flow may leave out"),
+        next: Some("name the groups that are to go on with --group".to_owned()),
+    })
 }
 
 /// Tells what was not copied, in records and in time.
@@ -118,6 +155,7 @@ fn losses(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> Re
     let newest = status
         .partitions
         .iter()
+        .filter(|it| !flow.policy.is_heartbeats(&it.topic))
         .filter_map(|it| it.newest_copied)
         .max();
     writeln!(

@@ -206,7 +206,12 @@ fn details(
             lag.headroom
                 .map_or_else(|| UNKNOWN.to_owned(), |it| text::offset(Offset(it))),
             lag.retention.first().map_or_else(String::new, |(at, by)| {
-                format!("{} ({})", report.until(Some(at)), by.word())
+                let assumed = if lag.retention.is_assumed() {
+                    ", 7 d assumed"
+                } else {
+                    ""
+                };
+                format!("{} ({}{assumed})", report.until(Some(at)), by.word())
             }),
             report.age(lag.newest_copied),
         ]);

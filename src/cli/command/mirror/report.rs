@@ -196,13 +196,20 @@ fn missing_line(
             .sources
             .iter()
             .find(|source| source.node_id == Some(*id));
+        let topic = cluster.topic(&missing.topic);
+        let dir = topic.and_then(|it| it.directories.get(&missing.partition)?.get(id));
+        let dir = dir.map_or_else(String::new, |dir| {
+            format!(", in the log dir whose meta.properties has directory.id={dir}")
+        });
+        let host = cluster.metadata.as_ref().and_then(|it| it.hosts.get(id));
+        let host = host.map_or("a host", String::as_str);
         match source {
             Some(source) => format!(
-                "broker {id} ({}, whose dirs {} lack it)",
+                "broker {id} ({}, whose dirs {} lack it){dir}",
                 source.host,
                 source.places.join(", ")
             ),
-            None => format!("broker {id}, whose log dirs nobody read"),
+            None => format!("broker {id} ({host}, whose log dirs nobody read){dir}"),
         }
     };
     let holders: Vec<String> = missing.brokers.iter().map(holder).collect();

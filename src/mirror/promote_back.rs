@@ -1,0 +1,193 @@
+//! The last steps of a promotion: what only the target has, and how it comes back to the source.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::content::InternalTopic;
+use super::facts::Facts;
+use super::failover::FailoverPosition;
+use super::filter::Taken;
+use super::flow::{ConfigOrigin, Flow, FlowName, FlowState};
+use super::known_flows::known_flows;
+use super::lag::{FlowStatus, flow_status};
+use super::policy::PolicyClass;
+use super::promote::{PromoteStep, SHOWN_GROUPS, list};
+
+/// Returns the step that names the target's own topics.
+pub(super) fn only_there(facts: &Facts, flow: &Flow) -> PromoteStep {
+    let own = own_topics(facts, flow);
+    let source = &flow.name.source;
+    let mut told = vec![if own.is_empty() {
+        "none is known".to_owned()
+    } else {
+        own.join(", ")
+    }];
+    if keeps_names(flow) && !own.is_empty() && !facts.clusters.contains_key(source) {
+        told.push(format!(
+            "names do not tell copies, so some may be among these: name the log dirs of {source}"
+        ));
+    }
+    PromoteStep {
+        title: "what only the target has",
+        why: "topics made there are not on the source, and go there with the way back alone"
+            .to_owned(),
+        facts: told,
+        lines: vec![],
+    }
+}
+
+fn keeps_names(flow: &Flow) -> bool {
+    matches!(flow.policy.class, PolicyClass::Identity { .. })
+}
+
+/// Returns the target's topics that are neither internal nor copies of this flow.
+fn own_topics<'a>(facts: &'a Facts, flow: &Flow) -> Vec<&'a str> {
+    let Some(target) = facts.clusters.get(&flow.name.target) else {
+        return vec![];
+    };
+    let alias = flow.name.source.as_str();
+    let is_copy = |topic: &str| {
+        if !keeps_names(flow) {
+            return flow.policy.source(topic) == Some(alias);
+        }
+        let source = facts.clusters.get(alias);
+        let is_there = source.is_some_and(|it| !it.partitions(topic).is_empty());
+        let mut partitions = target.partitions(topic).into_iter();
+        (is_there && flow.topic(topic).is_copied() != Some(false))
+            || partitions.any(|it| target.position(alias, topic, it).is_some())
+    };
+    let mut topics = target.topics();
+    topics.retain(|it| !it.starts_with("__") && InternalTopic::of(it).is_none() && !is_copy(it));
+    topics
+}
+
+/// Returns the step that sets up the reverse flow.
+pub(super) fn back(facts: &Facts, flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
+    let FlowName { source, target } = &flow.name;
+    let name = FlowName::new(target, source);
+    let flows = known_flows(facts, Some(flow.version));
+    // A flow that only names of topics tell of has no settings to go by.
+    let reverse = flows
+        .iter()
+        .find(|it| it.name == name && it.origin != ConfigOrigin::Defaults);
+    let runs = reverse.is_some_and(|it| it.state == FlowState::Active);
+    let mut told = vec![match reverse {
+        Some(_) if runs => format!("{name} is ACTIVE already"),
+        Some(it) => format!("{name} is not set up: it is {}", it.state),
+        None => format!(
+            "no settings of {name} are seen (--mm2 FILE has them): keep any topics that it has"
+        ),
+    }];
+
+    // Producers write to the plain names of what was copied, and to the target's own topics.
+    let status = flow_status(facts, flow);
+    let copied = status.partitions.iter().map(|it| it.topic.as_str());
+    let mut written: BTreeSet<&str> = copied.chain(own_topics(facts, flow)).collect();
+    let is_alias = |it: &str| it == source || flows.iter().any(|flow| flow.name.source == it);
+    written.retain(|topic| {
+        let is_remote = !keeps_names(flow) && flow.policy.source(topic).is_some_and(is_alias);
+        !is_remote && !flow.policy.is_heartbeats(topic)
+    });
+    let mut excluded = written.clone();
+    excluded.retain(|topic| {
+        reverse.is_some_and(|it| matches!(it.filter_topic(topic), Taken::Excluded { .. }))
+    });
+    if !excluded.is_empty() {
+        told.push(format!("its topics.exclude leaves out {}", list(&excluded)));
+    }
+    told.extend(read_there(flow, &status, positions));
+
+    let mut lines = vec![];
+    if !runs {
+        lines.push(format!("{name}.enabled = true"));
+    }
+    let filtered = reverse.filter(|it| runs || it.value("topics").is_some());
+    lines.extend(topics_value(filtered, &written).map(|it| format!("{name}.topics = {it}")));
+    if flow.state == FlowState::Active {
+        lines.push(format!("{}.enabled = false", flow.name));
+    }
+    if reverse.and_then(|it| it.bool("sync.group.offsets.enabled", false)) != Some(true) {
+        lines.push(format!("{name}.sync.group.offsets.enabled = true"));
+    }
+    PromoteStep {
+        title: "the way back, once the source lives again",
+        why: format!("what was written on {target} meanwhile has to reach {source}"),
+        facts: told,
+        lines,
+    }
+}
+
+/// Returns `topics` as a properties file takes it: what `reverse` has, and `written`; `None` if nothing is to be added.
+fn topics_value(reverse: Option<&Flow>, written: &BTreeSet<&str>) -> Option<String> {
+    let lacks = |topic: &str| {
+        reverse
+            .is_none_or(|it| matches!(it.topics.takes(topic), Taken::NotIncluded | Taken::Unknown))
+    };
+    let added = written.iter().filter(|topic| lacks(topic));
+    let mut items: Vec<String> = added.map(|topic| topic.replace('.', "[.]")).collect();
+    if items.is_empty() {
+        return None;
+    }
+    let kept = reverse.map(|it| it.value("topics").unwrap_or(".*"));
+    if let Some(kept) = kept.filter(|it| !it.is_empty()) {
+        items.insert(0, kept.replace('\\', "\\\\"));
+    }
+    Some(items.join(", "))
+}
+
+/// Says what groups have to read on the source once they are back.
+fn read_there(flow: &Flow, status: &FlowStatus, positions: &[FailoverPosition]) -> Vec<String> {
+    let FlowName { source, target } = &flow.name;
+    let (behind, unknown) = status.behind();
+    let mut told = vec![];
+    if behind > 0 {
+        told.push(format!("{behind} records are on {source} alone: groups find them there behind what they have read here"));
+    }
+    if unknown > 0 {
+        told.push(format!(
+            "{unknown} partitions do not tell what is on {source} alone: name its log dirs"
+        ));
+    }
+    if keeps_names(flow) {
+        told.push(format!("names are kept, so the copies come back too, behind their originals on {source}; group sync moves groups there, past what was never copied"));
+        return told;
+    }
+    told.push(format!("what was written here comes back as {target}{}TOPIC: groups on {source} subscribe to both names", flow.policy.separator));
+    told.push(format!(
+        "progress on copies is not carried back: on {source} groups go on at their old commits"
+    ));
+    let lags = status.partitions.iter();
+    let copied: BTreeMap<_, _> = lags
+        .filter_map(|it| Some(((&it.topic, it.partition), it.copied?)))
+        .collect();
+    let mut again: BTreeMap<&str, Option<i64>> = BTreeMap::new();
+    for it in positions {
+        let ends = copied.get(&(&it.topic, it.partition)).zip(it.upstream);
+        let more = ends.map(|(last, commit)| last.plus(1).0.saturating_sub(commit.0).max(0));
+        let sum = again.entry(&it.group).or_insert(Some(0));
+        *sum = sum.zip(more).map(|(sum, more)| sum.saturating_add(more));
+    }
+    let mut known: Vec<(i64, &str)> = again
+        .iter()
+        .filter_map(|(group, count)| Some(((*count)?, *group)))
+        .filter(|(count, _)| *count > 0)
+        .collect();
+    known.sort_unstable_by_key(|(count, group)| (std::cmp::Reverse(*count), *group));
+    for (count, group) in known.iter().take(SHOWN_GROUPS) {
+        told.push(format!(
+            "{group} reads {count} offsets again on {source} if it has read all copies"
+        ));
+    }
+    if known.len() > SHOWN_GROUPS {
+        told.push(format!(
+            "and {} more groups, fewer each",
+            known.len() - SHOWN_GROUPS
+        ));
+    }
+    let unsure = again.values().filter(|count| count.is_none()).count();
+    if unsure > 0 {
+        told.push(format!(
+            "of {unsure} groups it cannot be told how much they read again"
+        ));
+    }
+    told
+}
