@@ -11,6 +11,7 @@ use super::confirm::class_word;
 use super::effect::{CleanupAsk, Copies, Scope, Shorten};
 use super::facts::Presence;
 use super::live_act;
+use super::mirror_act::{self, FailoverWish};
 use super::state::{LogId, LogRow, State};
 
 /// What an act concerns.
@@ -57,6 +58,8 @@ pub enum Act {
     Undo(String),
     /// Asks the living cluster for a plan.
     Live(LiveWish),
+    /// Asks for the plan for the groups on a flow's living target.
+    Failover(FailoverWish),
     /// Opens the command line with the begin of a wish of it.
     AskLive(String),
     /// Shows the newest plan.
@@ -93,6 +96,11 @@ pub fn menu(state: &State) -> Vec<ActItem> {
     }
     if state.view.pane == PaneId::Volumes {
         return volumes_menu(state);
+    }
+    if state.view.pane == PaneId::Mirror {
+        let wishes = mirror_act::wishes(state).into_iter();
+        let items = wishes.map(|(letter, wish)| item(state, letter, Act::Failover(wish)));
+        return items.chain(common(state)).collect();
     }
     let mut items = match state.view.pane {
         PaneId::Replicas | PaneId::Segments => live_act::items(state),
@@ -291,6 +299,7 @@ fn describe(state: &State, act: &Act) -> String {
         }
         Act::ListKept | Act::Undo(_) => "undo: take back what a plan did".to_owned(),
         Act::Live(wish) => wish.words(),
+        Act::Failover(wish) => wish.sentence(),
         Act::AskLive(line) => line.clone(),
         Act::ShowPlan => "show the plan".to_owned(),
         Act::Stop => match &world.work {
@@ -312,7 +321,7 @@ fn class(state: &State, act: &Act) -> &'static str {
         | Act::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => "class C",
         Act::CleanUp(CleanupAsk::Leftovers) => "class A",
         Act::CleanUp(CleanupAsk::PastRetention(_)) => "class B",
-        Act::AskFree | Act::CleanUp(_) => "class by plan",
+        Act::AskFree | Act::CleanUp(_) | Act::Failover(_) => "class by plan",
         Act::Recover(_) | Act::ShowPlan => match &state.world.plan {
             Some(shown) => class_word(shown.plan.class()),
             None => "class by plan",
@@ -364,6 +373,7 @@ pub fn refusal(state: &State, act: &Act) -> Option<String> {
             })
         }
         Act::Live(_) | Act::AskLive(_) => live_act::refusal(state, act),
+        Act::Failover(wish) => mirror_act::refusal(state, wish),
         Act::ShowPlan => world
             .plan
             .is_none()

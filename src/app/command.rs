@@ -10,6 +10,7 @@ use super::action::{Action, PaneId};
 use super::effect::{CleanupAsk, Copies};
 use super::free_words::parse_target;
 use super::live_act;
+use super::mirror_act;
 use super::state::{
     Direction, LogColumn, MirrorColumn, MirrorSort, ReplicaColumn, State, VolumeColumn,
 };
@@ -158,7 +159,7 @@ pub const COMMANDS: [CommandHelp; 47] = [
     help("sort", "COLUMN [asc|desc]", "sort the table"),
     help(
         "failover",
-        "",
+        "[set [GROUP..]|restore]",
         "where each group goes on if a mirror's source is gone",
     ),
     help("filter", "[REGEX]", "show only matching rows; ! inverts"),
@@ -209,6 +210,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("replicas", []) => Action::ShowPane(PaneId::Replicas),
         ("mirror", []) => Action::ShowPane(PaneId::Mirror),
         ("failover", []) => Action::Failover,
+        ("failover", words) => Action::Do(Act::Failover(mirror_act::parse(words, state)?)),
         ("log", []) => Action::ShowPane(PaneId::Log),
         ("scan", []) => Action::Do(Act::Scan),
         ("verify", []) => Action::Do(Act::Verify(Target::All)),
@@ -302,6 +304,7 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
             None => Vec::new(),
             Some((size, dir)) => with(&format!("{command} {size}"), &mut dirs, dir),
         },
+        "failover" => with(command, &mut ["set", "restore"].into_iter(), part),
         "hand-over" => with(command, &mut ["none", "verify", "clean"].into_iter(), part),
         "sort" if state.view.pane == PaneId::Replicas => {
             let columns = ReplicaColumn::ALL.map(|column| column.title().to_ascii_lowercase());

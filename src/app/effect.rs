@@ -8,6 +8,7 @@ use crate::plan::{HandOver, LiveWish, OnLoss, TruncationTarget};
 use crate::terms::Position;
 
 use super::event::Level;
+use super::mirror_act::FailoverWish;
 use super::recording::Fact;
 use super::state::LogId;
 
@@ -182,6 +183,8 @@ pub enum Effect {
     AskCluster,
     /// Asks the living cluster for the plan of a wish.
     PlanLive(LiveWish),
+    /// Makes the plan for the groups on a flow's living target.
+    PlanFailover(FailoverWish),
     /// Carries out the stored plan of this hash on the living cluster; only for a plan that was shown and confirmed.
     ApplyLive {
         /// The plan's hash.

@@ -21,6 +21,7 @@ pub mod lines;
 mod live_act;
 pub mod live_words;
 pub mod metadata_words;
+pub mod mirror_act;
 pub mod plan_text;
 pub mod recording;
 pub mod replica_words;

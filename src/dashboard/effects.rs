@@ -14,7 +14,7 @@ use crate::tui::to_text;
 use super::bytes::read_bytes;
 use super::cleanup::{clean_up, offer};
 use super::cluster::ClusterWatch;
-use super::live::{apply_live, list_in_force, plan_live};
+use super::live::{apply_live, list_in_force, plan_failover, plan_live};
 use super::log_view;
 use super::look::{Purpose, at_present, look_at, now, tell_event};
 use super::preflight::preflight;
@@ -88,6 +88,7 @@ impl Dashboard {
                 let candidate = self.candidates.get(self.chosen).cloned();
                 apply_live(&self.context, candidate, hash, &self.news);
             }
+            Effect::PlanFailover(wish) => plan_failover(&self.context, wish, &self.news),
             Effect::ReadMirror => self.read_mirror(),
             Effect::SaveScreen => self.save_screen(),
             Effect::Record { file, known } => self.record(file, known),
@@ -114,7 +115,7 @@ impl Dashboard {
         let context = at_present(&self.context);
         tell_event(&self.news, move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
-            let read = read.map_err(|error| error.to_string());
+            let read = read.map_err(|error| error.in_one_line());
             Event::Mirror(read.map(std::sync::Arc::new))
         });
     }

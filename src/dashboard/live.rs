@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
+use crate::app::mirror_act::FailoverWish;
 use crate::app::state::{Freeing, KeptChange};
 use crate::app::{Event, Level};
+use crate::cli::command::{failover_client, make_failover_plan};
 use crate::cli::target::Candidate;
 use crate::cli::{
     BesideBroker, CliError, Context, FreedWatch, LiveApply, LiveClient, LivingLogs, Look, MoveEnd,
     kafka_options, live_client, make_live_plan,
 };
 use crate::engine::{Confirmed, LiveStore};
-use crate::plan::{LivePlan, LiveWish, ReplicaSize};
+use crate::plan::{LiveAct, LivePlan, LiveWish, ReplicaSize};
 use crate::terms::Timestamp;
 
 use super::look::{News, at_present, tell_event};
@@ -32,22 +34,33 @@ pub(super) fn plan_live(
     tell_event(news, move || {
         let made = with_cluster(&context, candidate, async |live| {
             let plan = make_live_plan(&context, &live.client, &wish).await?;
-            let hash = match context.forbidden() {
-                None => LiveStore::new(&context.state_dir()?.value).keep(&plan)?,
-                Some(_) => plan.hash(),
-            };
-            let line = kafka_line(&context, live, &plan);
-            Ok((plan, hash, line))
+            planned(&context, live, plan)
         });
-        match made {
-            Ok((plan, hash, line)) => Event::LivePlanned {
-                plan: Arc::new(plan),
-                hash,
-                line,
-            },
-            Err(error) => Event::LivePlanFailed(one_line(&error)),
-        }
+        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
     });
+}
+
+/// Makes the plan for the groups on a flow's target in a thread, and keeps it.
+pub(super) fn plan_failover(context: &Context, wish: FailoverWish, news: &UnboundedSender<News>) {
+    let context = at_present(context);
+    tell_event(news, move || {
+        make_failover_plan(&context, &wish)
+            .and_then(|plan| planned(&context, &client_for(&context, None, &plan)?, plan))
+            .unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+    });
+}
+
+/// Keeps a plan if this session may act, and returns the event that shows it.
+fn planned(context: &Context, live: &LiveClient, plan: LivePlan) -> Result<Event, CliError> {
+    let hash = match context.forbidden() {
+        None => LiveStore::new(&context.state_dir()?.value).keep(&plan)?,
+        Some(_) => plan.hash(),
+    };
+    Ok(Event::LivePlanned {
+        line: kafka_line(context, live, &plan),
+        plan: Arc::new(plan),
+        hash,
+    })
 }
 
 /// Carries out the plan with this hash in a thread; then tells what waits for its old values.
@@ -61,8 +74,9 @@ pub(super) fn apply_live(
     let listener = news.clone();
     tell_event(news, move || {
         let asked = candidate.clone();
-        let result = with_cluster(&context, asked, async |live| {
-            let (hash, plan) = LiveStore::new(&context.state_dir()?.value).find(&hash)?;
+        let result = context.state_dir().and_then(|dir| {
+            let (hash, plan) = LiveStore::new(&dir.value).find(&hash)?;
+            let live = &client_for(&context, asked, &plan)?;
             let apply = LiveApply {
                 context: &context,
                 client: &live.client,
@@ -72,7 +86,7 @@ pub(super) fn apply_live(
                 words: "(on screen)",
                 line: &kafka_line(&context, live, &plan),
             };
-            let done = apply.run(MoveEnd::LeaveRunning).await?;
+            let done = block_on(apply.run(MoveEnd::LeaveRunning))??;
             let left = done.left.iter().map(|left| format!("left: {left}"));
             let lines: Vec<String> = done.lines.iter().cloned().chain(left).collect();
             Ok((hash, plan, lines, done))
@@ -193,13 +207,32 @@ pub(super) fn with_cluster<T>(
     candidate: Option<Candidate>,
     ask: impl AsyncFnOnce(&LiveClient) -> Result<T, CliError>,
 ) -> Result<T, CliError> {
+    block_on(ask(&own_client(context, candidate)?))?
+}
+
+fn own_client(context: &Context, candidate: Option<Candidate>) -> Result<LiveClient, CliError> {
     let none = || CliError::usage("no broker is open");
-    let live = live_client(context, candidate.ok_or_else(none))?;
+    live_client(context, candidate.ok_or_else(none))
+}
+
+/// Returns a client of the cluster that a plan changes.
+fn client_for(
+    context: &Context,
+    candidate: Option<Candidate>,
+    plan: &LivePlan,
+) -> Result<LiveClient, CliError> {
+    match &plan.act {
+        LiveAct::GroupPositions(positions) => failover_client(context, positions),
+        _ => own_client(context, candidate),
+    }
+}
+
+fn block_on<T>(future: impl Future<Output = T>) -> Result<T, CliError> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .map_err(|error| CliError::failed("cannot start the client").because(&error))?;
-    runtime.block_on(ask(&live))
+    Ok(runtime.block_on(future))
 }
 
 fn kafka_line(context: &Context, live: &LiveClient, plan: &LivePlan) -> String {

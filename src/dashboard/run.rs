@@ -62,6 +62,8 @@ pub struct Opening {
 pub enum Show {
     /// This host.
     Host,
+    /// This host, with the mirror pane in front.
+    Mirror,
     /// This host; what is seen goes to a new file too.
     AndRecord(PathBuf),
     /// A recording.
@@ -170,7 +172,7 @@ impl Dashboard {
                 let why = "this is a recording, which can only be looked at".to_owned();
                 (Some(ReplayClock::new(first, *speed)), Some(why))
             }
-            Show::Host | Show::AndRecord(_) => (None, opening.context.forbidden()),
+            Show::Host | Show::Mirror | Show::AndRecord(_) => (None, opening.context.forbidden()),
         };
         let setup = Setup {
             subject: if replay.is_some() {
@@ -210,8 +212,16 @@ impl Dashboard {
     }
 
     fn start(&mut self, show: Show) {
+        let is_named = !self.context.mirror.is_empty();
+        if is_named || matches!(show, Show::Mirror) {
+            // A broker's own log dirs are read on request only.
+            let read = is_named.then_some(Action::Refresh);
+            for action in std::iter::once(Action::ShowPane(PaneId::Mirror)).chain(read) {
+                self.update(Event::Action { action, at: now() });
+            }
+        }
         match show {
-            Show::Host => {}
+            Show::Host | Show::Mirror => {}
             Show::AndRecord(file) => self.record(Some(file), Vec::new()),
             Show::Recording { recording, .. } => return self.show_again(recording),
         }
@@ -222,11 +232,6 @@ impl Dashboard {
         };
         let choices = self.candidates.iter().map(choice).collect();
         self.update(Event::Found(choices));
-        if !self.context.mirror.is_empty() {
-            for action in [Action::ShowPane(PaneId::Mirror), Action::Refresh] {
-                self.update(Event::Action { action, at: now() });
-            }
-        }
     }
 
     /// Begins to show a recording, on the pane that it is about.

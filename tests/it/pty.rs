@@ -1,160 +1,20 @@
 //! The real program in a pseudo-terminal, driven by keys and read as a person reads it.
 
-use std::io::{Read, Write};
-use std::num::NonZero;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
+use crate::cli::stopping::{broker, install_unit};
+use crate::cli::watch::{BEGUN, STARTED, say};
 use crate::support::apply::contents;
+use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::jobs::{BegunJob, halt_job};
+use crate::support::namespace::inside;
 use crate::support::program::run;
+use crate::support::terminal::{PATIENCE, Terminal, confirm};
 use crate::support::watch::Watch;
 use nix::sys::signal::Signal;
-use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
-
-/// The longest that anything may take on a busy machine.
-const PATIENCE: Duration = Duration::from_mins(1);
-/// How long a fresh question hears nothing, and some.
-const DEAF: Duration = Duration::from_millis(700);
-
-struct Terminal {
-    master: Box<dyn MasterPty + Send>,
-    keys: Box<dyn Write + Send>,
-    child: Box<dyn Child + Send + Sync>,
-    output: Receiver<Vec<u8>>,
-    screen: vt100::Parser,
-}
-
-impl Terminal {
-    fn open(mut command: CommandBuilder, (cols, rows): (u16, u16)) -> Self {
-        command.env("TERM", "xterm-256color");
-        command.env("LANG", "C.UTF-8");
-        command.env_remove("NO_COLOR");
-        command.env_remove("SSH_CONNECTION");
-        let size = PtySize {
-            rows,
-            cols,
-            pixel_width: 0,
-            pixel_height: 0,
-        };
-        let pair = native_pty_system().openpty(size).unwrap();
-        let child = pair.slave.spawn_command(command).unwrap();
-        let mut reader = pair.master.try_clone_reader().unwrap();
-        let keys = pair.master.take_writer().unwrap();
-        let (sender, output) = channel();
-        std::thread::spawn(move || {
-            let mut bytes = [0; 8192];
-            while let Ok(len) = reader.read(&mut bytes) {
-                if len == 0 || sender.send(bytes[..len].to_vec()).is_err() {
-                    break;
-                }
-            }
-        });
-        Self {
-            master: pair.master,
-            keys,
-            child,
-            output,
-            screen: vt100::Parser::new(some(rows), some(cols), 0),
-        }
-    }
-
-    fn krescue(words: &[&str], temp: &Path, size: (u16, u16)) -> Self {
-        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
-        command.args(words);
-        command.env("TMPDIR", temp);
-        command.env("HOME", temp);
-        Self::open(command, size)
-    }
-
-    fn type_keys(&mut self, keys: &str) {
-        self.keys.write_all(keys.as_bytes()).unwrap();
-        self.keys.flush().unwrap();
-    }
-
-    fn text(&self) -> String {
-        self.screen.screen().contents()
-    }
-
-    /// Reads until the screen fits, and returns it.
-    fn wait_for(&mut self, what: &str, fits: impl Fn(&str) -> bool) -> String {
-        let end = Instant::now() + PATIENCE;
-        loop {
-            let text = self.text();
-            if fits(&text) {
-                return text;
-            }
-            assert!(Instant::now() < end, "no {what} on screen:\n{text}");
-            if let Ok(bytes) = self.output.recv_timeout(Duration::from_millis(50)) {
-                self.screen.process(&bytes);
-            }
-        }
-    }
-
-    fn see(&mut self, text: &str) -> String {
-        self.wait_for(text, |screen| screen.contains(text))
-    }
-
-    fn resize(&mut self, cols: u16, rows: u16) {
-        self.master
-            .resize(PtySize {
-                rows,
-                cols,
-                pixel_width: 0,
-                pixel_height: 0,
-            })
-            .unwrap();
-        self.screen.screen_mut().set_size(some(rows), some(cols));
-    }
-
-    /// Waits for the end and returns whether it was a success; the terminal must have been given back.
-    fn end(mut self) -> bool {
-        let end = Instant::now() + PATIENCE;
-        let status = loop {
-            if let Some(status) = self.child.try_wait().unwrap() {
-                break status;
-            }
-            assert!(Instant::now() < end, "it does not end:\n{}", self.text());
-            if let Ok(bytes) = self.output.recv_timeout(Duration::from_millis(20)) {
-                self.screen.process(&bytes);
-            }
-        };
-        while let Ok(bytes) = self.output.recv_timeout(Duration::from_millis(200)) {
-            self.screen.process(&bytes);
-        }
-        let screen = self.screen.screen();
-        assert!(!screen.alternate_screen(), "the alternate screen is left");
-        assert!(!screen.hide_cursor(), "the cursor is shown again");
-        status.success()
-    }
-}
-
-fn some(number: u16) -> NonZero<u16> {
-    NonZero::new(number).unwrap()
-}
-
-/// Answers the question on screen with what it asks for.
-fn confirm(terminal: &mut Terminal) {
-    terminal.type_keys(":arm\r");
-    terminal.see("ARMED");
-    terminal.type_keys("a");
-    let screen = terminal.wait_for("question", |screen| {
-        screen.contains("Carry it out?") || screen.contains("and Enter to go on")
-    });
-    std::thread::sleep(DEAF);
-    if screen.contains("Carry it out?") {
-        terminal.type_keys("y");
-        return;
-    }
-    let line = screen
-        .lines()
-        .find(|line| line.contains("and Enter to go on"));
-    let phrase = line.unwrap().split_once("Type").unwrap().1;
-    let phrase = phrase.split_once("and Enter").unwrap().0.trim().to_owned();
-    terminal.type_keys(&format!("{phrase}\r"));
-}
+use portable_pty::CommandBuilder;
 
 #[test]
 fn a_person_recovers_the_demo_and_sees_a_clean_boot() {
@@ -575,4 +435,144 @@ fn child_that_panics() {
         .unwrap();
     std::thread::sleep(Duration::from_millis(500));
     panic!("a defect in the middle of a frame");
+}
+
+#[test]
+fn keys_are_answered_while_a_broker_is_waited_for() {
+    let tree = Tree::t4();
+    // Each is waited for in turn: together for longer than this test waits for a screen.
+    let silent = [(); 20].map(|()| std::net::TcpListener::bind("127.0.0.1:0").unwrap());
+    let list = silent
+        .each_ref()
+        .map(|peer| peer.local_addr().unwrap().to_string());
+    let (list, dir) = (list.join(","), tree.path("d1"));
+    let words = ["--bootstrap", &list, "--log-dirs", dir.to_str().unwrap()];
+    let mut terminal = Terminal::krescue(&words, &tree.path("."), (120, 32));
+    terminal.see("5 replicas");
+    terminal.type_keys("5");
+    terminal.see("The brokers are being asked.");
+    terminal.type_keys(":arm\r");
+    let screen = terminal.see("ARMED");
+    assert!(screen.contains("The brokers are being asked."), "{screen}");
+    terminal.type_keys("q");
+    assert!(terminal.end());
+}
+
+/// Opens the dashboard over the broker of `home`.
+fn dashboard_of(home: &Path, more: &[&str]) -> Terminal {
+    let config = home.join("server.properties");
+    let words = ["--config", config.to_str().unwrap()];
+    Terminal::krescue(&[&words, more].concat(), home, (117, 32))
+}
+
+#[test]
+fn the_demo_of_a_boot_is_replayed() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo", "boot"], temp.path(), (120, 32));
+    terminal.see("REPLAY");
+    terminal.see("boots after an unclean stop");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn a_screen_that_is_opened_after_the_load_shows_the_second_half_of_the_boot() {
+    let temp = tempfile::tempdir().unwrap();
+    broker(temp.path(), "");
+    let log = std::fs::File::create(temp.path().join("server.log")).unwrap();
+    let config = temp.path().join("server.properties");
+    let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());
+    let registers = "[BrokerLifecycleManager id=1] Incarnation yfNGtVMURdq3XsgDPNkbNA of broker 1 in cluster c is now STARTING. (x)";
+    for line in [BEGUN[0], registers, STARTED] {
+        say(&log, line);
+    }
+    let mut terminal = dashboard_of(temp.path(), &[]);
+    terminal.see("the broker is up but not back");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn a_crash_loop_is_shown_while_the_broker_is_down() {
+    if !inside() {
+        return;
+    }
+    let temp = tempfile::tempdir().unwrap();
+    broker(temp.path(), "");
+    install_unit(temp.path(), "Type=notify\nTimeoutStartSec=5min\n");
+    std::fs::create_dir(temp.path().join("logs")).unwrap();
+    let log = std::fs::File::create(temp.path().join("logs/server.log")).unwrap();
+    for line in BEGUN.repeat(3) {
+        say(&log, line);
+    }
+    let mut terminal = dashboard_of(temp.path(), &[]);
+    terminal.see("CRASH LOOP: 3 boots in a row, each killed");
+    terminal.see("can end it");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
+    let temp = tempfile::tempdir().unwrap();
+    broker(temp.path(), "");
+    let file = temp.path().join("r.jsonl").display().to_string();
+    let mut terminal = dashboard_of(temp.path(), &["--record", &file]);
+    terminal.wait_for("recorded volumes", |_| {
+        std::fs::read_to_string(&file).is_ok_and(|text| text.contains("\"volumes\":{"))
+    });
+    terminal.type_keys(":verify\r");
+    terminal.see("with findings");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+    let told = run(temp.path(), &["replay", &file]).exits(0).out;
+    for what in ["iB free", "data1/payments-1: ", "CRC", "with findings"] {
+        assert!(told.contains(what), "{what}: {told}");
+    }
+    let mut terminal = Terminal::krescue(&["replay", &file], temp.path(), (117, 32));
+    terminal.see("the recording ends here");
+    terminal.type_keys("4");
+    terminal.see("online");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn the_mirror_demo_opens_on_its_flows() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo", "mirror"], temp.path(), (80, 24));
+    terminal.see("primary->secondary");
+    terminal.type_keys(":failover\r");
+    terminal.see("everything");
+    terminal.type_keys("q");
+    assert!(terminal.end());
+}
+
+#[test]
+fn mirror_without_a_command_shows_what_is_named_and_plans_for_the_flows_target() {
+    let temp = tempfile::tempdir().unwrap();
+    let demo = krescue::demo::write_mirror(temp.path()).unwrap();
+    let source = format!("primary={}", demo.tree.log_dirs[0].display());
+    // With a broker named, those that run on this host make no chooser.
+    let (config, mm2) = (
+        demo.tree.config.to_str().unwrap(),
+        demo.mm2.to_str().unwrap(),
+    );
+    let words = [
+        "--config",
+        config,
+        "mirror",
+        "--mm2",
+        mm2,
+        "--cluster",
+        &source,
+        "--cluster",
+        "secondary=127.0.0.1:1",
+    ];
+    let mut terminal = Terminal::krescue(&words, temp.path(), (120, 32));
+    terminal.see("secondary: no broker answers");
+    terminal.type_keys(":failover set\r");
+    terminal.see("secondary does not answer");
+    terminal.type_keys("q");
+    assert!(terminal.end());
 }

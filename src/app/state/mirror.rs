@@ -22,6 +22,8 @@ pub struct MirrorWorld {
     pub sources: Vec<String>,
     /// The options of `krescue mirror` that name the same facts.
     pub words: Vec<String>,
+    /// The aliases of the clusters that were named by an address.
+    pub living: Vec<String>,
     /// When the oldest of them were read.
     pub read_at: Option<Timestamp>,
     /// The clock that was given; ages are told by it instead of the screen's.
@@ -79,7 +81,11 @@ impl MirrorFlow {
         };
         let race = lag.retention.first().map_or_else(String::new, |(at, by)| {
             let left = text::until(at, now);
-            let word = by.word();
+            let word = if lag.retention.is_assumed() {
+                "time (assumed: Kafka's 7 d)"
+            } else {
+                by.word()
+            };
             format!(" · retention by {word} may take the first of them in {left}, not earlier")
         });
         let room = lag.retention.bytes.map_or_else(String::new, |bytes| {
@@ -120,6 +126,8 @@ impl MirrorWorld {
                 format!("{alias}: {} on {}", source.places.join(", "), source.host)
             })
         });
+        let unreached = facts.unreached.keys();
+        let unreached = unreached.map(|alias| format!("{alias}: no broker answers"));
         let read = facts.clusters.values().flat_map(|it| &it.sources);
         Self {
             flows: flows
@@ -134,8 +142,9 @@ impl MirrorWorld {
                 .collect(),
             silent: found.silent.len(),
             lints: together(found.lints),
-            sources: sources.collect(),
+            sources: unreached.chain(sources).collect(),
             words: vec![],
+            living: vec![],
             read_at: read.map(|source| source.read_at).min(),
             clock: None,
         }

@@ -223,7 +223,14 @@ fn partitions(column: MirrorColumn, a: &PartitionLag, b: &PartitionLag) -> Order
             let end = |lag: &PartitionLag| lag.source.map(|(_, end)| end);
             end(a).cmp(&end(b))
         }
-        MirrorColumn::Headroom => a.headroom.cmp(&b.headroom),
+        MirrorColumn::Headroom => {
+            let ease = |it: &PartitionLag| {
+                let is_ahead = it.headroom.is_none_or(|offsets| offsets >= 0);
+                let until = it.retention.first().map_or(i64::MAX, |(at, _)| at.0);
+                (is_ahead, until, it.behind == Some(0))
+            };
+            ease(a).cmp(&ease(b))
+        }
         MirrorColumn::NewestCopied => a.newest_copied.cmp(&b.newest_copied),
         _ => natural(&a.topic, &b.topic).then(a.partition.cmp(&b.partition)),
     }

@@ -274,9 +274,23 @@ impl MirrorView {
     ///
     /// Why there is nothing to show.
     pub fn failover(&mut self, world: &MirrorWorld) -> Result<(), String> {
+        let name = self.active_flow(world)?;
+        self.open(MirrorPage::Groups(name, None), None);
+        Ok(())
+    }
+
+    /// Returns the flow that is looked at, else the first that copies records.
+    ///
+    /// # Errors
+    ///
+    /// It copies no records, or none does.
+    pub fn active_flow(&self, world: &MirrorWorld) -> Result<FlowName, String> {
         let here = match (&self.page, &self.selected) {
             (MirrorPage::Partitions(name) | MirrorPage::Groups(name, _), _)
-            | (MirrorPage::Flows, Some(MirrorRow::Flow(name))) => Some(name),
+            | (
+                MirrorPage::Flows,
+                Some(MirrorRow::Flow(name) | MirrorRow::Lint(_, Some(name), _)),
+            ) => Some(name),
             _ => None,
         };
         let mut active = world.flows.iter();
@@ -284,14 +298,13 @@ impl MirrorView {
             flow.state == FlowState::Active && here.is_none_or(|name| flow.name == *name)
         });
         match (active, here) {
-            (Some(flow), _) => self.open(MirrorPage::Groups(flow.name.clone(), None), None),
-            (None, Some(name)) => return Err(format!("{name} copies no records")),
+            (Some(flow), _) => Ok(flow.name.clone()),
+            (None, Some(name)) => Err(format!("{name} copies no records")),
             (None, None) => {
                 let count = text::plural(world.flows.len() as u64, "flow", "flows");
-                return Err(format!("none of {count} copies records"));
+                Err(format!("none of {count} copies records"))
             }
         }
-        Ok(())
     }
 
     fn open(&mut self, page: MirrorPage, selected: Option<MirrorRow>) {

@@ -65,7 +65,8 @@ pub(super) fn on_act(state: &mut State, act: Act, effects: &mut Vec<Effect>) {
             };
             clean_up(state, request, effects);
         }
-        Act::Live(wish) => live::plan(state, wish, effects),
+        Act::Live(wish) => live::plan(state, Effect::PlanLive(wish), effects),
+        Act::Failover(wish) => live::plan(state, Effect::PlanFailover(wish), effects),
         Act::AskLive(line) => ask_line(state, line),
         Act::ListKept => {
             state.view.pending = Pending::ShowKept;

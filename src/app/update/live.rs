@@ -2,24 +2,25 @@
 
 use std::sync::Arc;
 
+use crate::app::action::PaneId;
 use crate::app::confirm::Phrase;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
 use crate::app::live_words;
 use crate::app::state::{Freeing, KeptChange, LiveDialog, LiveWork, Overlay, Prompt, State};
-use crate::plan::{Class, LivePlan, LiveWish};
+use crate::plan::{Class, LivePlan};
 
-use super::tell;
+use super::{mirror, tell};
 
-/// Asks for the plan of a wish.
-pub(super) fn plan(state: &mut State, wish: LiveWish, effects: &mut Vec<Effect>) {
+/// Asks for a plan by the effect that makes it.
+pub(super) fn plan(state: &mut State, make: Effect, effects: &mut Vec<Effect>) {
     state.view.overlays.clear();
     state.world.live_work = Some(LiveWork {
         what: "a plan for the living cluster".to_owned(),
         since: state.now,
     });
     tell(state, effects, Level::Note, "asking the brokers for a plan");
-    effects.push(Effect::PlanLive(wish));
+    effects.push(make);
 }
 
 /// Shows a plan that was made.
@@ -121,6 +122,9 @@ pub(super) fn ended(
         _ => state.view.tell(level, text, state.now),
     }
     effects.push(Effect::AskCluster);
+    if state.view.pane == PaneId::Mirror && state.world.mirror.is_some() {
+        mirror::read(state, effects);
+    }
 }
 
 /// Takes which changes wait for their old values: of those that were put back nothing more is to come.

@@ -21,7 +21,7 @@ pub struct MirrorArgs {
     pub json: bool,
     /// What to do
     #[command(subcommand)]
-    pub command: MirrorCommand,
+    pub command: Option<MirrorCommand>,
 }
 
 /// What the facts are from.
@@ -158,7 +158,7 @@ pub struct FailoverArgs {
     #[arg(long)]
     pub set: bool,
     /// Put back what the groups had before krescue set them
-    #[arg(long, conflicts_with = "set")]
+    #[arg(long, conflicts_with_all = ["set", "group"])]
     pub restore: bool,
     /// What is done with the plan
     #[command(flatten)]

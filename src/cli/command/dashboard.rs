@@ -4,7 +4,7 @@ use std::io::{IsTerminal as _, Write};
 use std::path::PathBuf;
 
 use super::Recording;
-use crate::cli::args::GlobalArgs;
+use crate::cli::args::{GlobalArgs, MirrorSources};
 use crate::cli::target::{Found, find_candidates, only_candidate};
 use crate::cli::{CliError, Context, Exit};
 use crate::dashboard::{Opening, Show, run};
@@ -28,8 +28,18 @@ pub(in crate::cli) fn dashboard(
     record: Option<PathBuf>,
     note: Option<String>,
 ) -> Result<Exit, CliError> {
+    open(context, record.map_or(Show::Host, Show::AndRecord), note)
+}
+
+/// Opens the dashboard on its mirror pane; with `sources` it needs no broker on this host.
+pub(super) fn show_mirror(mut context: Context, sources: MirrorSources) -> Result<Exit, CliError> {
+    context.mirror = sources;
+    open(context, Show::Mirror, None)
+}
+
+fn open(context: Context, show: Show, note: Option<String>) -> Result<Exit, CliError> {
     let found = find_candidates(&context)?;
-    if found.candidates.is_empty() {
+    if found.candidates.is_empty() && context.mirror.is_empty() {
         // Says where was looked and what to give.
         only_candidate(found)?;
         return Ok(Exit::Usage);
@@ -45,7 +55,7 @@ pub(in crate::cli) fn dashboard(
         candidates,
         remote: context.settings.remote.value,
         context,
-        show: record.map_or(Show::Host, Show::AndRecord),
+        show,
     };
     let job = run(opening).map_err(|error| CliError::failed("no dashboard").because(&error))?;
     if let Some(job) = job {

@@ -244,6 +244,6 @@ fn nothing_read(state: &State) -> &'static str {
     } else {
         "r reads what this broker's log dirs say of MirrorMaker 2: its offset syncs, checkpoints, heartbeats and \
          connectors, and the groups' commits; beside a running broker at 50 MiB/s. Both clusters together: krescue \
-         mirror failover SOURCE->TARGET --cluster ALIAS=DIR --cluster ALIAS=DIR."
+         mirror --cluster ALIAS=DIR --cluster ALIAS=HOST:PORT."
     }
 }

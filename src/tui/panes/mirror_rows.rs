@@ -34,13 +34,14 @@ pub(super) fn align(column: MirrorColumn) -> Align {
 pub(super) fn least_width(column: MirrorColumn) -> u16 {
     use MirrorColumn as C;
     match column {
-        C::Flow | C::Group => 18,
+        C::Flow | C::Group | C::Partition => 18,
         C::State | C::Topics | C::Again => 7,
         C::Behind => 8,
-        C::Headroom | C::Commit | C::Position => 9,
+        C::Headroom => 11,
+        C::Commit | C::Position => 9,
         C::LastSync | C::Checkpoint | C::Heartbeat | C::Tasks | C::CopiedTo => 10,
         C::SourceEnd => 12,
-        C::Partition | C::OnTarget => 20,
+        C::OnTarget => 20,
         C::NewestCopied | C::Note => 14,
     }
 }
@@ -173,11 +174,15 @@ impl Rows<'_> {
         if lag.behind != Some(0) {
             behind.style = self.theme.warn;
         }
+        let is_overtaken = lag.headroom.is_some_and(|it| it < 0);
+        let about = if lag.retention.is_assumed() { "~" } else { "" };
         let mut headroom = match lag.retention.first() {
-            Some((at, _)) => self.cell(text::until(at, self.now)),
-            None => self.offset(lag.headroom.map(Offset)),
+            _ if is_overtaken => self.cell("overtaken"),
+            Some((at, _)) => self.cell(format!("{about}{}", text::until(at, self.now))),
+            None if lag.behind == Some(0) => self.cell("all copied"),
+            None => self.cell(UNKNOWN),
         };
-        if lag.headroom.is_some_and(|it| it < 0) {
+        if is_overtaken {
             headroom.style = self.theme.danger;
         }
         vec![
@@ -268,7 +273,7 @@ pub(super) fn detail(rows: &Rows<'_>, view: &MirrorView, room: u16) -> Vec<(Stri
                 add(&flow.position_words(group, topic, *partition), theme.text);
             }
             add(
-                "y: the line that writes files for kafka-consumer-groups.sh --reset-offsets",
+                "x: set them on the target · y: the line that writes them for Kafka's tool",
                 theme.key,
             );
         }

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use crossterm::event::KeyCode;
+use krescue::app::mirror_act::{FailoverAct, FailoverWish};
 use krescue::app::state::{MirrorPage, MirrorRow, MirrorWorld};
 use krescue::app::{Effect, Event};
 use krescue::disk::RealStorage;
 use krescue::engine::{FactsRequest, read_cluster_facts};
-use krescue::mirror::{Facts, MirrorProperties, Thinning, known_flows};
+use krescue::mirror::{Facts, FlowName, MirrorProperties, Thinning, known_flows};
 use krescue::terms::Timestamp;
 
 use super::fixtures::listed;
@@ -184,4 +185,48 @@ fn failover_by_name_goes_to_the_groups_of_the_flow() {
     )));
     session.type_keys(":failover\n");
     assert!(session.take_acts().contains(&Effect::ReadMirror));
+}
+
+#[test]
+fn positions_are_planned_for_a_living_target_though_the_own_cluster_is_lost() {
+    let mut session = read();
+    session.take_acts();
+    session.type_keys(":failover set\n");
+    assert_eq!(session.take_acts(), []);
+    assert!(
+        session
+            .screen(120, 32)
+            .contains("--cluster secondary=HOST:PORT")
+    );
+    let living = vec!["secondary".to_owned()];
+    session.event(Event::Mirror(Ok(Arc::new(MirrorWorld {
+        living,
+        ..world()
+    }))));
+    session.event(Event::ClusterLost {
+        cause: "refused".to_owned(),
+        at: READ_AT,
+    });
+    session.type_keys(":failover\n");
+    let (group, _) = selected(&mut session);
+    for (keys, groups) in [
+        ("xs", vec![group]),
+        ("xa", vec![]),
+        (":failover set g-101\n", vec!["g-101".to_owned()]),
+    ] {
+        session.type_keys(keys);
+        let wish = FailoverWish {
+            flow: FlowName::new("primary", "secondary"),
+            act: FailoverAct::Set(groups),
+        };
+        assert_eq!(session.take_acts(), [Effect::PlanFailover(wish)]);
+        session.event(Event::LivePlanFailed("no answer".to_owned()));
+    }
+    session.type_keys(":failover restore\n");
+    assert_eq!(session.take_acts(), []);
+    assert!(
+        session
+            .screen(120, 32)
+            .contains("no old position is kept here")
+    );
 }

@@ -16,5 +16,7 @@ pub(crate) mod power_cut;
 pub(crate) mod program;
 pub(crate) mod random;
 pub(crate) mod storage;
+#[cfg(feature = "tui")]
+pub(crate) mod terminal;
 pub(crate) mod volumes;
 pub(crate) mod watch;

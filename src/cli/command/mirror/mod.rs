@@ -12,4 +12,5 @@ mod sources;
 mod translate;
 
 pub(in crate::cli) use run::mirror;
+pub use set::{failover_client, make_failover_plan};
 pub use sources::read_mirror;

@@ -4,7 +4,9 @@ use std::io::Write;
 
 use super::sources::{self, FactsObject};
 use super::{failover, flows, lint, promote, translate};
-use crate::cli::args::{MirrorArgs, MirrorCommand};
+use crate::cli::args::{MirrorArgs, MirrorCommand, MirrorFlowsArgs};
+#[cfg(feature = "tui")]
+use crate::cli::command::dashboard;
 use crate::cli::{CliError, Context, Exit};
 
 /// Runs `mirror`.
@@ -13,8 +15,13 @@ pub(in crate::cli) fn mirror(
     args: &MirrorArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, CliError> {
+    #[cfg(feature = "tui")]
+    if args.command.is_none() && !args.json && dashboard::has_terminal() {
+        return dashboard::show_mirror(context.clone(), args.sources.clone());
+    }
     let mut known = sources::read(context, &args.sources)?;
-    match &args.command {
+    let flows = MirrorCommand::Flows(MirrorFlowsArgs { partitions: false });
+    match args.command.as_ref().unwrap_or(&flows) {
         MirrorCommand::Flows(flows) => flows::flows(context, (flows, args.json), &known, out),
         MirrorCommand::Translate(translate) => {
             translate::translate(context, (translate, args.json), &known, out)

@@ -2,10 +2,12 @@
 
 use std::io::Write;
 
+use super::failover::positions_of;
 use super::live::connect;
-use super::sources::Known;
+use super::sources::{Known, read};
+use crate::app::mirror_act::{FailoverAct, FailoverWish};
 use crate::cli::args::{ClusterAt, FailoverArgs, MirrorSources};
-use crate::cli::live::Live;
+use crate::cli::live::LiveClient;
 use crate::cli::live_act::LiveRun;
 use crate::cli::{CliError, Context, Exit};
 use crate::engine::LiveStore;
@@ -13,7 +15,10 @@ use crate::mirror::{ClusterFacts, FailoverPosition, Flow};
 use crate::plan::{
     GroupPosition, GroupPositions, KeptCommit, LiveAct, LiveLoss, LiveMirrors, LivePlan,
 };
+use crate::settings::read_mm2_properties;
 use crate::terms::TopicPartition;
+
+const NOTHING_TO_SET: &str = "every position that can be set is there already";
 
 /// Shows the plan of setting `positions` on the living target of `flow`, and carries it out if it is confirmed; `None` if
 /// there is nothing to set.
@@ -24,7 +29,12 @@ pub(super) fn set(
     positions: &[FailoverPosition],
     out: &mut dyn Write,
 ) -> Result<Option<Exit>, CliError> {
-    let (live, address) = target(context, sources, known, flow)?;
+    let address = target(sources, known, flow)?;
+    let live = connect(
+        context,
+        (&flow.name.target, &address),
+        known.settings.as_ref(),
+    )?;
     let mut run = LiveRun {
         context,
         live: &live,
@@ -34,21 +44,86 @@ pub(super) fn set(
         out,
         carried: None,
     };
-    if let Some(exit) = run.stored()? {
+    let is_meant = |plan: &LivePlan| {
+        let LiveAct::GroupPositions(act) = &plan.act else {
+            return false;
+        };
+        let is_its_way = if plan.restores.is_some() {
+            !args.set
+        } else {
+            let mut groups = act.changes.iter().map(|change| &change.group);
+            !args.restore && (args.group.is_empty() || groups.all(|it| args.group.contains(it)))
+        };
+        act.flow == flow.name.to_string() && is_its_way
+    };
+    if let Some(exit) = run.stored(is_meant)? {
         return Ok(Some(exit));
     }
+    let positions = (!args.restore).then_some(positions);
+    let Some(plan) = plan(context, (known, flow), &address, positions)? else {
+        if !json {
+            writeln!(run.out, "{NOTHING_TO_SET}")?;
+        }
+        return Ok(None);
+    };
+    run.show(&plan).map(Some)
+}
+
+/// Makes the plan of a wish of the dashboard, from facts that are read anew.
+///
+/// # Errors
+///
+/// The target is not named or does not answer, a group is not known, or nothing is to be changed.
+pub fn make_failover_plan(context: &Context, wish: &FailoverWish) -> Result<LivePlan, CliError> {
+    let known = read(context, &context.mirror)?;
+    let flow = known.flow(&wish.flow)?;
+    let address = target(&context.mirror, &known, flow)?;
+    let positions = match &wish.act {
+        FailoverAct::Set(groups) => Some(positions_of(&known, flow, groups)?),
+        FailoverAct::Restore => None,
+    };
+    let plan = plan(context, (&known, flow), &address, positions.as_deref())?;
+    plan.ok_or_else(|| CliError::refused(NOTHING_TO_SET))
+}
+
+/// Returns a client of the cluster that `positions` are set on, which need not be this host's.
+///
+/// # Errors
+///
+/// An address or a setting that cannot be used.
+pub fn failover_client(
+    context: &Context,
+    positions: &GroupPositions,
+) -> Result<LiveClient, CliError> {
+    let place = positions.target.split_once('=');
+    let place = place.ok_or_else(|| CliError::failed("the plan names no target"))?;
+    let file = context.mirror.mm2.as_deref().map(read_mm2_properties);
+    let settings = file.transpose()?.map(|(settings, _)| settings);
+    let live = connect(context, place, settings.as_ref())?;
+    Ok(LiveClient {
+        client: live.client,
+        found_by: live.found_by,
+        node_id: None,
+        host: None,
+    })
+}
+
+/// Returns the plan that sets `positions`, without them the one that puts the old ones back; `None` if it changes nothing.
+fn plan(
+    context: &Context,
+    (known, flow): (&Known, &Flow),
+    address: &str,
+    positions: Option<&[FailoverPosition]>,
+) -> Result<Option<LivePlan>, CliError> {
     let facts = known.facts.clusters.get(&flow.name.target);
     let cluster_id = facts.and_then(|facts| facts.cluster_id.clone());
-    let (changes, restores) = if args.restore {
+    let (changes, restores) = if let Some(positions) = positions {
+        (changes(facts, positions), None)
+    } else {
         let (act, hash) = kept(context, flow, cluster_id.as_ref())?;
         (act.changes, Some(hash))
-    } else {
-        (changes(facts, positions), None)
     };
     if changes.is_empty() {
-        if !json {
-            writeln!(run.out, "every position that can be set is there already")?;
-        }
         return Ok(None);
     }
     let act = LiveAct::GroupPositions(GroupPositions {
@@ -72,16 +147,11 @@ pub(super) fn set(
         notes: vec![],
         mirrors: LiveMirrors::default(),
     };
-    run.show(&plan).map(Some)
+    Ok(Some(plan))
 }
 
-/// Returns the living target of a flow.
-fn target(
-    context: &Context,
-    sources: &MirrorSources,
-    known: &Known,
-    flow: &Flow,
-) -> Result<(Live, String), CliError> {
+/// Returns the address of a flow's living target.
+fn target(sources: &MirrorSources, known: &Known, flow: &Flow) -> Result<String, CliError> {
     let alias = &flow.name.target;
     if let Some(cause) = known.facts.unreached.get(alias) {
         return Err(CliError::failed(format!(
@@ -93,12 +163,10 @@ fn target(
         ClusterAt::Live(address) => Some(address.clone()),
         ClusterAt::LogDirs(_) => None,
     });
-    let address = address.ok_or_else(|| {
+    address.ok_or_else(|| {
         CliError::usage(format!("positions are set on the living {alias}"))
             .hint(format!("Name a broker of it: --cluster {alias}=HOST:PORT."))
-    })?;
-    let live = connect(context, (alias, &address), known.settings.as_ref())?;
-    Ok((live, address))
+    })
 }
 
 /// Returns the positions that are another than what the groups have there, of groups that may be set.

@@ -194,8 +194,11 @@ pub fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorWorl
     } else {
         read(context, &sources)?
     };
+    let places = sources.cluster.iter();
+    let living = places.filter(|it| matches!(it.at, ClusterAt::Live(_)));
     Ok(MirrorWorld {
         words: sources.words(),
+        living: living.map(|it| it.alias.clone()).collect(),
         clock: context.now_given.then_some(context.now),
         ..MirrorWorld::new(&known.facts, &known.flows, known.version)
     })

@@ -1,0 +1,151 @@
+//! A pseudo-terminal with the program in it.
+
+use std::io::{Read, Write};
+use std::num::NonZero;
+use std::path::Path;
+use std::sync::mpsc::{Receiver, channel};
+use std::time::{Duration, Instant};
+
+use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
+
+/// The longest that anything may take on a busy machine.
+pub(crate) const PATIENCE: Duration = Duration::from_mins(1);
+/// How long a fresh question hears nothing, and some.
+pub(crate) const DEAF: Duration = Duration::from_millis(700);
+
+pub(crate) struct Terminal {
+    pub(crate) master: Box<dyn MasterPty + Send>,
+    pub(crate) keys: Box<dyn Write + Send>,
+    pub(crate) child: Box<dyn Child + Send + Sync>,
+    pub(crate) output: Receiver<Vec<u8>>,
+    pub(crate) screen: vt100::Parser,
+}
+
+impl Terminal {
+    pub(crate) fn open(mut command: CommandBuilder, (cols, rows): (u16, u16)) -> Self {
+        command.env("TERM", "xterm-256color");
+        command.env("LANG", "C.UTF-8");
+        command.env_remove("NO_COLOR");
+        command.env_remove("SSH_CONNECTION");
+        let size = PtySize {
+            rows,
+            cols,
+            pixel_width: 0,
+            pixel_height: 0,
+        };
+        let pair = native_pty_system().openpty(size).unwrap();
+        let child = pair.slave.spawn_command(command).unwrap();
+        let mut reader = pair.master.try_clone_reader().unwrap();
+        let keys = pair.master.take_writer().unwrap();
+        let (sender, output) = channel();
+        std::thread::spawn(move || {
+            let mut bytes = [0; 8192];
+            while let Ok(len) = reader.read(&mut bytes) {
+                if len == 0 || sender.send(bytes[..len].to_vec()).is_err() {
+                    break;
+                }
+            }
+        });
+        Self {
+            master: pair.master,
+            keys,
+            child,
+            output,
+            screen: vt100::Parser::new(some(rows), some(cols), 0),
+        }
+    }
+
+    pub(crate) fn krescue(words: &[&str], temp: &Path, size: (u16, u16)) -> Self {
+        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+        command.args(words);
+        command.env("TMPDIR", temp);
+        command.env("HOME", temp);
+        Self::open(command, size)
+    }
+
+    pub(crate) fn type_keys(&mut self, keys: &str) {
+        self.keys.write_all(keys.as_bytes()).unwrap();
+        self.keys.flush().unwrap();
+    }
+
+    pub(crate) fn text(&self) -> String {
+        self.screen.screen().contents()
+    }
+
+    /// Reads until the screen fits, and returns it.
+    pub(crate) fn wait_for(&mut self, what: &str, fits: impl Fn(&str) -> bool) -> String {
+        let end = Instant::now() + PATIENCE;
+        loop {
+            let text = self.text();
+            if fits(&text) {
+                return text;
+            }
+            assert!(Instant::now() < end, "no {what} on screen:\n{text}");
+            if let Ok(bytes) = self.output.recv_timeout(Duration::from_millis(50)) {
+                self.screen.process(&bytes);
+            }
+        }
+    }
+
+    pub(crate) fn see(&mut self, text: &str) -> String {
+        self.wait_for(text, |screen| screen.contains(text))
+    }
+
+    pub(crate) fn resize(&mut self, cols: u16, rows: u16) {
+        self.master
+            .resize(PtySize {
+                rows,
+                cols,
+                pixel_width: 0,
+                pixel_height: 0,
+            })
+            .unwrap();
+        self.screen.screen_mut().set_size(some(rows), some(cols));
+    }
+
+    /// Waits for the end and returns whether it was a success; the terminal must have been given back.
+    pub(crate) fn end(mut self) -> bool {
+        let end = Instant::now() + PATIENCE;
+        let status = loop {
+            if let Some(status) = self.child.try_wait().unwrap() {
+                break status;
+            }
+            assert!(Instant::now() < end, "it does not end:\n{}", self.text());
+            if let Ok(bytes) = self.output.recv_timeout(Duration::from_millis(20)) {
+                self.screen.process(&bytes);
+            }
+        };
+        while let Ok(bytes) = self.output.recv_timeout(Duration::from_millis(200)) {
+            self.screen.process(&bytes);
+        }
+        let screen = self.screen.screen();
+        assert!(!screen.alternate_screen(), "the alternate screen is left");
+        assert!(!screen.hide_cursor(), "the cursor is shown again");
+        status.success()
+    }
+}
+
+fn some(number: u16) -> NonZero<u16> {
+    NonZero::new(number).unwrap()
+}
+
+/// Answers the question on screen with what it asks for.
+pub(crate) fn confirm(terminal: &mut Terminal) {
+    terminal.type_keys(":arm\r");
+    terminal.see("ARMED");
+    terminal.type_keys("a");
+    let screen = terminal.wait_for("question", |screen| {
+        screen.contains("Carry it out?") || screen.contains("and Enter to go on")
+    });
+    std::thread::sleep(DEAF);
+    if screen.contains("Carry it out?") {
+        terminal.type_keys("y");
+        return;
+    }
+    let line = screen
+        .lines()
+        .find(|line| line.contains("and Enter to go on"));
+    let phrase = line.unwrap().split_once("Type").unwrap().1;
+    let phrase = phrase.split_once("and Enter").unwrap().0.trim().to_owned();
+    terminal.type_keys(&format!("{phrase}\r"));
+}
