@@ -16,6 +16,7 @@ use crate::support::kafka::{Kafka, run};
 use crate::support::pack::pack_demo;
 use crate::support::process::Process;
 use crate::support::source::now_ms;
+use crate::support::terminal::{Terminal, confirm};
 use crate::support::trio::Told;
 
 #[test]
@@ -116,6 +117,8 @@ enum Seen {
     OnDisk,
     /// The source's log dirs, the target's broker.
     TargetLive,
+    /// The target's broker, and nothing of the source.
+    TargetAlone,
 }
 
 struct Pair {
@@ -130,23 +133,25 @@ struct Pair {
 
 fn mirrored(version: &str) {
     let mut pair = Pair::start(version, &format!("mirror-{version}"));
-    pair.both_ways = true;
-    pair.ask(&["make", &pair.primary.bootstrap()]);
-    pair.ask(&["home", &pair.secondary.bootstrap()]);
+    let (from, to) = (pair.primary.bootstrap(), pair.secondary.bootstrap());
+    let [forth, back] = ["forth.txt", "back.txt"].map(|name| pair.folder.join(name));
+    let settle = ["settle", &from, &to];
+    let ask_forth = ["answers", &to, "primary", forth.to_str().unwrap()];
+    let ask_back = ["answers", &from, "secondary", back.to_str().unwrap()];
+    pair.ask(&["make", &from]);
+    // Active-passive up to the restart, active-active after it.
     let mut mirror = pair.start_mirror();
-    pair.settle();
-    pair.ask(&["more", &pair.primary.bootstrap(), "1"]);
-    pair.settle();
-    // In the middle of its work.
+    pair.ask_all(&[&settle, &["more", &from, "1"], &settle, &ask_forth]);
     mirror.stop(Signal::SIGKILL);
-    pair.ask(&["more", &pair.primary.bootstrap(), "2"]);
-    pair.what_no_mirror_has_is_good_data(version);
+    let one_way = pair.same_translations(version, &answers_of(&forth), Seen::Live);
+    eprintln!("{version}: {one_way} translations equal, active-passive");
+    assert!(one_way > 60);
+    let (source, target) = pair.dump_after(&[&["more", &from, "2"], &["home", &to]]);
+    pair.what_no_mirror_has_is_good_data(version, &source, &target);
+    pair.both_ways = true;
     let mut mirror = pair.start_mirror();
-    pair.settle();
-    let source = pair.dump(&pair.primary, "source.txt");
-    let target = pair.dump(&pair.secondary, "target.txt");
-    let mut told = pair.answers("primary", &pair.secondary);
-    let back = pair.answers("secondary", &pair.primary);
+    let (source, target) = pair.dump_after(&[&settle, &ask_forth, &ask_back]);
+    let (mut told, back) = (answers_of(&forth), answers_of(&back));
     assert!(back.len() > 10, "{back:?}");
     told.extend(back);
     mirror.stop(Signal::SIGKILL);
@@ -167,6 +172,7 @@ fn mirrored(version: &str) {
         "{version}: {compared} translations equal, {kept} positions miss nothing, {facts} facts equal live and on disk"
     );
     assert!(compared > 60 && kept > 60 && facts > 100);
+    pair.lints_and_steps_are_told(version);
     let read = pair.consumers_go_on(&source, &target);
     eprintln!("{version}: {read} consumers went on where krescue had set them");
     assert!(read > 60);
@@ -241,11 +247,25 @@ impl Pair {
         )
     }
 
-    fn dump(&self, broker: &Broker, name: &str) -> Records {
-        let file = self.folder.join(name);
-        self.ask(&["dump", &broker.bootstrap(), file.to_str().unwrap()]);
+    fn ask_all(&self, commands: &[&[&str]]) {
+        self.ask(&commands.join(&"then"));
+    }
+
+    /// Runs `commands`, then returns the records of the source and of the target.
+    fn dump_after(&self, commands: &[&[&str]]) -> (Records, Records) {
+        let (from, to) = (self.primary.bootstrap(), self.secondary.bootstrap());
+        let [source, target] = ["source.txt", "target.txt"].map(|name| self.folder.join(name));
+        self.ask_all(&[
+            &commands.join(&"then"),
+            &["dump", &from, source.to_str().unwrap()],
+            &["dump", &to, target.to_str().unwrap()],
+        ]);
+        (Self::records_of(&source), Self::records_of(&target))
+    }
+
+    fn records_of(file: &Path) -> Records {
         let mut records = Records::new();
-        for line in fs::read_to_string(&file).unwrap().lines() {
+        for line in fs::read_to_string(file).unwrap().lines() {
             let words: Vec<&str> = line.split(' ').collect();
             let place = (words[0].to_owned(), words[1].to_owned());
             let record = (words[2].parse().unwrap(), words[3].to_owned());
@@ -254,11 +274,22 @@ impl Pair {
         records
     }
 
-    /// Returns what `RemoteClusterUtils` says on a cluster of the groups of another.
-    fn answers(&self, alias: &str, on: &Broker) -> BTreeMap<(String, String, i64), i64> {
-        let file = self.folder.join(format!("answers-{alias}.txt"));
-        self.ask(&["answers", &on.bootstrap(), alias, file.to_str().unwrap()]);
-        answers_of(&file)
+    /// With the source dead: rules find what this mirror has, and the living target alone tells who may write.
+    fn lints_and_steps_are_told(&self, version: &str) {
+        let lines = self.krescue(&["lint"], Seen::TargetLive);
+        let found = lines.iter().filter(|line| line["kind"] == "finding");
+        let codes: BTreeSet<&str> = found.filter_map(|line| line["code"].as_str()).collect();
+        eprintln!("{version}: lints shown: {codes:?}");
+        for code in ["W-LOC", "W-GRP-EXCL", "W-GRP-TOPIC", "I-NO-AUTHZ"] {
+            assert!(codes.contains(code), "{code}");
+        }
+        for (seen, words) in [
+            (Seen::TargetLive, "secondary->primary is ACTIVE already"),
+            (Seen::TargetAlone, "secondary has no authorizer"),
+        ] {
+            let steps = Value::from(self.krescue(&["promote", "primary->secondary"], seen));
+            assert!(steps.to_string().contains(words), "{words}: {steps}");
+        }
     }
 
     /// Runs krescue over both clusters.
@@ -272,7 +303,8 @@ impl Pair {
             let is_live = match seen {
                 Seen::Live => true,
                 Seen::OnDisk => false,
-                Seen::TargetLive => name == "secondary",
+                Seen::TargetAlone if name == "primary" => continue,
+                Seen::TargetLive | Seen::TargetAlone => name == "secondary",
             };
             command.arg("--cluster").arg(if is_live {
                 format!("{name}={}", broker.bootstrap())
@@ -298,11 +330,9 @@ impl Pair {
     }
 
     /// With the mirror down: deleting all of a topic is a loss of good data, and what the plan says of the copy is so.
-    fn what_no_mirror_has_is_good_data(&self, version: &str) {
-        let source = self.dump(&self.primary, "source-then.txt");
-        let target = self.dump(&self.secondary, "target-then.txt");
-        let behind = self.lag_is_what_was_counted(&source, &target);
-        let kept = self.nothing_is_missed(&source, &target, Seen::Live);
+    fn what_no_mirror_has_is_good_data(&self, version: &str, source: &Records, target: &Records) {
+        let behind = self.lag_is_what_was_counted(source, target);
+        let kept = self.nothing_is_missed(source, target, Seen::Live);
         eprintln!(
             "{version}: {behind} offsets behind as counted, {kept} positions then miss nothing"
         );
@@ -401,9 +431,40 @@ impl Pair {
             Seen::TargetLive,
         );
         assert_eq!(back.last().unwrap()["exit"], 0);
+        let restored = target_commits(&self.krescue(&["failover", flow], Seen::TargetLive));
+        assert_ne!(restored, target_commits(&again));
+        for (place, commit) in target_commits(&shown) {
+            assert_eq!(restored.get(&place), Some(&commit), "{place}");
+        }
+        self.set_on_screen();
+        let set = target_commits(&self.krescue(&["failover", flow], Seen::TargetLive));
+        for (place, commit) in target_commits(&again) {
+            assert_eq!(set.get(&place), Some(&commit), "{place}");
+        }
         let audit = fs::read_to_string(self.folder.join("state/audit.jsonl")).unwrap();
         assert!(audit.lines().count() >= 2, "{audit}");
         count
+    }
+
+    /// Sets the positions from a dashboard that is open on the dead source's broker.
+    fn set_on_screen(&self) {
+        let dead = self.primary.folder();
+        let words = [
+            format!("--config={}/server.properties", dead.display()),
+            format!("--state-dir={}/state", self.folder.display()),
+            "mirror".to_owned(),
+            format!("--cluster=primary={0}/data1,{0}/data2", dead.display()),
+            format!("--cluster=secondary={}", self.secondary.bootstrap()),
+        ];
+        let words = words.each_ref().map(String::as_str);
+        let mut terminal = Terminal::krescue(&words, &self.folder, (200, 60));
+        terminal.see("LINTS");
+        terminal.type_keys(":failover set\r");
+        terminal.see("same as");
+        confirm(&mut terminal);
+        terminal.see("read back from the brokers");
+        terminal.type_keys(":q\r");
+        assert!(terminal.end());
     }
 
     /// Kafka's own tool sets the positions of the files that krescue wrote: a group that is not on the target, and one that is.
@@ -697,6 +758,15 @@ fn same_facts(live: &Value, disk: &Value) -> usize {
         }
     }
     equal
+}
+
+/// Returns what groups have committed on the target, by the lines of `mirror failover`.
+fn target_commits(lines: &[Value]) -> BTreeMap<String, i64> {
+    let commit = |it: &Value| {
+        let place = format!("{} {} {}", it["group"], it["topic"], it["partition"]);
+        Some((place, it["target_commit"].as_i64()?))
+    };
+    lines.iter().filter_map(commit).collect()
 }
 
 /// Parses lines of group, topic, partition and offset.

@@ -36,11 +36,21 @@ import org.apache.kafka.connect.mirror.RemoteClusterUtils;
  * java Mirrored resume TARGET WANTED FILE  consumes as each group, topic and partition of WANTED: those, and each value
  * java Mirrored dump CLUSTER FILE     each record of the topics and their copies: topic, partition, offset, value
  * </pre>
+ *
+ * Commands with "then" between them run one after the other, in one JVM.
  */
 public final class Mirrored {
     private static final List<String> TOPICS = List.of("plain", "ledger", "compacted");
+    /** A consumer that closes waits for its last fetch, and hundreds are closed. */
+    private static final String FETCH_WAIT_MS = "50";
 
     public static void main(String[] args) throws Exception {
+        for (String command : String.join("\n", args).split("\nthen\n")) {
+            run(command.split("\n"));
+        }
+    }
+
+    private static void run(String[] args) throws Exception {
         switch (args[0]) {
             case "make" -> make(args[1]);
             case "more" -> more(args[1], Integer.parseInt(args[2]));
@@ -214,7 +224,7 @@ public final class Mirrored {
     }
 
     private static boolean isAtTheEnd(String target, String alias, String group, List<TopicPartition> copies) throws Exception {
-        Map<TopicPartition, OffsetAndMetadata> told = RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target), alias, group, Duration.ofSeconds(20));
+        Map<TopicPartition, OffsetAndMetadata> told = RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target, "consumer.fetch.max.wait.ms", FETCH_WAIT_MS), alias, group, Duration.ofSeconds(20));
         try (KafkaConsumer<String, String> consumer = consumer(target)) {
             Map<TopicPartition, Long> ends = consumer.endOffsets(copies);
             for (Map.Entry<TopicPartition, Long> end : ends.entrySet()) {
@@ -244,7 +254,7 @@ public final class Mirrored {
         }
         StringBuilder text = new StringBuilder();
         for (String group : groups) {
-            RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target), alias, group, Duration.ofSeconds(30)).forEach((place, offset) ->
+            RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target, "consumer.fetch.max.wait.ms", FETCH_WAIT_MS), alias, group, Duration.ofSeconds(30)).forEach((place, offset) ->
                 text.append(group).append(' ').append(place.topic()).append(' ').append(place.partition()).append(' ').append(offset.offset()).append('\n'));
         }
         Files.writeString(file, text.toString());
@@ -369,6 +379,7 @@ public final class Mirrored {
     private static Properties consumerProperties(String cluster) {
         Properties properties = new Properties();
         properties.put("bootstrap.servers", cluster);
+        properties.put("fetch.max.wait.ms", FETCH_WAIT_MS);
         properties.put("enable.auto.commit", "false");
         properties.put("allow.auto.create.topics", "false");
         return properties;
