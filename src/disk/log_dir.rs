@@ -63,9 +63,13 @@ impl LogDirListing {
 
     /// Returns the state of what has this name.
     pub fn entry(&self, name: &str) -> Option<&FileStat> {
-        self.entries
-            .iter()
-            .find(|entry| entry.is_utf8 && entry.name == name)
+        let first = self
+            .entries
+            .partition_point(|entry| entry.name.as_str() < name);
+        let named = self.entries.iter().skip(first);
+        named
+            .take_while(|entry| entry.name == name)
+            .find(|entry| entry.is_utf8)
             .map(|entry| &entry.stat)
     }
 
