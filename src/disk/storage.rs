@@ -332,7 +332,12 @@ impl Storage for RealStorage {
 /// Copies bytes of a plain file into an open one.
 fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(), DiskError> {
     let source = PlainFile::open(from).map_err(DiskError::of(DiskAction::Open, from))?;
-    let mut buffer = vec![0_u8; 1 << 20];
+    let mut buffer = vec![
+        0_u8;
+        usize::try_from(piece.len)
+            .unwrap_or(usize::MAX)
+            .min(1 << 20)
+    ];
     let mut done = 0;
     while done < piece.len {
         let window = usize::try_from(piece.len - done)

@@ -12,7 +12,7 @@
 //! | names | [`file_name`] |
 //! | KRaft | [`metadata_record`] |
 //! | groups, MirrorMaker 2 | [`group_record`], [`mirror_record`], [`connect_record`] |
-//! | below them | [`cursor`], [`compact`], [`plain`], [`checksum`], [`compression`], [`checkpoint`], [`properties`], [`java`] |
+//! | below them | [`cursor`], [`compact`], [`plain`], [`checksum`], [`compression`], [`checkpoint`], [`properties`], [`java`], [`zeros`] |
 //! | ours | [`archive`] |
 
 pub mod archive;
@@ -48,5 +48,6 @@ pub(crate) mod testing;
 pub mod time_index;
 pub mod transaction_record;
 pub mod txn_index;
+pub mod zeros;
 
 pub use cursor::{Cursor, FormatError};

@@ -3,6 +3,7 @@
 use super::parser::{Feed, SegmentParser};
 use super::segment_scan::{Searched, TailReport};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
+use crate::format::zeros::are_zeros;
 use crate::terms::{Offset, Position};
 
 /// A larger batch is not looked for.
@@ -89,17 +90,13 @@ impl TailSearch {
         let end = bytes.len() + 1 - HEADER_LEN;
         bytes
             .get(MAGIC_AT..MAGIC_AT + end)
-            .and_then(|magics| {
-                magics
-                    .iter()
-                    .position(|byte| *byte == MAGIC.cast_unsigned())
-            })
+            .and_then(|magics| memchr::memchr(MAGIC.cast_unsigned(), magics))
             .unwrap_or(end)
     }
 
     fn pass<'a>(&mut self, bytes: &'a [u8], count: usize) -> &'a [u8] {
         let (passed, rest) = bytes.split_at_checked(count).unwrap_or((bytes, &[]));
-        self.report.all_zero &= passed.iter().all(|byte| *byte == 0);
+        self.report.all_zero &= are_zeros(passed);
         self.position += passed.len() as u64;
         rest
     }
@@ -136,7 +133,7 @@ impl SegmentParser for TailSearch {
                 if !shrank && (rest.len() as u64) < left {
                     return self.want(left);
                 }
-                self.report.all_zero &= rest.iter().all(|byte| *byte == 0);
+                self.report.all_zero &= are_zeros(rest);
                 return Feed::Done;
             }
             if rest.len() < HEADER_LEN {

@@ -8,6 +8,7 @@ use super::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::LogReader;
 use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
+use crate::format::zeros::len_before_zeros;
 use crate::format::{leader_epoch_checkpoint, offset_index, time_index};
 use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
@@ -199,10 +200,7 @@ fn entries(bytes: &[u8], is_active: bool, entry_len: usize) -> &[u8] {
     if !is_active {
         return bytes;
     }
-    let used = bytes
-        .iter()
-        .rposition(|byte| *byte != 0)
-        .map_or(0, |last| last + 1);
+    let used = len_before_zeros(bytes);
     bytes
         .get(..used.next_multiple_of(entry_len).min(bytes.len()))
         .unwrap_or(bytes)

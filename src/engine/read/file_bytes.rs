@@ -6,6 +6,7 @@ use std::path::Path;
 use sha2::{Digest, Sha256};
 
 use crate::disk::{DiskAction, DiskError, ReadAt, Storage};
+use crate::format::zeros::are_zeros;
 use crate::plan::hex;
 
 const WINDOW: usize = 256 << 10;
@@ -51,7 +52,7 @@ pub(in crate::engine) fn is_zeros(
             return Ok(true);
         };
         let read = read(&*file, path, &mut buffer, (next, until))?;
-        if read.iter().any(|byte| *byte != 0) {
+        if !are_zeros(read) {
             return Ok(false);
         }
         if read.is_empty() {
