@@ -28,8 +28,17 @@ pub(crate) fn segment_scan(bytes: &[u8]) {
     let whole = scan(Offset(0), bytes);
     let valid = usize::try_from(whole.valid_up_to.0).unwrap();
     let again = scan(Offset(0), &bytes[..valid]);
+    // Offsets that go back may show only at the last entry of the time index, which Kafka does not reach after these stops.
+    let was_hidden = again.goes_back
+        && matches!(again.stop, ScanStop::OffsetsGoBack { .. })
+        && matches!(
+            whole.stop,
+            ScanStop::OffsetOverflow { .. }
+                | ScanStop::Fatal { .. }
+                | ScanStop::OffsetsGoBack { .. }
+        );
     // Some stops keep the batch that they are for.
-    assert!(again.stop == ScanStop::EndOfFile || again.stop == whole.stop);
+    assert!(again.stop == ScanStop::EndOfFile || again.stop == whole.stop || was_hidden);
     assert_eq!(again.valid_up_to, whole.valid_up_to);
     assert_eq!(again.next_offset, whole.next_offset);
     assert_eq!(again.batches, whole.batches);
