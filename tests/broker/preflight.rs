@@ -50,10 +50,11 @@ fn each_cause_is_named_before_and_after_the_boot_and_mended_3_9_1() {
     bench.dies("metadata_log", "Quorum status");
     fs::write(&quorum, bytes).unwrap();
 
-    let port = bench.broker.seat.ports().0;
+    let (port, of_controller) = bench.broker.seat.ports();
     let other = TcpListener::bind(("127.0.0.1", port)).unwrap();
     bench.dies("ports", "Address already in use");
     drop(other);
+    bench.dies_before_the_load_of_a_taken(of_controller);
 
     bench.dies_of_a_held_lock();
     bench.has_no_topic_id(&victim);
@@ -147,6 +148,8 @@ pub(crate) struct Bench {
     folder: PathBuf,
     broker: Broker,
     boots: u32,
+    /// The words before a broker's command line: a program that changes its rights or limits.
+    pub(crate) under: Vec<&'static str>,
     pub(crate) proved: Vec<&'static str>,
 }
 
@@ -167,6 +170,7 @@ impl Bench {
             folder,
             broker,
             boots: 0,
+            under: Vec::new(),
             proved: Vec::new(),
         };
         let settings = fs::read_to_string(bench.path("server.properties")).unwrap();
@@ -233,7 +237,7 @@ impl Bench {
         assert!(findings.is_empty(), "{findings:#?}");
     }
 
-    fn mend(&self) {
+    pub(crate) fn mend(&self) {
         let fix = ["preflight", "--fix", "--apply", "--yes-to-all"];
         let (exit, lines) = self.krescue(&fix);
         assert_eq!(exit, 0, "{lines:#?}");
@@ -241,7 +245,7 @@ impl Bench {
     }
 
     /// A partition in the second log dir with several segments.
-    fn victim(&self) -> PathBuf {
+    pub(crate) fn victim(&self) -> PathBuf {
         let segments = |dir: &Path| {
             let entries = fs::read_dir(dir).into_iter().flatten().flatten();
             let logs = entries.filter(|entry| {
@@ -277,7 +281,7 @@ impl Bench {
         let log = self.log();
         let mut command = self.source.kafka.attached("512m", "kafka.Kafka");
         command.arg(self.path("server.properties"));
-        let mut process = Process::spawn(&mut command, &log);
+        let mut process = Process::spawn(under(&self.under, command).stdin(Stdio::piped()), &log);
         if texts.is_empty() {
             let status = process.wait(PATIENCE);
             assert_eq!(status.code(), Some(1), "{}", process.output());
@@ -303,7 +307,7 @@ impl Bench {
     }
 
     /// Proves one rule: preflight names the cause, the boot dies of it, and `watch` names the same file.
-    fn dies(&mut self, rule: &'static str, says: &str) {
+    pub(crate) fn dies(&mut self, rule: &'static str, says: &str) {
         let found = self.found(rule);
         let first = found
             .first()
@@ -331,6 +335,19 @@ impl Bench {
         let end = lines.last().unwrap()["text"].as_str().unwrap();
         assert!(end.contains(file), "{end}");
         self.proved.push("segments");
+    }
+
+    /// Such a boot names no log dir, so `watch` has only its own last words.
+    fn dies_before_the_load_of_a_taken(&mut self, port: u16) {
+        let _other = TcpListener::bind(("127.0.0.1", port)).unwrap();
+        assert_eq!(self.found("ports")[0]["at_boot"], "exits");
+        self.boot(None);
+        let end = self.watched(1).pop().unwrap().to_string();
+        assert!(
+            end.contains(&format!(":{port}")) && end.contains("the port is taken"),
+            "{end}"
+        );
+        self.proved.push("the controller's port");
     }
 
     /// This process holds a log dir's lock, as another broker would.
@@ -377,21 +394,7 @@ impl Bench {
 
     /// Fewer files than segments: from 4.0 on a boot empties segments, and krescue says so before and after.
     fn has_too_few_open_files(&mut self) {
-        let under = |command: Command| {
-            let mut limited = Command::new("prlimit");
-            limited.arg("--nofile=240:240").arg(command.get_program());
-            limited.args(command.get_args());
-            for (key, value) in command.get_envs() {
-                match value {
-                    Some(value) => limited.env(key, value),
-                    None => limited.env_remove(key),
-                };
-            }
-            if let Some(dir) = command.get_current_dir() {
-                limited.current_dir(dir);
-            }
-            limited
-        };
+        let under = |command| under(&["prlimit", "--nofile=240:240"], command);
         let said = |output: &[u8]| -> Vec<Value> {
             let text = String::from_utf8_lossy(output);
             let lines = text.lines();
@@ -427,7 +430,7 @@ impl Bench {
     }
 
     /// Fails unless `watch` says of the last boot what a preflight had `found` by a rule.
-    fn is_named_after(&self, exit: i32, rule: &str, found: &[Value]) {
+    pub(crate) fn is_named_after(&self, exit: i32, rule: &str, found: &[Value]) {
         let lines = self.watched(exit);
         for before in found.iter().filter(|line| line["severity"] == "fatal") {
             let same = |line: &&Value| {
@@ -622,6 +625,25 @@ impl Bench {
         assert_eq!(told.unwrap()["severity"], "loss");
         self.is_named_after(1, "not_a_file", &found);
     }
+}
+
+/// Returns `command` as the arguments of the program that `words` begin with; itself without any.
+fn under(words: &[&str], command: Command) -> Command {
+    let [program, options @ ..] = words else {
+        return command;
+    };
+    let mut outer = Command::new(program);
+    outer
+        .args(options)
+        .arg(command.get_program())
+        .args(command.get_args());
+    for (key, value) in command.get_envs() {
+        match value {
+            Some(value) => outer.env(key, value),
+            None => outer.env_remove(key),
+        };
+    }
+    outer
 }
 
 /// Returns properties with another value for a key.

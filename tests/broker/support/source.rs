@@ -10,6 +10,7 @@ use nix::sys::signal::Signal;
 
 use super::broker::{Broker, PATIENCE};
 use super::kafka::{Kafka, run, target};
+use super::namespace::is_inside;
 use super::process::Process;
 use super::topics::{EVERY_KIND, Topic, override_lines, workload_lines};
 use super::tree;
@@ -79,6 +80,10 @@ impl Source {
             return Self::open(kafka, Path::new(&folder).join(version));
         }
         let folder = target().join("kafka/crashed").join(version);
+        // The process that started this one has made it, and its other tests read it.
+        if is_inside() {
+            return Self::open(kafka, folder);
+        }
         let _ = fs::remove_dir_all(&folder);
         Self::make(kafka, &folder, EVERY_KIND_RECIPE)
     }

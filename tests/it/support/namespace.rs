@@ -39,7 +39,7 @@ pub(crate) fn can_mount() -> bool {
 /// Runs the calling test again inside of a namespace and waits for it; inside returns true, so that the test begins.
 /// Where nothing can be mounted it says so and returns false at once.
 pub(crate) fn inside() -> bool {
-    if std::env::var_os(INSIDE).is_some() {
+    if is_inside() {
         return true;
     }
     if !can_mount() {
@@ -62,6 +62,11 @@ pub(crate) fn inside() -> bool {
         "in a namespace: {said}"
     );
     false
+}
+
+/// Says whether this process is a test that [`inside`] runs again.
+pub(crate) fn is_inside() -> bool {
+    std::env::var_os(INSIDE).is_some()
 }
 
 /// Says whether this user is root of the machine; within a user namespace everybody is called so.

@@ -1,0 +1,121 @@
+//! `preflight` against real boots that the host ruins: a dir of another owner, no inodes, a read-only volume. From 4.0 on the
+//! first two cost whole segments, and the broker's log does not say why.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::path::Path;
+use std::process::Command;
+
+use crate::preflight::Bench;
+use crate::support::kafka::run;
+use crate::support::namespace::{inside, is_root, mount, mount_tmpfs};
+use crate::support::source::Source;
+use crate::support::tree;
+
+const VERSION: &str = "4.4.0";
+/// As nobody, who may read what root fetched and built, and write nothing of others.
+const AS_NOBODY: &str = "setpriv --reuid=65534 --regid=65534 --clear-groups --securebits=+no_setuid_fixup \
+                         --inh-caps=+dac_read_search --ambient-caps=+dac_read_search";
+
+#[test]
+fn a_dir_that_the_broker_may_not_change_is_named_and_mended_4_4_0() {
+    let mut bench = Bench::named(VERSION, "preflight-owner");
+    let victim = bench.victim();
+    if is_root() {
+        let mut give = Command::new("chown");
+        run(
+            give.args(["-R", "65534:65534"]).arg(bench.path(".")),
+            "chown",
+        );
+        bench.under = AS_NOBODY.split(' ').collect();
+    }
+    let set_mode = |mode| fs::set_permissions(&victim, fs::Permissions::from_mode(mode)).unwrap();
+    let take_away = || {
+        if is_root() {
+            chown(&victim, Some(0), Some(0)).unwrap();
+        } else {
+            set_mode(0o555);
+        }
+    };
+    take_away();
+    bench.mend();
+    boots_whole(&mut bench);
+    take_away();
+    loses_a_segment(&mut bench, "owner", &victim);
+    set_mode(0o755);
+}
+
+#[test]
+fn no_inodes_and_a_read_only_volume_are_named_4_4_0() {
+    // Made out here, where other tests wait for it too.
+    Source::shared(VERSION);
+    if !inside() {
+        return;
+    }
+    let mut bench = Bench::named(VERSION, "preflight-inodes");
+    let (metadata_dir, victim) = (bench.path("data1"), bench.victim());
+    mount(
+        &["--bind", "-o", "ro", metadata_dir.to_str().unwrap()],
+        &metadata_dir,
+    );
+    bench.dies("read_only", "Read-only file system");
+    mount(&["-o", "remount,bind,rw"], &metadata_dir);
+
+    let volume = bench.path("volume");
+    mount_tmpfs(&volume, "size=200m,nr_inodes=3000");
+    tree::copy(&bench.path("data2"), &volume.join("data"));
+    mount(
+        &["--bind", volume.join("data").to_str().unwrap()],
+        &bench.path("data2"),
+    );
+    bench.is_safe();
+    boots_whole(&mut bench);
+    // A boot would take the inodes of the snapshots and leftovers that it deletes.
+    let frees_an_inode = |path: &str| {
+        let endings = [".snapshot", ".deleted", ".cleaned", ".swap", ".tmp"];
+        endings.iter().any(|ending| path.ends_with(ending))
+    };
+    for path in tree::read(&volume, frees_an_inode).keys() {
+        fs::remove_file(volume.join(path)).unwrap();
+    }
+    let filler = volume.join("filler");
+    fs::create_dir(&filler).unwrap();
+    (0..3000)
+        .find(|name| fs::write(filler.join(name.to_string()), "").is_err())
+        .unwrap();
+    loses_a_segment(&mut bench, "inodes", &victim);
+}
+
+/// Lets the next boot read every segment of the second log dir.
+fn reads_all(bench: &Bench) {
+    fs::write(
+        bench.path("data2/recovery-point-offset-checkpoint"),
+        "0\n0\n",
+    )
+    .unwrap();
+}
+
+/// Proves that `rule` foretells an emptied segment, that a boot empties the victim's first, and that `watch` says why.
+/// Nothing mends the node afterwards: 4.4.0 also makes the logs of the failed dir anew in the others.
+fn loses_a_segment(bench: &mut Bench, rule: &str, victim: &Path) {
+    let first = || {
+        fs::metadata(victim.join("00000000000000000000.log"))
+            .unwrap()
+            .len()
+    };
+    assert!(first() > 0);
+    reads_all(bench);
+    let found = bench.found(rule);
+    assert_eq!(found[0]["at_boot"], "empties_segments", "{found:#?}");
+    let output = bench.boot_until(&["Kafka Server started"]);
+    assert_eq!(first(), 0, "{output}");
+    bench.is_named_after(3, rule, &found);
+}
+
+fn boots_whole(bench: &mut Bench) {
+    reads_all(bench);
+    let output = bench.boot_until(&["Kafka Server started"]);
+    for trouble in ["Deleting the corrupt segment", "Stopped serving"] {
+        assert!(!output.contains(trouble), "{output}");
+    }
+}
