@@ -137,6 +137,8 @@ impl Kafka {
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
                 "-Xshare:auto",
+                "-XX:+UnlockDiagnosticVMOptions",
+                "-XX:-BytecodeVerificationRemote",
             ])
             .arg(format!(
                 "-Dlog4j.configuration=file:{settings}/log4j.properties"

@@ -21,12 +21,11 @@ impl Content {
     pub(crate) fn read(path: &Path) -> Self {
         let file = File::open(path).unwrap();
         let length = file.metadata().unwrap().len();
-        let mut bytes = Vec::new();
-        for (begin, end) in data(&file, length) {
-            let [begin, end] = [begin, end].map(|at| usize::try_from(at).unwrap());
-            bytes.resize(end, 0);
-            file.read_exact_at(&mut bytes[begin..], begin as u64)
-                .unwrap();
+        let pieces = data(&file, length);
+        let mut bytes = zeros(pieces.last().map_or(0, |(_, end)| *end));
+        for (begin, end) in pieces {
+            let [from, to] = [begin, end].map(|at| usize::try_from(at).unwrap());
+            file.read_exact_at(&mut bytes[from..to], begin).unwrap();
         }
         Self {
             length,
@@ -64,10 +63,15 @@ impl Content {
 
     /// Returns the whole content, zeros at the end included.
     pub(crate) fn whole(&self) -> Vec<u8> {
-        let mut bytes = self.bytes.clone();
-        bytes.resize(usize::try_from(self.length).unwrap(), 0);
+        let mut bytes = zeros(self.length);
+        bytes[..self.bytes.len()].copy_from_slice(&self.bytes);
         bytes
     }
+}
+
+/// Unlike `Vec::resize` this takes no time where it is not optimized.
+fn zeros(len: u64) -> Vec<u8> {
+    vec![0; usize::try_from(len).unwrap()]
 }
 
 /// Every file below a folder by its path relative to it.
@@ -106,9 +110,8 @@ pub(crate) fn copy_file(from: &Path, to: &Path) {
     let target = File::create(to).unwrap();
     target.set_permissions(metadata.permissions()).unwrap();
     target.set_len(metadata.len()).unwrap();
-    let mut buffer = Vec::new();
     for (begin, end) in data(&source, metadata.len()) {
-        buffer.resize(usize::try_from(end - begin).unwrap(), 0);
+        let mut buffer = zeros(end - begin);
         source.read_exact_at(&mut buffer, begin).unwrap();
         target.write_all_at(&buffer, begin).unwrap();
     }

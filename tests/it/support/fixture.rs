@@ -55,7 +55,7 @@ impl BatchSpec {
             varint(&mut body, -1);
             varint(&mut body, i64::try_from(self.value_len).unwrap());
             let byte = u8::try_from((self.base + i) % 251).unwrap();
-            body.extend(std::iter::repeat_n(byte, self.value_len));
+            body.extend(vec![byte; self.value_len]);
             varint(&mut body, 0);
             varint(&mut records, i64::try_from(body.len()).unwrap());
             records.extend(body);
@@ -84,9 +84,8 @@ impl BatchSpec {
 
 /// Returns `SEG(base)`.
 pub(crate) fn segment(base: i64) -> Vec<u8> {
-    (0..100)
-        .flat_map(|k| BatchSpec::new(base + k * 10).encode())
-        .collect()
+    let batches = (0..100).map(|k| BatchSpec::new(base + k * 10).encode());
+    batches.collect::<Vec<_>>().concat()
 }
 
 /// Returns the indexes that Kafka makes of `SEG(base)` with `index.interval.bytes` 4096: offset index, time index.
