@@ -9,6 +9,8 @@ import java.util.Properties;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -45,6 +47,11 @@ public final class Mirrored {
     private static final String FETCH_WAIT_MS = "50";
 
     public static void main(String[] args) throws Exception {
+        Thread main = Thread.currentThread();
+        CompletableFuture.delayedExecutor(5, TimeUnit.MINUTES).execute(() -> {
+            System.err.println("still waits at " + List.of(main.getStackTrace()));
+            Runtime.getRuntime().halt(1);
+        });
         for (String command : String.join("\n", args).split("\nthen\n")) {
             run(command.split("\n"));
         }
@@ -182,13 +189,10 @@ public final class Mirrored {
     }
 
     private static void settle(String source, String target) throws Exception {
-        Map<String, String> wanted = new TreeMap<>();
-        for (ConsumerRecord<String, String> record : read(source, TOPICS)) {
-            wanted.put(record.value(), record.topic());
-        }
         List<String> copies = TOPICS.stream().map(topic -> "primary." + topic).toList();
         Set<String> there = new TreeSet<>();
-        while (!there.containsAll(wanted.keySet())) {
+        // The source is read each time: what the target has compacted away, it drops too.
+        while (!read(source, TOPICS).stream().allMatch(record -> there.contains(record.value()))) {
             Thread.sleep(300);
             there.clear();
             read(target, copies).forEach(record -> there.add(record.value()));
