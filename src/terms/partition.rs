@@ -36,6 +36,12 @@ impl fmt::Display for TopicPartition {
 pub struct Uuid(pub [u8; 16]);
 
 impl Uuid {
+    /// Says whether it is one of the first hundred, which as a dir's id stand for none: unassigned, lost, migrating
+    /// (`DirectoryId.reserved`).
+    pub fn is_reserved(self) -> bool {
+        u128::from_be_bytes(self.0) < 100
+    }
+
     /// The id that stands for none.
     pub const ZERO: Self = Self([0; 16]);
 

@@ -355,8 +355,7 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
 /// Returns the id of each replica's log dir, by broker.
 fn directories(partition: &PartitionImage) -> BTreeMap<i32, String> {
     let all = partition.replicas.iter().zip(&partition.directories);
-    // Kafka reserves the first hundred ids, for "unassigned", "lost" and the like.
-    all.filter(|(_, id)| u128::from_be_bytes(id.0) >= 100)
+    all.filter(|(_, id)| !id.is_reserved())
         .map(|(broker, id)| (*broker, id.to_string()))
         .collect()
 }

@@ -50,15 +50,9 @@ fn failed_id(facts: &BootFacts, failed: &LogDirFacts, node: i32) -> Option<Uuid>
     }
     let mut left = ids
         .into_iter()
-        .filter(|id| !others.contains(id) && !is_reserved(*id));
+        .filter(|id| !others.contains(id) && !id.is_reserved());
     let first = left.next()?;
     left.next().is_none().then_some(first)
-}
-
-/// Says whether an id stands for no dir: unassigned, lost, migrating.
-fn is_reserved(id: Uuid) -> bool {
-    let [.., last] = id.0;
-    id.0.iter().take(15).all(|byte| *byte == 0) && last < 100
 }
 
 /// Returns what the operator has to know and do, in order; an error says why nothing can be told.
@@ -101,8 +95,10 @@ fn on_dir(facts: &BootFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<Lost
     let image = facts.image.as_ref()?;
     let id = failed_id(facts, failed, node)?;
     let others = facts.dirs.iter().filter(|dir| dir.path != failed.path);
+    // An empty log may be what the broker made anew when the dir failed.
     let elsewhere: BTreeSet<&str> = others
         .flat_map(LogDirFacts::logs)
+        .filter(|log| log.bytes() > 0)
         .map(|log| log.dir_name.as_str())
         .collect();
     let mut all = Vec::new();
@@ -113,20 +109,20 @@ fn on_dir(facts: &BootFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<Lost
             };
             let partition_of = TopicPartition::new(name, *number);
             let dir_name = partition_of.to_string();
+            let here = failed
+                .partitions
+                .iter()
+                .find(|log| log.dir_name == dir_name);
             let was_here = match partition.directories.get(at) {
-                Some(assigned) if !is_reserved(*assigned) => *assigned == id,
+                Some(assigned) if !assigned.is_reserved() => *assigned == id,
                 // Where the metadata names no dir, what no other dir has was on this one.
-                _ => !elsewhere.contains(dir_name.as_str()),
+                _ => here.is_some() || !elsewhere.contains(dir_name.as_str()),
             };
             if !was_here {
                 continue;
             }
             all.push(Lost {
-                bytes: failed
-                    .partitions
-                    .iter()
-                    .find(|log| log.dir_name == dir_name)
-                    .map(super::PartitionFacts::bytes),
+                bytes: here.map(super::PartitionFacts::bytes),
                 in_sync: partition
                     .isr
                     .iter()
@@ -346,6 +342,16 @@ mod tests {
         facts.dirs[0].partitions.clear();
         let text = told(&facts);
         assert!(text.contains("--describe --broker-list 2,3"), "{text}");
+    }
+
+    #[test]
+    fn a_log_that_was_made_anew_in_another_dir_hides_no_sole_copy() {
+        for (bytes, is_listed) in [(0, false), (5, true)] {
+            let mut facts = broker(vec![1]);
+            facts.dirs[0].partitions.retain(|_| is_listed);
+            facts.dirs[1].partitions.push(log("t-0", 0, &[bytes]));
+            assert!(failed_verdict(&facts, Path::new("/a")).starts_with("1 partitions"));
+        }
     }
 
     #[test]
