@@ -115,7 +115,13 @@ impl LiveApply<'_> {
                 return Err(self.failed(&store, error).await);
             }
         };
-        let noted = store.carried_out(plan, &before, &who, clock::now());
+        // Groups are set one by one: their old positions stay kept until all are back.
+        let is_of_groups = matches!(self.plan.act, LiveAct::GroupPositions(_));
+        let noted = if is_of_groups && self.plan.restores.is_some() && !done.left.is_empty() {
+            Ok(())
+        } else {
+            store.carried_out(plan, &before, &who, clock::now())
+        };
         if let Err(error) = audit(&done.outcome()).and(noted) {
             let error = CliError::from(error).in_one_line();
             done.left

@@ -11,7 +11,7 @@ use crate::cli::live::LiveClient;
 use crate::cli::live_act::LiveRun;
 use crate::cli::{CliError, Context, Exit};
 use crate::engine::LiveStore;
-use crate::mirror::{ClusterFacts, FailoverPosition, Flow};
+use crate::mirror::{ClusterFacts, FailoverPosition, Flow, GroupFacts};
 use crate::plan::{
     GroupPosition, GroupPositions, KeptCommit, LiveAct, LiveLoss, LiveMirrors, LivePlan,
 };
@@ -121,7 +121,7 @@ fn plan(
         (changes(facts, positions), None)
     } else {
         let (act, hash) = kept(context, flow, cluster_id.as_ref())?;
-        (act.changes, Some(hash))
+        (from_where_they_stand(facts, act.changes), Some(hash))
     };
     if changes.is_empty() {
         return Ok(None);
@@ -176,21 +176,15 @@ fn changes(target: Option<&ClusterFacts>, positions: &[FailoverPosition]) -> Vec
         .iter()
         .filter(|it| it.can_be_set())
         .filter_map(|it| {
-            let group = groups.get(it.group.as_str());
-            let commits = group.and_then(|group| group.commits.get(&it.remote_topic));
-            let before = commits.and_then(|commits| commits.get(&it.partition));
-            let before = before.map(|commit| KeptCommit {
-                offset: commit.offset,
-                leader_epoch: commit.leader_epoch,
-                metadata: commit.metadata.clone(),
-            });
+            let partition = TopicPartition::new(it.remote_topic.clone(), it.partition);
+            let before = commit_of(groups.get(it.group.as_str()).copied(), &partition);
             let to = it.position?;
             if before.as_ref().is_some_and(|before| before.offset == to) {
                 return None;
             }
             Some(GroupPosition {
                 group: it.group.clone(),
-                partition: TopicPartition::new(it.remote_topic.clone(), it.partition),
+                partition,
                 to: KeptCommit {
                     offset: to,
                     leader_epoch: None,
@@ -202,6 +196,39 @@ fn changes(target: Option<&ClusterFacts>, positions: &[FailoverPosition]) -> Vec
         .collect();
     changes.sort();
     changes
+}
+
+fn commit_of(group: Option<&GroupFacts>, partition: &TopicPartition) -> Option<KeptCommit> {
+    let commit = group?
+        .commits
+        .get(&partition.topic)?
+        .get(&partition.partition)?;
+    Some(KeptCommit {
+        offset: commit.offset,
+        leader_epoch: commit.leader_epoch,
+        metadata: commit.metadata.clone(),
+    })
+}
+
+/// Lets the way back expect a group at its old position where it stands there: an act that broke off did not reach it.
+fn from_where_they_stand(
+    target: Option<&ClusterFacts>,
+    mut back: Vec<GroupPosition>,
+) -> Vec<GroupPosition> {
+    let groups = target.and_then(ClusterFacts::groups).unwrap_or_default();
+    for change in &mut back {
+        let now = commit_of(
+            groups.get(change.group.as_str()).copied(),
+            &change.partition,
+        );
+        if now
+            .as_ref()
+            .is_some_and(|now| now.offset == change.to.offset)
+        {
+            change.before = now;
+        }
+    }
+    back
 }
 
 /// Returns what puts back what krescue set last in this flow, and the hash of that plan.
