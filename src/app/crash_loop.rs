@@ -324,13 +324,22 @@ fn ordinal(number: usize) -> String {
     }
 }
 
-/// Returns what to do, with what was assumed for it.
+/// Returns what to do. The kernel's kills may be those of another JVM, so they come before the other ways, not instead.
 fn advice(prospect: &Prospect<'_>, kill: Option<&Kill>) -> Option<String> {
-    if lacks_memory(prospect.history) {
-        return Some(format!(
-            "memory: the kernel has killed for it, and more time does not help; raise {MORE_MEMORY}"
-        ));
+    let ways = ways(prospect, kill);
+    if !lacks_memory(prospect.history) {
+        return ways;
     }
+    let ways = ways
+        .map(|ways| format!("; else {ways}"))
+        .unwrap_or_default();
+    Some(format!(
+        "memory: the kernel has killed for it; if that was this broker, raise {MORE_MEMORY}{ways}"
+    ))
+}
+
+/// Returns whether to wait or to recover offline, with what was assumed for it.
+fn ways(prospect: &Prospect<'_>, kill: Option<&Kill>) -> Option<String> {
     let ways = shorter_way(prospect, kill)?;
     let pace = match prospect.offline {
         None => return Some(ways),

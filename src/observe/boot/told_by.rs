@@ -77,10 +77,15 @@ impl ToldBy {
     }
 
     /// Returns a time of the log on the clock here. An input has no file that tells its zone, so its last line is taken to
-    /// have been written about when it came, at `log_at`.
+    /// have been written about when it came, at `log_at`; `None` where that fits no zone.
     pub(super) fn time_here(&self, time: LineTime, log_at: Timestamp) -> Option<Timestamp> {
+        const FRESH_MS: u64 = 150_000;
         let zone = match self {
-            Self::Log(log) if !log.is_file() => LineTime::zone_of(log.last_time()?, log_at.0),
+            Self::Log(log) if !log.is_file() => {
+                let last = log.last_time()?;
+                let zone = LineTime::zone_of(last, log_at.0);
+                ((last.0 - zone).abs_diff(log_at.0) <= FRESH_MS).then_some(zone)?
+            }
             _ => self.zone_ms()?,
         };
         Some(Timestamp(time.0 - zone))
