@@ -71,7 +71,14 @@ impl LivingCluster {
             let properties = context.command_config.as_ref();
             let properties = properties.map(|path| read_client_properties(path));
             let properties = properties.transpose()?;
-            let client = |peer: &Address| client_of(vec![peer.clone()], properties.as_ref());
+            let client = |peer: &Address| {
+                client_of(vec![peer.clone()], properties.as_ref()).map(|client| {
+                    match &by.identity.cluster_id {
+                        Some(ours) => client.only_of(ours.clone()),
+                        None => client,
+                    }
+                })
+            };
             let clients = peers.iter().map(client).collect::<Result<_, _>>()?;
             let late = |_| CliError::failed(format!("no answer in {} s", UNNAMED_LIMIT.as_secs()));
             runtime()?.block_on(async {
@@ -101,12 +108,9 @@ impl LivingCluster {
         })?;
         match (&by.identity.cluster_id, &living.metadata.cluster_id) {
             (Some(ours), Some(theirs)) if ours != theirs => {
-                let names = if is_named {
-                    "--bootstrap names".to_owned()
-                } else {
-                    format!("at {} there is now", list.join(", "))
-                };
-                let text = format!("{names} the cluster {theirs}; these log dirs belong to {ours}");
+                let text = format!(
+                    "--bootstrap names the cluster {theirs}; these log dirs belong to {ours}"
+                );
                 Err(told(Severity::Warning, text))
             }
             // An address of the metadata may long be somebody else's.
