@@ -179,8 +179,7 @@ impl JobHandle {
             .iter()
             .rposition(|byte| *byte == b'\n')
             .map_or(0, |last| last + 1);
-        self.told += whole as u64;
-        bytes
+        let events = bytes
             .get(..whole)
             .unwrap_or_default()
             .split(|byte| *byte == b'\n')
@@ -188,7 +187,9 @@ impl JobHandle {
             .map(|line| {
                 serde_json::from_slice(line).map_err(|error| EngineError::damaged(&path, &error))
             })
-            .collect()
+            .collect::<Result<_, _>>()?;
+        self.told += whole as u64;
+        Ok(events)
     }
 }
 
