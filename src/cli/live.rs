@@ -175,7 +175,7 @@ impl Live {
 }
 
 /// Returns what runs the futures of clients on this thread.
-pub(super) fn runtime() -> Result<tokio::runtime::Runtime, CliError> {
+pub(crate) fn runtime() -> Result<tokio::runtime::Runtime, CliError> {
     tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()

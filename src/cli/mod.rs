@@ -58,6 +58,8 @@ pub(crate) use first_pass::FirstPassWatch;
 pub use forecast::forecast_truncations;
 #[cfg(feature = "tui")]
 pub(crate) use freed::FreedWatch;
+#[cfg(feature = "tui")]
+pub(crate) use live::runtime;
 pub use live::{HostBroker, LiveClient, live_client};
 pub use live_act::kafka_options;
 pub use live_apply::{LiveApply, MoveEnd};

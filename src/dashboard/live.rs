@@ -12,7 +12,7 @@ use crate::cli::command::{failover_client, make_failover_plan};
 use crate::cli::target::Candidate;
 use crate::cli::{
     BesideBroker, CliError, Context, FreedWatch, LiveApply, LiveClient, LivingLogs, Look, MoveEnd,
-    kafka_options, live_client, make_live_plan,
+    kafka_options, live_client, make_live_plan, runtime,
 };
 use crate::engine::{Confirmed, LiveStore};
 use crate::plan::{LiveAct, LivePlan, LiveWish, ReplicaSize};
@@ -228,11 +228,7 @@ fn client_for(
 }
 
 fn block_on<T>(future: impl Future<Output = T>) -> Result<T, CliError> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| CliError::failed("cannot start the client").because(&error))?;
-    Ok(runtime.block_on(future))
+    Ok(runtime()?.block_on(future))
 }
 
 fn kafka_line(context: &Context, live: &LiveClient, plan: &LivePlan) -> String {

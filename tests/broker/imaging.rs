@@ -139,11 +139,11 @@ fn image_of_a_plain_broker(kafka: &Arc<Kafka>, controller: &Broker) -> MetadataI
     plain.start();
     plain.kill();
     let dir = folder.join("data1/__cluster_metadata-0");
-    let folded = read_metadata_dir(&RealStorage, &dir, None)
+    let read = read_metadata_dir(&RealStorage, &dir, None)
         .unwrap()
         .unwrap();
-    assert_eq!(folded.findings, []);
-    folded.image
+    assert_eq!(read.findings, []);
+    read.image
 }
 
 /// Compares every setting and its source; returns how many.

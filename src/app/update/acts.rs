@@ -46,9 +46,7 @@ pub(super) fn on_act(state: &mut State, act: Act, effects: &mut Vec<Effect>) {
                 scope: act::scope(state, &Target::Log(id)),
                 on_loss,
                 hand_over: state.view.hand_over.unless_clean(),
-                truncation: None,
-                undoes: None,
-                verifies: false,
+                ..PlanRequest::default()
             };
             plan(state, request, true, effects);
         }
