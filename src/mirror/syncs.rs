@@ -1,10 +1,10 @@
 //! The offset syncs of a flow, folded: what is left of each partition, and what stood out on the way.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
 
-use super::content::{ByPartition, InternalRecord};
+use super::content::InternalRecord;
 use super::sync_store::{SyncPair, SyncStore, Thinning};
 use crate::format::mirror_record::OffsetSync;
 use crate::terms::{Offset, Timestamp};
@@ -20,7 +20,19 @@ pub struct SyncsFacts {
     /// How the stores thin out.
     pub thinning: Thinning,
     /// What is known of each partition of the source.
-    pub partitions: ByPartition<PartitionSyncs>,
+    #[serde(serialize_with = "by_name")]
+    pub partitions: ByTopic,
+}
+
+/// Hashed, as each of millions of syncs looks its topic up.
+type ByTopic = HashMap<String, BTreeMap<i32, PartitionSyncs>>;
+
+/// The same facts are the same text.
+fn by_name<S: serde::Serializer>(topics: &ByTopic, serializer: S) -> Result<S::Ok, S::Error> {
+    topics
+        .iter()
+        .collect::<BTreeMap<_, _>>()
+        .serialize(serializer)
 }
 
 /// The syncs of one partition of the source.
@@ -72,7 +84,7 @@ impl SyncsFacts {
     pub fn new(thinning: Thinning) -> Self {
         Self {
             thinning,
-            partitions: BTreeMap::new(),
+            partitions: HashMap::new(),
         }
     }
 
