@@ -27,7 +27,7 @@ use crate::observe::{
 /// How often a line is written.
 const LINE: Duration = Duration::from_secs(1);
 /// How often log and counters are looked at.
-const TICK: Duration = Duration::from_millis(100);
+const TICK: Duration = Duration::from_millis(250);
 /// How often a process is looked for.
 const SEARCH: Duration = Duration::from_millis(500);
 /// How long a metadata log may be unreadable, as its files are deleted while they are read.
@@ -226,9 +226,17 @@ impl Follow<'_> {
     fn run(&mut self, until_in_sync: bool) -> Result<Exit, CliError> {
         let mut last: Option<Instant> = None;
         let mut first: Option<Instant> = None;
+        let mut next = Instant::now();
         loop {
-            // Counters are to be read often; a log tells by itself when there is more of it.
-            let patience = if self.watch.has_process() { TICK } else { LINE };
+            // A log alone tells when there is more of it. Beside the broker looks keep their distance: it writes hundreds of
+            // lines a second, and needs the processors.
+            let patience = if self.watch.has_process() {
+                std::thread::sleep(next.saturating_duration_since(Instant::now()));
+                next = Instant::now() + TICK;
+                Duration::ZERO
+            } else {
+                LINE
+            };
             let look = self.watch.look(clock::now(), patience);
             let look = look.map_err(|error| cannot_read("of the broker", &error))?;
             let is_due = last.is_none_or(|last| last.elapsed() >= LINE);
