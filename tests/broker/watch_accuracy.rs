@@ -18,13 +18,33 @@ use crate::support::krescue::watch_command;
 use crate::support::process::Process;
 use crate::support::random::Random;
 use crate::support::source::now_ms;
-use crate::watch_figures::{CpuMeter, end_times};
+use crate::watch_figures::{CpuMeter, cpu_ms, end_times};
 
 const MIB: usize = 1 << 20;
-/// Logs in all; each sixteenth is large.
-const LOGS: usize = 160;
-/// The bytes of a large one; the others have one batch.
-const LARGE: usize = 64 * MIB;
+
+/// What lies in the log dirs.
+#[derive(Debug, Clone, Copy)]
+struct Shape {
+    logs: usize,
+    /// Each so many-th log has `bytes`; the others have one batch.
+    every: usize,
+    bytes: usize,
+}
+
+const USUAL: Shape = Shape {
+    logs: 160,
+    every: 16,
+    bytes: 64 * MIB,
+};
+const FEW_LARGE: Shape = Shape {
+    bytes: 320 * MIB,
+    ..USUAL
+};
+const MANY_SMALL: Shape = Shape {
+    logs: 1600,
+    every: 1,
+    bytes: 2 * MIB,
+};
 const BATCH: usize = 16 << 10;
 /// How far progress may be off, in percent of the boot.
 const OFF: f64 = 3.0;
@@ -39,17 +59,17 @@ const LOOKING: f64 = 50.0;
 
 #[test]
 fn progress_is_what_the_threads_have_read_3_9_1_1_thread() {
-    measured("3.9.1", 1, 1);
+    measured("3.9.1", 1, USUAL);
 }
 
 #[test]
 fn progress_is_what_the_threads_have_read_4_0_2_1_thread() {
-    measured("4.0.2", 1, 1);
+    measured("4.0.2", 1, USUAL);
 }
 
 #[test]
 fn progress_is_what_the_threads_have_read_4_4_0_2_threads() {
-    measured("4.4.0", 2, 1);
+    measured("4.4.0", 2, USUAL);
 }
 
 /// Five times as much, over 3 GiB, for which the machine must be quiet; each takes a minute or more.
@@ -57,7 +77,9 @@ fn progress_is_what_the_threads_have_read_4_4_0_2_threads() {
 #[ignore = "3 GiB a boot"]
 fn ends_are_foretold_over_3_gib() {
     for (version, threads) in [("3.9.1", 1), ("4.0.2", 1), ("4.4.0", 2)] {
-        measured(version, threads, 5);
+        for shape in [FEW_LARGE, MANY_SMALL] {
+            measured(version, threads, shape);
+        }
     }
 }
 
@@ -69,22 +91,26 @@ struct Sample {
     bytes: u64,
     /// How long the threads that are alive ran, and waited for a processor, in ns.
     ran: [u64; 2],
+    /// How long `watch` has run, in ms.
+    looked: u64,
 }
 
-/// Watches the boot of a crashed broker over `scale` times the usual bytes.
-fn measured(version: &str, threads: u32, scale: usize) {
+/// Watches the boot of a crashed broker.
+fn measured(version: &str, threads: u32, shape: Shape) {
     let folder = work_folder(&format!("watch-accuracy-{version}-{threads}"));
     let node = folder.join("node");
     let setting = format!("num.recovery.threads.per.data.dir={threads}");
     let mut broker = Broker::create(Kafka::resolve(version), &node, &[&setting]);
-    let bulk = write_logs(&node, scale);
+    let bulk = write_logs(&node, shape);
     let sizes = write_points(&node);
+    // A steady disk: else each fsync of the boot waits for what was just written.
+    rustix::fs::syncfs(fs::File::open(&node).unwrap()).unwrap();
     let recording = folder.join("boot.jsonl");
     let options = ["--record", recording.to_str().unwrap()];
     let mut watch = Process::spawn(&mut watch_command(&node, &options), &folder.join("watch"));
     broker.launch();
     let cpu = CpuMeter::start([watch.id(), broker.process_id().unwrap()]);
-    let truth = sample(&broker);
+    let truth = sample(&broker, watch.id());
     let status = watch.wait(PATIENCE);
     let [of_watch, of_broker] = cpu.end();
     broker.wait_until_up();
@@ -108,10 +134,11 @@ fn measured(version: &str, threads: u32, scale: usize) {
     let checked = compare(&lines, &truth, total);
     let load = (truth[0].begin, truth.last().unwrap().end);
     let waited = waited(&truth);
+    let looked = truth.last().unwrap().looked.saturating_sub(truth[0].looked);
     let (text, most) = end_times(&lines, load);
     eprintln!(
         "{version}, {threads} threads: {total} bytes, {checked} looks within {OFF} %; {text}; the threads waited for a \
-         processor {waited:.0} % of their time; watch ran {of_watch} ms, the broker {of_broker} ms"
+         processor {waited:.0} % of their time; watch ran {of_watch} ms ({looked} during the load), the broker {of_broker} ms"
     );
     // On a machine that does other things meanwhile no end can be foretold, nor that of a load of some seconds.
     if waited <= QUIET && load.1 - load.0 >= LONG_MS {
@@ -164,7 +191,7 @@ fn compare(lines: &[Value], truth: &[Sample], total: u64) -> usize {
 }
 
 /// Reads the counters of the recovery threads until they are gone.
-fn sample(broker: &Broker) -> Vec<Sample> {
+fn sample(broker: &Broker, watch: u32) -> Vec<Sample> {
     let process = PathBuf::from(format!("/proc/{}", broker.process_id().unwrap()));
     let mut truth = Vec::new();
     // What all else in the process had read before; meanwhile it reads next to nothing. The process keeps what a thread
@@ -192,6 +219,7 @@ fn sample(broker: &Broker) -> Vec<Sample> {
                 end,
                 bytes,
                 ran,
+                looked: cpu_ms(watch).unwrap_or(0),
             });
         }
         if own.is_none() && !truth.is_empty() {
@@ -301,12 +329,12 @@ fn bytes_said_to_be_read(output: &str, sizes: &BTreeMap<(String, i64), u64>) -> 
 }
 
 /// Writes logs of no topic into both log dirs; returns their bytes.
-fn write_logs(node: &Path, scale: usize) -> u64 {
+fn write_logs(node: &Path, shape: Shape) -> u64 {
     let mut random = Random::new(7);
-    let mut large = Vec::with_capacity(LARGE * scale);
+    let mut large = Vec::with_capacity(shape.bytes);
     let mut index = Vec::new();
     let mut base = 0;
-    while large.len() < LARGE * scale {
+    while large.len() < shape.bytes {
         let batch = batch(base, &random.bytes(BATCH));
         if base > 0 {
             index.extend(u32::try_from(base).unwrap().to_be_bytes());
@@ -318,14 +346,14 @@ fn write_logs(node: &Path, scale: usize) -> u64 {
     let small = batch(0, &random.bytes(500));
     let dirs = ["data1", "data2"];
     let mut total = 0;
-    for at in 0..LOGS {
+    for at in 0..shape.logs {
         // The second dir has less, so that one of them is the slowest.
         let dir = node
             .join(dirs[usize::from(at % 3 == 2)])
             .join(format!("bulk-{at}"));
         fs::create_dir(&dir).unwrap();
         let file = |ending: &str| dir.join(format!("{:020}.{ending}", 0));
-        let is_large = at % 16 == 0;
+        let is_large = at % shape.every == 0;
         let log = if is_large { &large } else { &small };
         fs::write(file("log"), log).unwrap();
         fs::write(file("index"), if is_large { &index[..] } else { &[] }).unwrap();

@@ -41,7 +41,7 @@ impl CpuMeter {
 }
 
 /// Returns the time that a process has run, in ms.
-fn cpu_ms(id: u32) -> Option<u64> {
+pub(crate) fn cpu_ms(id: u32) -> Option<u64> {
     let stat = fs::read_to_string(format!("/proc/{id}/stat")).ok()?;
     let (_, rest) = stat.rsplit_once(") ")?;
     let mut fields = rest.split(' ').skip(11);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 use crate::observe::server_log::{Boot, BootPhase, DoneLog};
 
 use super::log_bytes::{LogBytes, as_float};
-use super::pace::{BATCH_COST, Left, Pace, Sample};
+use super::pace::{BATCH_COST, Left, Pace, SMALL, Sample};
 use super::report::BootProgress;
 use super::threads::ThreadReads;
 
@@ -13,8 +13,6 @@ use super::threads::ThreadReads;
 const READS_PER_BYTE: f64 = 1.004;
 /// Bytes that must be done before the broker's own ratio is trusted.
 const MEASURABLE: u64 = 64 << 20;
-/// A log with less to read tells what a log costs beside its bytes.
-const SMALL: u64 = 256 << 10;
 /// More threads than that for a log dir are nobody's setting.
 pub(super) const THREADS_CAP: usize = 256;
 

@@ -25,6 +25,8 @@ const WINDOW_MS: i64 = 10_000;
 const SHORTEST_MS: i64 = 800;
 /// What a log takes beside its bytes, in ms, until small logs have shown it.
 const LOG_MS: f64 = 10.0;
+/// A log with less to read tells what a log costs beside its bytes.
+pub(super) const SMALL: u64 = 256 << 10;
 /// Logs whose time is kept.
 const TIMES: usize = 64;
 /// Samples that are kept, about.
@@ -151,7 +153,7 @@ impl Pace {
             });
         }
         let (first, last) = (self.samples.front()?, self.samples.back()?);
-        let all = self.speed(first, last, left.threads)?;
+        let all = self.speed_for(first, last, left)?;
         let likely = self.time(left, all, last.all_cost);
         // Quarters of the time tell how steady it is.
         let quarter = (last.at_ms - first.at_ms) / 4;
@@ -159,7 +161,7 @@ impl Pace {
             .filter_map(|at| {
                 let from = self.since(first.at_ms + at * quarter)?;
                 let to = self.since(first.at_ms + (at + 1) * quarter)?;
-                let speed = self.speed(from, to, left.threads)?;
+                let speed = self.speed_for(from, to, left)?;
                 Some(self.time(left, speed, last.all_cost))
             })
             .collect();
@@ -200,6 +202,16 @@ impl Pace {
         times
             .get(times.len() / 2)
             .map_or(LOG_MS, |ms| as_float(*ms))
+    }
+
+    /// Returns the speed between two samples, unless only nearly empty logs were read and large ones are left.
+    fn speed_for(&self, first: &Sample, last: &Sample, left: &Left) -> Option<Speed> {
+        let logs = last.logs.saturating_sub(first.logs);
+        let were_empty = last.bytes.saturating_sub(first.bytes) < logs * SMALL / 16;
+        if were_empty && left.bytes > left.logs * SMALL {
+            return None;
+        }
+        self.speed(first, last, left.threads)
     }
 
     fn speed(&self, first: &Sample, last: &Sample, threads: usize) -> Option<Speed> {
@@ -348,6 +360,11 @@ mod tests {
             })
             .unwrap();
         assert!((9_000..=12_000).contains(&span.likely_ms), "{span:?}");
+        assert_eq!(
+            pace.left(&left(1000.0 * MB)),
+            None,
+            "they tell nothing of a large one"
+        );
     }
 
     #[test]
