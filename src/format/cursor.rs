@@ -163,6 +163,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads an unsigned variable-length integer of at most 10 bytes.
+    #[inline]
     pub fn unsigned_varlong(&mut self) -> Result<u64, FormatError> {
         let start = self.position;
         let mut value = 0_u64;
@@ -177,12 +178,14 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a zigzag variable-length integer of at most 5 bytes.
+    #[inline]
     pub fn varint(&mut self) -> Result<i32, FormatError> {
         let raw = self.unsigned_varint()?;
         Ok((raw >> 1).cast_signed() ^ -((raw & 1).cast_signed()))
     }
 
     /// Reads a zigzag variable-length integer of at most 10 bytes.
+    #[inline]
     pub fn varlong(&mut self) -> Result<i64, FormatError> {
         let raw = self.unsigned_varlong()?;
         Ok((raw >> 1).cast_signed() ^ -((raw & 1).cast_signed()))

@@ -171,10 +171,18 @@ impl SyncStore {
 fn take(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
     // Whose sync each slot gets, `None` for the newest: always that of a slot before it, so they are moved from the last.
     let mut from = [None::<u8>; SLOTS];
-    let mut changed = 1;
+    // The lowest slots hold the last sync, which is too far behind for them by now: they all get the newest.
+    let last = slots[0];
+    let passed = slots
+        .iter()
+        .enumerate()
+        .skip(1)
+        .take_while(|(k, slot)| slot.record == last.record && !near(newest, last, k - 1, *k))
+        .count();
+    let mut changed = passed + 1;
     let (mut before, mut candidate) = (newest, None);
-    let mut cursor = 0;
-    for (k, (here, from)) in slots.iter().zip(&mut from).enumerate().skip(1) {
+    let mut cursor = passed;
+    for (k, (here, from)) in slots.iter().zip(&mut from).enumerate().skip(passed + 1) {
         // From here on every slot stays; who would have been put here does not matter then.
         if near(before, *here, k - 1, k) {
             break;
@@ -204,12 +212,13 @@ fn take(slots: &mut [Slot; SLOTS], newest: Slot, thinning: Thinning) {
         before = held(slots, candidate).unwrap_or(newest);
         changed = k + 1;
     }
-    for (k, from) in from.iter().enumerate().take(changed).rev() {
+    for (k, from) in from.iter().enumerate().take(changed).skip(passed + 1).rev() {
         let moved = held(slots, *from).unwrap_or(newest);
         if let Some(slot) = slots.get_mut(k) {
             *slot = moved;
         }
     }
+    slots.get_mut(..=passed).unwrap_or_default().fill(newest);
 }
 
 fn held(slots: &[Slot; SLOTS], number: Option<u8>) -> Option<Slot> {
