@@ -62,7 +62,8 @@ fn median<T>(work: impl Fn() -> T) -> Duration {
     let mut rounds: Vec<Duration> = (0..ROUNDS)
         .map(|_| {
             let begun = Instant::now();
-            std::hint::black_box(work());
+            // Dropped once the time is taken.
+            let _made = std::hint::black_box(work());
             begun.elapsed()
         })
         .collect();

@@ -1,6 +1,6 @@
 //! Topics, partitions, configs and brokers at one offset of the metadata log.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use crate::format::metadata_record::{
     BrokerRegistrationChange, ClientQuotaRecord, ConfigRecord, EndPoint, FencingChange,
@@ -20,8 +20,9 @@ pub struct MetadataImage {
     pub timestamp: Timestamp,
     /// The ids of the quorum's voters, where they are kept in the log (KIP-853); empty where the nodes' files name them.
     pub voters: Vec<i32>,
-    topics: BTreeMap<String, TopicImage>,
-    topic_names: BTreeMap<Uuid, String>,
+    /// With their names. By id and hashed, as each record of a partition looks its topic up.
+    topics: HashMap<Uuid, (String, TopicImage)>,
+    topic_ids: BTreeMap<String, Uuid>,
     configs: BTreeMap<(ResourceType, String), BTreeMap<String, String>>,
     brokers: BTreeMap<i32, BrokerImage>,
     features: BTreeMap<String, i16>,
@@ -82,8 +83,8 @@ impl Default for MetadataImage {
             epoch: LeaderEpoch(-1),
             timestamp: Timestamp::NONE,
             voters: Vec::new(),
-            topics: BTreeMap::new(),
-            topic_names: BTreeMap::new(),
+            topics: HashMap::new(),
+            topic_ids: BTreeMap::new(),
             configs: BTreeMap::new(),
             brokers: BTreeMap::new(),
             features: BTreeMap::new(),
@@ -94,20 +95,23 @@ impl Default for MetadataImage {
 
 impl MetadataImage {
     /// Returns the topics by name.
-    pub fn topics(&self) -> impl ExactSizeIterator<Item = (&str, &TopicImage)> {
-        self.topics
-            .iter()
+    pub fn topics(&self) -> impl Iterator<Item = (&str, &TopicImage)> {
+        self.topic_ids
+            .values()
+            .filter_map(|id| self.topics.get(id))
             .map(|(name, topic)| (name.as_str(), topic))
     }
 
     /// Returns the topic `name`.
     pub fn topic(&self, name: &str) -> Option<&TopicImage> {
-        self.topics.get(name)
+        self.topics
+            .get(self.topic_ids.get(name)?)
+            .map(|(_, topic)| topic)
     }
 
     /// Returns the name of the topic with `id`.
     pub fn topic_name(&self, id: Uuid) -> Option<&str> {
-        self.topic_names.get(&id).map(String::as_str)
+        self.topics.get(&id).map(|(name, _)| name.as_str())
     }
 
     /// Returns a partition by its topic's name.
@@ -184,12 +188,14 @@ impl MetadataImage {
     pub(super) fn apply(&mut self, record: MetadataRecord) -> bool {
         match record {
             MetadataRecord::Topic { name, topic_id } => {
-                self.topic_names.insert(topic_id, name.clone());
+                if let Some(older) = self.topic_ids.insert(name.clone(), topic_id) {
+                    self.topics.remove(&older);
+                }
                 let topic = TopicImage {
                     topic_id,
                     partitions: BTreeMap::new(),
                 };
-                self.topics.insert(name, topic);
+                self.topics.insert(topic_id, (name, topic));
                 true
             }
             MetadataRecord::RemoveTopic { topic_id } => self.remove_topic(topic_id),
@@ -234,10 +240,10 @@ impl MetadataImage {
     }
 
     fn remove_topic(&mut self, id: Uuid) -> bool {
-        let Some(name) = self.topic_names.remove(&id) else {
+        let Some((name, _)) = self.topics.remove(&id) else {
             return false;
         };
-        self.topics.remove(&name);
+        self.topic_ids.remove(&name);
         self.configs.remove(&(ResourceType::Topic, name));
         true
     }
@@ -261,7 +267,7 @@ impl MetadataImage {
 
     fn clear_elr(&mut self, topic: &str) -> bool {
         let mut found = topic.is_empty();
-        for (name, of) in &mut self.topics {
+        for (name, of) in self.topics.values_mut() {
             if topic.is_empty() || name == topic {
                 found = true;
                 for partition in of.partitions.values_mut() {
@@ -274,7 +280,7 @@ impl MetadataImage {
     }
 
     fn topic_by_id(&mut self, id: Uuid) -> Option<&mut TopicImage> {
-        self.topics.get_mut(self.topic_names.get(&id)?)
+        self.topics.get_mut(&id).map(|(_, topic)| topic)
     }
 
     fn apply_partition(&mut self, record: PartitionRecord) -> bool {

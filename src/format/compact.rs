@@ -55,7 +55,8 @@ impl<'a> Cursor<'a> {
                 position,
             });
         }
-        let mut items = vec![];
+        // Most are a few replicas; a greater count is only a claim yet.
+        let mut items = Vec::with_capacity(count.min(16));
         for _ in 0..count {
             items.push(item(self)?);
         }
