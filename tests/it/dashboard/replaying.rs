@@ -59,6 +59,8 @@ fn a_follower_falls_behind_and_comes_back_in_the_recorded_cluster() {
     assert!(throttled.count() > 10);
     let quorums = looks.iter().filter(|look| look.quorum.is_some()).count();
     assert!(quorums * 10 > looks.len() * 9);
+    assert_eq!(looks[0].volumes.len(), 6, "two log dirs a broker");
+    assert!(looks.iter().any(|look| look.without_volumes() == [3]));
 }
 
 #[test]
