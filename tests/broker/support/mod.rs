@@ -19,9 +19,9 @@ pub(crate) mod pack;
 pub(crate) mod process;
 pub(crate) mod random;
 pub(crate) mod source;
-pub(crate) mod topics;
-pub(crate) mod tree;
 #[expect(dead_code, reason = "no terminal is resized here")]
 #[path = "../../it/support/terminal.rs"]
 pub(crate) mod terminal;
+pub(crate) mod topics;
+pub(crate) mod tree;
 pub(crate) mod trio;
