@@ -12,7 +12,7 @@
     reason = "a bench prints, and fails by panicking"
 )]
 
-#[expect(dead_code, reason = "the broker tests use the rest")]
+#[expect(dead_code, unused_imports, reason = "the broker tests use the rest")]
 #[path = "../tests/broker/support/mod.rs"]
 mod support;
 
@@ -32,6 +32,7 @@ use support::process::Process;
 const VERSION: &str = "4.4.0";
 /// Turns of each, unless told.
 const ROUNDS: usize = 3;
+const RECOVER: &str = "recover --hand-over verify --quarantine none --apply --yes-to-all";
 
 /// What lies in the log dirs.
 struct Shape {
@@ -160,7 +161,7 @@ fn main() {
         // The first turn makes the indexes that both find afterwards.
         for round in 0..=turns.unwrap_or(ROUNDS) {
             forget(&folder, &dirs, shape.cold);
-            let ours = krescue(&folder);
+            let ours = krescue(&folder, RECOVER);
             forget(&folder, &dirs, shape.cold);
             let theirs = boot(&kafka, &folder);
             if round > 0 {
@@ -180,6 +181,13 @@ fn main() {
             ratio,
             shape.goal
         );
+        let [scan, verify] = ["scan", "verify"].map(|words| {
+            median((0..ROUNDS).map(|_| {
+                forget(&folder, &dirs, shape.cold);
+                krescue(&folder, words).as_secs_f64()
+            }))
+        });
+        println!("        scan {scan:.3} s, verify {verify:.3} s");
         fs::remove_dir_all(&folder).unwrap();
     }
 }
@@ -279,28 +287,21 @@ fn forget(folder: &Path, dirs: &[PathBuf], cold: bool) {
     }
 }
 
-fn krescue(folder: &Path) -> Duration {
+fn krescue(folder: &Path, words: &str) -> Duration {
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
     command
         .arg("--config")
         .arg(folder.join("server.properties"))
         .arg("--state-dir")
         .arg(folder.join("state"));
-    command.args([
-        "--kafka-version",
-        VERSION,
-        "recover",
-        "--hand-over",
-        "verify",
-        "--quarantine",
-        "none",
-    ]);
-    command.args(["--apply", "--yes-to-all"]);
+    command
+        .args(["--kafka-version", VERSION])
+        .args(words.split(' '));
     let start = Instant::now();
     let output = command.output().unwrap();
     let took = start.elapsed();
     assert!(
-        output.status.success(),
+        output.status.success() || (words != RECOVER && output.status.code() == Some(3)),
         "{}",
         String::from_utf8_lossy(&output.stderr)
     );
