@@ -96,7 +96,7 @@ fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> Ca
         ..CatchUp::default()
     };
     for (topic, of_topic) in image.topics() {
-        for (number, partition) in &of_topic.partitions {
+        for (number, partition) in of_topic.partitions.numbered() {
             if !partition.replicas.contains(&broker) {
                 continue;
             }

@@ -216,7 +216,7 @@ fn unsure_in_words(how: Unsure, topics: &BTreeSet<&str>) -> Option<String> {
 fn ask_groups(context: &Context, look: &Look, beside_broker: bool) -> AskGroups {
     let image = look.topics.image.as_ref();
     let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
-    let partitions = topic.and_then(|topic| i32::try_from(topic.partitions.len()).ok());
+    let partitions = topic.and_then(|topic| i32::try_from(topic.partitions.numbered().len()).ok());
     let log_dirs = look.log_dirs.clone();
     let (host, now) = (context.host.clone(), context.now);
     let may_read = look.presence == Presence::Down || beside_broker;

@@ -229,7 +229,7 @@ impl Look {
             let of_partition = image.partition(partition)?;
             Some(ReplicaEvidence {
                 broker,
-                isr: of_partition.isr.clone(),
+                isr: of_partition.isr.to_vec(),
                 leader: of_partition.leader,
                 as_of: image.timestamp,
                 source: EvidenceSource::Disk,

@@ -1,7 +1,10 @@
 //! Topics, partitions, configs and brokers at one offset of the metadata log.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
+use foldhash::HashMap;
+
+use super::partitions::{PartitionImage, Partitions};
 use crate::format::metadata_record::{
     BrokerRegistrationChange, ClientQuotaRecord, ConfigRecord, EndPoint, FencingChange,
     MetadataRecord, PartitionChangeRecord, PartitionRecord, QuotaEntity, RegisterBroker,
@@ -35,28 +38,7 @@ pub struct TopicImage {
     /// Its id; a topic that is deleted and created again has another.
     pub topic_id: Uuid,
     /// Its partitions by number.
-    pub partitions: BTreeMap<i32, PartitionImage>,
-}
-
-/// A partition.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PartitionImage {
-    /// The brokers that hold it, the preferred leader first.
-    pub replicas: Vec<i32>,
-    /// Those in sync.
-    pub isr: Vec<i32>,
-    /// The leader; `None` while there is none.
-    pub leader: Option<i32>,
-    /// The leader's epoch.
-    pub leader_epoch: LeaderEpoch,
-    /// How often the partition changed.
-    pub partition_epoch: i32,
-    /// The log dir of each replica, in their order; empty in metadata from before 3.7.
-    pub directories: Vec<Uuid>,
-    /// Who may still lead without loss though it is not in sync (KIP-966).
-    pub elr: Vec<i32>,
-    /// Who was last eligible, once nobody is.
-    pub last_known_elr: Vec<i32>,
+    pub partitions: Partitions,
 }
 
 /// A broker.
@@ -83,7 +65,7 @@ impl Default for MetadataImage {
             epoch: LeaderEpoch(-1),
             timestamp: Timestamp::NONE,
             voters: Vec::new(),
-            topics: HashMap::new(),
+            topics: HashMap::default(),
             topic_ids: BTreeMap::new(),
             configs: BTreeMap::new(),
             brokers: BTreeMap::new(),
@@ -118,7 +100,7 @@ impl MetadataImage {
     pub fn partition(&self, partition: &TopicPartition) -> Option<&PartitionImage> {
         self.topic(&partition.topic)?
             .partitions
-            .get(&partition.partition)
+            .get(partition.partition)
     }
 
     /// Returns the overrides of the topic `name`, key to value.
@@ -193,7 +175,7 @@ impl MetadataImage {
                 }
                 let topic = TopicImage {
                     topic_id,
-                    partitions: BTreeMap::new(),
+                    partitions: Partitions::default(),
                 };
                 self.topics.insert(topic_id, (name, topic));
                 true
@@ -303,7 +285,7 @@ impl MetadataImage {
 
     fn apply_change(&mut self, record: PartitionChangeRecord) -> Option<()> {
         let topic = self.topic_by_id(record.topic_id)?;
-        let partition = topic.partitions.get_mut(&record.partition)?;
+        let partition = topic.partitions.get_mut(record.partition)?;
         partition.partition_epoch = partition.partition_epoch.wrapping_add(1);
         if let Some(isr) = record.isr {
             partition.isr = isr;
@@ -392,14 +374,14 @@ pub(crate) fn image_of(topics: &[(&str, Vec<i32>)]) -> MetadataImage {
         image.apply(MetadataRecord::Partition(PartitionRecord {
             topic_id,
             partition: 0,
-            replicas: isr.clone(),
-            isr: isr.clone(),
+            replicas: isr.as_slice().into(),
+            isr: isr.as_slice().into(),
             leader: isr.first().copied().unwrap_or(-1),
             leader_epoch: LeaderEpoch(0),
             partition_epoch: 0,
-            directories: vec![],
-            elr: vec![],
-            last_known_elr: vec![],
+            directories: vec![].into(),
+            elr: vec![].into(),
+            last_known_elr: vec![].into(),
         }));
     }
     image
@@ -420,14 +402,14 @@ mod tests {
         MetadataRecord::Partition(PartitionRecord {
             topic_id: Uuid([id; 16]),
             partition: 0,
-            replicas: vec![1, 2],
-            isr: vec![1, 2],
+            replicas: vec![1, 2].into(),
+            isr: vec![1, 2].into(),
             leader: 1,
             leader_epoch: LeaderEpoch(4),
             partition_epoch: 7,
-            directories: vec![],
-            elr: vec![],
-            last_known_elr: vec![],
+            directories: vec![].into(),
+            elr: vec![].into(),
+            last_known_elr: vec![].into(),
         })
     }
 
@@ -459,7 +441,7 @@ mod tests {
         assert!(image.apply(topic("t", 1)));
         assert!(image.apply(partition(1)));
         let shrink = PartitionChangeRecord {
-            isr: Some(vec![1]),
+            isr: Some(vec![1].into()),
             ..change(1)
         };
         assert!(image.apply(MetadataRecord::PartitionChange(shrink)));
@@ -469,7 +451,7 @@ mod tests {
         };
         assert!(image.apply(MetadataRecord::PartitionChange(elect)));
         let partition = image.partition(&TopicPartition::new("t", 0)).unwrap();
-        assert_eq!(partition.isr, [1]);
+        assert_eq!(*partition.isr, [1]);
         assert_eq!(partition.leader_epoch, LeaderEpoch(5));
         assert_eq!(partition.partition_epoch, 9);
     }
@@ -496,16 +478,16 @@ mod tests {
             image.apply(topic(name, id));
             image.apply(partition(id));
             let shrink = PartitionChangeRecord {
-                isr: Some(vec![]),
+                isr: Some(vec![].into()),
                 leader: Some(-1),
-                elr: Some(vec![2]),
-                last_known_elr: Some(vec![1]),
+                elr: Some(vec![2].into()),
+                last_known_elr: Some(vec![1].into()),
                 ..change(id)
             };
             assert!(image.apply(MetadataRecord::PartitionChange(shrink)));
             // What a change does not name stays.
             let other = PartitionChangeRecord {
-                directories: Some(vec![]),
+                directories: Some(vec![].into()),
                 ..change(id)
             };
             assert!(image.apply(MetadataRecord::PartitionChange(other)));
@@ -514,8 +496,8 @@ mod tests {
             let partition = image.partition(&TopicPartition::new(name, 0)).unwrap();
             (
                 partition.leader,
-                partition.elr.clone(),
-                partition.last_known_elr.clone(),
+                partition.elr.to_vec(),
+                partition.last_known_elr.to_vec(),
             )
         };
         assert_eq!(of(&image, "t"), (None, vec![2], vec![1]));

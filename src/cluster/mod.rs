@@ -16,6 +16,7 @@ mod log_config;
 mod metadata_dir;
 mod misplaced;
 mod node_metadata;
+mod partitions;
 
 pub use config_key::{ConfigKey, ConfigUnit};
 pub use effective::{EffectiveSetting, LeveledValue, SettingsTable};
@@ -23,7 +24,7 @@ pub use fold::{FoldError, FoldFinding, ImageFold};
 pub use followed_dir::FollowedDir;
 #[cfg(test)]
 pub(crate) use image::image_of;
-pub use image::{BrokerImage, MetadataImage, PartitionImage, TopicImage};
+pub use image::{BrokerImage, MetadataImage, TopicImage};
 pub use log_config::{
     CleanupPolicy, ConfigLevels, ConfigMoment, ConfigSource, InvalidConfig, LogConfig,
     LogConfigValue, ToldConfig,
@@ -31,3 +32,4 @@ pub use log_config::{
 pub use metadata_dir::{FoldedDir, fold_dir};
 pub use misplaced::{misplaced_broker_keys, misplaced_keys};
 pub use node_metadata::{Bootstrap, NodeMetadata, VotersSource, features};
+pub use partitions::{PartitionImage, Partitions};

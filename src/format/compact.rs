@@ -29,25 +29,34 @@ impl<'a> Cursor<'a> {
             .map_err(|_| FormatError::InvalidUtf8 { position })
     }
 
-    /// Reads an array that may not be null, item by item.
-    pub fn compact_array<T>(
-        &mut self,
-        item: impl FnMut(&mut Self) -> Result<T, FormatError>,
-    ) -> Result<Vec<T>, FormatError> {
+    /// Reads an array that may not be null, of items of `N` bytes each.
+    #[inline]
+    pub fn compact_chunks<const N: usize>(&mut self) -> Result<&'a [[u8; N]], FormatError> {
         let position = self.position();
-        self.compact_nullable_array(item)?
+        self.compact_nullable_chunks()?
             .ok_or(FormatError::UnexpectedNull { position })
     }
 
-    /// Reads an array that may be null, item by item; an item takes at least one byte.
-    pub fn compact_nullable_array<T>(
+    /// Reads an array that may be null, of items of `N` bytes each.
+    #[inline]
+    pub fn compact_nullable_chunks<const N: usize>(
         &mut self,
-        mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,
-    ) -> Result<Option<Vec<T>>, FormatError> {
-        let position = self.position();
+    ) -> Result<Option<&'a [[u8; N]]>, FormatError> {
         let Some(count) = self.compact_length()? else {
             return Ok(None);
         };
+        Ok(Some(self.bytes(count.saturating_mul(N))?.as_chunks().0))
+    }
+
+    /// Reads an array that may not be null, item by item; an item takes at least one byte.
+    pub fn compact_array<T>(
+        &mut self,
+        mut item: impl FnMut(&mut Self) -> Result<T, FormatError>,
+    ) -> Result<Vec<T>, FormatError> {
+        let position = self.position();
+        let count = self
+            .compact_length()?
+            .ok_or(FormatError::UnexpectedNull { position })?;
         if count > self.remaining() {
             return Err(FormatError::Torn {
                 needed: count,
@@ -55,12 +64,7 @@ impl<'a> Cursor<'a> {
                 position,
             });
         }
-        // Most are a few replicas; a greater count is only a claim yet.
-        let mut items = Vec::with_capacity(count.min(16));
-        for _ in 0..count {
-            items.push(item(self)?);
-        }
-        Ok(Some(items))
+        (0..count).map(|_| item(self)).collect()
     }
 
     /// Reads an id.
@@ -107,6 +111,7 @@ impl<'a> Cursor<'a> {
         })
     }
 
+    #[inline]
     fn compact_length(&mut self) -> Result<Option<usize>, FormatError> {
         let position = self.position();
         let length = self.unsigned_varint()?;

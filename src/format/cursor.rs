@@ -150,6 +150,17 @@ impl<'a> Cursor<'a> {
     /// Reads an unsigned variable-length integer of at most 5 bytes.
     #[inline]
     pub fn unsigned_varint(&mut self) -> Result<u32, FormatError> {
+        // Most have one byte; that much is short enough to be inlined wherever a record is read.
+        if let [byte @ ..0x80, rest @ ..] = self.bytes {
+            self.bytes = rest;
+            self.position += 1;
+            return Ok(u32::from(*byte));
+        }
+        self.longer_varint()
+    }
+
+    #[inline(never)]
+    fn longer_varint(&mut self) -> Result<u32, FormatError> {
         let start = self.position;
         let mut value = 0_u32;
         for shift in [0, 7, 14, 21, 28] {

@@ -181,6 +181,7 @@ impl<'a> Records<'a> {
 impl<'a> Iterator for Records<'a> {
     type Item = Result<Record<'a>, RecordError>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         let done = self.header.records_count >= 0 && self.read >= self.header.records_count;
         if self.failed || done {
@@ -282,6 +283,7 @@ fn header<'a>(cursor: &mut Cursor<'a>) -> Result<(&'a [u8], Option<&'a [u8]>), F
 }
 
 /// Reads bytes behind their length; every negative length is null, as in Kafka's `Utils.readBytes`.
+#[inline]
 fn nullable_bytes<'a>(cursor: &mut Cursor<'a>) -> Result<Option<&'a [u8]>, FormatError> {
     match usize::try_from(cursor.varint()?) {
         Ok(length) => cursor.bytes(length).map(Some),

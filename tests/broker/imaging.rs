@@ -196,7 +196,7 @@ fn partitions_of(image: &MetadataImage) -> BTreeSet<String> {
     };
     let mut ours = BTreeSet::new();
     for (name, topic) in image.topics() {
-        for (number, of) in &topic.partitions {
+        for (number, of) in topic.partitions.numbered() {
             let leader = of.leader.unwrap();
             let (replicas, isr) = (ids(&of.replicas), ids(&of.isr));
             let id = topic.topic_id;
@@ -223,7 +223,7 @@ fn places_of(image: &MetadataImage, folder: &Path) -> BTreeSet<String> {
     }
     let mut here = BTreeSet::new();
     for (name, topic) in image.topics() {
-        for number in topic.partitions.keys() {
+        for (number, _) in topic.partitions.numbered() {
             let of = image
                 .partition(&TopicPartition::new(name, *number))
                 .unwrap();
@@ -282,7 +282,7 @@ fn settled(shell: &mut Admin, metadata: &Path) -> (BTreeSet<String>, MetadataIma
         let unassigned = places.count()
             < image
                 .topics()
-                .map(|(_, topic)| topic.partitions.len())
+                .map(|(_, topic)| topic.partitions.numbered().len())
                 .sum();
         let heard = CHANGES.iter().all(|(_, line)| first.contains(*line));
         if heard

@@ -115,8 +115,8 @@ fn topics_and_replicas_are_those_that_the_broker_told() {
                 let found = image.partition(&TopicPartition::new(name, number)).unwrap();
                 let ids =
                     |key: &str| -> Vec<i32> { serde_json::from_value(told[key].clone()).unwrap() };
-                assert_eq!(found.replicas, ids("replicas"), "{name}-{number}");
-                assert_eq!(found.isr, ids("isr"), "{name}-{number}");
+                assert_eq!(found.replicas.to_vec(), ids("replicas"), "{name}-{number}");
+                assert_eq!(found.isr.to_vec(), ids("isr"), "{name}-{number}");
                 assert_eq!(
                     found.leader.map(i64::from),
                     told["leader"].as_i64(),

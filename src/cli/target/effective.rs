@@ -139,7 +139,7 @@ impl EffectiveConfig {
         image.partition(partition).is_some_and(|of_partition| {
             let (config, _) = self.of(&partition.topic);
             let replicas = i32::try_from(of_partition.replicas.len()).unwrap_or(i32::MAX);
-            of_partition.isr == [id] && config.min_insync_replicas.value.min(replicas) <= 1
+            *of_partition.isr == [id] && config.min_insync_replicas.value.min(replicas) <= 1
         })
     }
 

@@ -104,7 +104,7 @@ fn retained(
             .map(|(partition, id)| partition.leader == Some(id)),
         placement: image.zip(in_image).and_then(|(image, partition)| {
             Some(Placement {
-                partitions: image.topic(topic)?.partitions.len() as u64,
+                partitions: image.topic(topic)?.partitions.numbered().len() as u64,
                 replicas: partition.replicas.len() as u64,
             })
         }),

@@ -318,11 +318,12 @@ fn metadata(image: &MetadataImage) -> ClusterMetadata {
     let topics = image.topics().map(|(name, topic)| {
         let replicas = topic
             .partitions
+            .numbered()
             .iter()
-            .map(|(partition, it)| (*partition, it.replicas.clone()))
+            .map(|(partition, it)| (*partition, it.replicas.to_vec()))
             .collect();
         let is_read = InternalTopic::of(name).is_some();
-        let read = topic.partitions.iter().filter(|_| is_read);
+        let read = topic.partitions.numbered().iter().filter(|_| is_read);
         let directories = read.map(|(partition, it)| (*partition, directories(it)));
         let configs: BTreeMap<String, String> = image
             .topic_configs(name)

@@ -22,4 +22,6 @@ pub use control::{
 };
 pub use frame::{MetadataRecord, RecordType, record_type_name};
 pub use quota::{ClientQuotaRecord, QuotaEntity};
-pub use topic::{ConfigRecord, PartitionChangeRecord, PartitionRecord, ResourceType};
+pub use topic::{
+    BrokerIds, ConfigRecord, DirectoryIds, PartitionChangeRecord, PartitionRecord, ResourceType,
+};

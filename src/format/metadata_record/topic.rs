@@ -2,9 +2,16 @@
 
 use std::fmt;
 
+use smallvec::SmallVec;
+
 use crate::format::cursor::{Cursor, FormatError};
 use crate::format::metadata_record::frame::MetadataRecord;
 use crate::terms::{LeaderEpoch, Uuid};
+
+/// The ids of some brokers of a partition. A usual count takes no allocation: an image may have millions of partitions.
+pub type BrokerIds = SmallVec<[i32; 4]>;
+/// The ids of the log dirs of a partition's replicas.
+pub type DirectoryIds = SmallVec<[Uuid; 3]>;
 
 /// What a config belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -61,9 +68,9 @@ pub struct PartitionRecord {
     /// The partition's number.
     pub partition: i32,
     /// The brokers that hold it, the preferred leader first.
-    pub replicas: Vec<i32>,
+    pub replicas: BrokerIds,
     /// Those in sync.
-    pub isr: Vec<i32>,
+    pub isr: BrokerIds,
     /// The leader; −1 none.
     pub leader: i32,
     /// The leader's epoch.
@@ -71,11 +78,11 @@ pub struct PartitionRecord {
     /// How often the partition changed.
     pub partition_epoch: i32,
     /// The log dir of each replica, in their order; empty below version 1.
-    pub directories: Vec<Uuid>,
+    pub directories: DirectoryIds,
     /// Who may still lead without loss though it is not in sync (KIP-966).
-    pub elr: Vec<i32>,
+    pub elr: BrokerIds,
     /// Who was last eligible, once nobody is.
-    pub last_known_elr: Vec<i32>,
+    pub last_known_elr: BrokerIds,
 }
 
 /// What changed of a partition (record type 5); `None` is what did not.
@@ -86,17 +93,17 @@ pub struct PartitionChangeRecord {
     /// The partition's number.
     pub partition: i32,
     /// Those in sync.
-    pub isr: Option<Vec<i32>>,
+    pub isr: Option<BrokerIds>,
     /// The leader, −1 none; each election adds 1 to the leader epoch, also of the same leader.
     pub leader: Option<i32>,
     /// The brokers that hold it.
-    pub replicas: Option<Vec<i32>>,
+    pub replicas: Option<BrokerIds>,
     /// The log dir of each replica.
-    pub directories: Option<Vec<Uuid>>,
+    pub directories: Option<DirectoryIds>,
     /// Who may still lead without loss though it is not in sync (KIP-966).
-    pub elr: Option<Vec<i32>>,
+    pub elr: Option<BrokerIds>,
     /// Who was last eligible, once nobody is.
-    pub last_known_elr: Option<Vec<i32>>,
+    pub last_known_elr: Option<BrokerIds>,
 }
 
 const NO_LEADER_CHANGE: i32 = -2;
@@ -125,11 +132,11 @@ pub(super) fn partition(
 ) -> Result<PartitionRecord, FormatError> {
     let partition = cursor.i32()?;
     let topic_id = cursor.uuid()?;
-    let replicas = cursor.compact_array(Cursor::i32)?;
-    let isr = cursor.compact_array(Cursor::i32)?;
+    let replicas = broker_ids(cursor.compact_chunks()?);
+    let isr = broker_ids(cursor.compact_chunks()?);
     // Removing and adding replicas matter to a reassignment only.
-    cursor.compact_array(Cursor::i32)?;
-    cursor.compact_array(Cursor::i32)?;
+    cursor.compact_chunks::<4>()?;
+    cursor.compact_chunks::<4>()?;
     let mut record = PartitionRecord {
         topic_id,
         partition,
@@ -139,17 +146,19 @@ pub(super) fn partition(
         leader_epoch: LeaderEpoch(cursor.i32()?),
         partition_epoch: cursor.i32()?,
         directories: match version {
-            0 => vec![],
-            _ => cursor.compact_array(Cursor::uuid)?,
+            0 => DirectoryIds::new(),
+            _ => directory_ids(cursor.compact_chunks()?),
         },
-        elr: vec![],
-        last_known_elr: vec![],
+        elr: BrokerIds::new(),
+        last_known_elr: BrokerIds::new(),
     };
     cursor.tagged_fields(|tag, field| {
-        let array = |field: &mut Cursor<'_>| field.compact_nullable_array(Cursor::i32);
         match tag {
-            1 => record.elr = array(field)?.unwrap_or_default(),
-            2 => record.last_known_elr = array(field)?.unwrap_or_default(),
+            1 => record.elr = broker_ids(field.compact_nullable_chunks()?.unwrap_or_default()),
+            2 => {
+                record.last_known_elr =
+                    broker_ids(field.compact_nullable_chunks()?.unwrap_or_default());
+            }
             _ => {}
         }
         Ok(())
@@ -174,17 +183,25 @@ pub(super) fn partition_change(
     };
     cursor.tagged_fields(|tag, field| {
         match tag {
-            0 => record.isr = field.compact_nullable_array(Cursor::i32)?,
+            0 => record.isr = field.compact_nullable_chunks()?.map(broker_ids),
             1 => record.leader = Some(field.i32()?).filter(|it| *it != NO_LEADER_CHANGE),
-            2 => record.replicas = field.compact_nullable_array(Cursor::i32)?,
-            6 => record.elr = field.compact_nullable_array(Cursor::i32)?,
-            7 => record.last_known_elr = field.compact_nullable_array(Cursor::i32)?,
-            8 => record.directories = field.compact_nullable_array(Cursor::uuid)?,
+            2 => record.replicas = field.compact_nullable_chunks()?.map(broker_ids),
+            6 => record.elr = field.compact_nullable_chunks()?.map(broker_ids),
+            7 => record.last_known_elr = field.compact_nullable_chunks()?.map(broker_ids),
+            8 => record.directories = field.compact_nullable_chunks()?.map(directory_ids),
             _ => {}
         }
         Ok(())
     })?;
     Ok(record)
+}
+
+fn broker_ids(stored: &[[u8; 4]]) -> BrokerIds {
+    stored.iter().copied().map(i32::from_be_bytes).collect()
+}
+
+fn directory_ids(stored: &[[u8; 16]]) -> DirectoryIds {
+    stored.iter().copied().map(Uuid).collect()
 }
 
 #[cfg(test)]
@@ -206,14 +223,17 @@ mod tests {
             (old.partition, old.leader, old.leader_epoch),
             (2, 1, LeaderEpoch(3))
         );
-        assert_eq!((old.replicas, old.isr), (vec![1], vec![1]));
+        assert_eq!(
+            (old.replicas.to_vec(), old.isr.to_vec()),
+            (vec![1], vec![1])
+        );
         let directory = "ffeeddccbbaa99887766554433221100";
         let Ok(MetadataRecord::Partition(new)) =
             decode("01", &format!("02 {directory} 01 00 01 01"))
         else {
             panic!("no partition");
         };
-        assert_eq!(new.directories, [Uuid(hex(directory).try_into().unwrap())]);
+        assert_eq!(*new.directories, [Uuid(hex(directory).try_into().unwrap())]);
     }
 
     #[test]
@@ -231,7 +251,7 @@ mod tests {
             (None, None, None)
         );
         let both = change("02 00 05 02 00000001 01 04 ffffffff");
-        assert_eq!((both.isr, both.leader), (Some(vec![1]), Some(-1)));
+        assert_eq!((both.isr, both.leader), (Some(vec![1].into()), Some(-1)));
         assert_eq!(change("01 01 04 fffffffe").leader, None);
     }
 

@@ -103,7 +103,7 @@ fn on_dir(facts: &BootFacts, failed: &LogDirFacts, node: i32) -> Option<Vec<Lost
         .collect();
     let mut all = Vec::new();
     for (name, topic) in image.topics() {
-        for (number, partition) in &topic.partitions {
+        for (number, partition) in topic.partitions.numbered() {
             let Some(at) = partition.replicas.iter().position(|id| *id == node) else {
                 continue;
             };

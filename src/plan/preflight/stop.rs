@@ -232,7 +232,7 @@ fn min_isr(facts: &BootFacts, stop: &StopFacts) -> Vec<Problem> {
     for (topic, of_topic) in image.topics() {
         let min = min_isr_of(image, topic, stop);
         let (mut gone, mut below) = (Vec::new(), Vec::new());
-        for (number, partition) in &of_topic.partitions {
+        for (number, partition) in of_topic.partitions.numbered() {
             if !partition.isr.contains(&node) {
                 continue;
             }

@@ -5,6 +5,7 @@ use std::io::{self, Write};
 
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
+use crate::format::metadata_record::BrokerIds;
 use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
 /// A value of a row.
@@ -122,6 +123,12 @@ impl<T: Into<Value>> From<Option<T>> for Value {
 impl<T: Into<Value>> From<Vec<T>> for Value {
     fn from(values: Vec<T>) -> Self {
         Self::List(values.into_iter().map(Into::into).collect())
+    }
+}
+
+impl From<BrokerIds> for Value {
+    fn from(ids: BrokerIds) -> Self {
+        ids.into_vec().into()
     }
 }
 

@@ -20,7 +20,7 @@ pub(super) fn ends(look: &Look, facts: &BootFacts) -> Option<Vec<HeldEnd>> {
     let end = logs.map(|(partition, held)| HeldEnd {
         isr: image
             .and_then(|image| image.partition(&partition))
-            .map(|known| known.isr.clone()),
+            .map(|known| known.isr.to_vec()),
         topic: partition.topic,
         partition: partition.partition,
         dir: held.log_dir.display().to_string(),
