@@ -4,6 +4,7 @@
 //! taken by an empty list, and what the exclusion matches is not taken.
 
 use std::fmt;
+use std::sync::OnceLock;
 
 /// How much a pattern may go back before a name is given up.
 const BACKTRACKS: usize = 200_000;
@@ -22,8 +23,8 @@ pub struct PatternError {
 #[derive(Clone)]
 pub struct NamePattern {
     items: Vec<String>,
-    /// Each item by itself; those that are none alone are left out.
-    each: Vec<Option<fancy_regex::Regex>>,
+    /// Each item by itself, compiled once somebody asks which one matches; those that are none alone are left out.
+    each: OnceLock<Vec<Option<fancy_regex::Regex>>>,
     whole: Option<fancy_regex::Regex>,
 }
 
@@ -44,24 +45,19 @@ impl NamePattern {
         if items.is_empty() {
             return Ok(Self {
                 items,
-                each: vec![],
+                each: OnceLock::new(),
                 whole: None,
             });
         }
         let joined = items.join("|");
-        let compile = |pattern: &str| {
-            fancy_regex::RegexBuilder::new(pattern)
-                .backtrack_limit(BACKTRACKS)
-                .build()
-                .map_err(|error| PatternError {
-                    pattern: joined.clone(),
-                    detail: error
-                        .to_string()
-                        .lines()
-                        .last()
-                        .unwrap_or_default()
-                        .to_owned(),
-                })
+        let refused = |error: fancy_regex::Error| PatternError {
+            pattern: joined.clone(),
+            detail: error
+                .to_string()
+                .lines()
+                .last()
+                .unwrap_or_default()
+                .to_owned(),
         };
         let unquoted = unquote(&joined);
         if let Some(at) = illegal_repetition(&unquoted) {
@@ -71,12 +67,14 @@ impl NamePattern {
             });
         }
         // Items that balance only inside a group are none.
-        compile(&unquoted)?;
-        let whole = compile(&format!("\\A(?:{unquoted})\\z"))?;
-        let each = items.iter().map(|item| Self::parse_item(item)).collect();
+        fancy_regex::Expr::parse_tree(&unquoted).map_err(refused)?;
+        let whole = fancy_regex::RegexBuilder::new(&format!("\\A(?:{unquoted})\\z"))
+            .backtrack_limit(BACKTRACKS)
+            .build()
+            .map_err(refused)?;
         Ok(Self {
             items,
-            each,
+            each: OnceLock::new(),
             whole: Some(whole),
         })
     }
@@ -90,7 +88,13 @@ impl NamePattern {
 
     /// Returns the first item that matches the whole of `name` by itself.
     pub fn item_that_matches(&self, name: &str) -> Option<&str> {
-        let mut each = self.items.iter().zip(&self.each);
+        let compile = || {
+            self.items
+                .iter()
+                .map(|item| Self::parse_item(item))
+                .collect()
+        };
+        let mut each = self.items.iter().zip(self.each.get_or_init(compile));
         let found = each.find(|(_, item)| {
             let item = item.as_ref();
             item.is_some_and(|item| item.is_match(name).unwrap_or(false))

@@ -1,7 +1,8 @@
 //! The offset syncs of a flow, folded: what is left of each partition, and what stood out on the way.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 
+use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::content::InternalRecord;
@@ -84,7 +85,7 @@ impl SyncsFacts {
     pub fn new(thinning: Thinning) -> Self {
         Self {
             thinning,
-            partitions: HashMap::new(),
+            partitions: HashMap::default(),
         }
     }
 

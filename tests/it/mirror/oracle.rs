@@ -352,9 +352,10 @@ fn between_spaced_syncs_a_commit_is_read_again_by_less_than_the_spacing() {
     ] {
         let (last, _) = *pairs.last().unwrap();
         let facts = facts(((0, 251), (0, 251)), None, &pairs);
+        let flow = flow();
         // The newest two pairs are always kept.
         for commit in last - spacing..=last + spacing {
-            let it = translate(&facts, &flow(), ("g", TOPIC, 0), Offset(commit));
+            let it = translate(&facts, &flow, ("g", TOPIC, 0), Offset(commit));
             let again = commit - it.downstream.unwrap().0;
             assert!((0..spacing.max(2)).contains(&again), "{spacing}: {it:?}");
             assert_eq!(
