@@ -263,3 +263,58 @@ fn words(args: &FailoverArgs, sources: &MirrorSources) -> String {
     words.extend(sources.words());
     words.join(" ")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::mirror::CommitFact;
+    use crate::terms::Offset;
+
+    /// Returns where the way back from 50 to 10 expects a group that stands at `offset`.
+    fn expected(offset: i64) -> Option<i64> {
+        let kept = |offset| KeptCommit {
+            offset: Offset(offset),
+            leader_epoch: None,
+            metadata: String::new(),
+        };
+        let commit = CommitFact {
+            offset: Offset(offset),
+            leader_epoch: None,
+            metadata: String::new(),
+            timestamp: None,
+            record_offset: Offset::ZERO,
+        };
+        let group = GroupFacts {
+            commits: [("t".to_owned(), [(0, commit)].into())].into(),
+            ..GroupFacts::default()
+        };
+        let target = ClusterFacts {
+            live_groups: Some([("g".to_owned(), group)].into()),
+            ..ClusterFacts::default()
+        };
+        let back = GroupPosition {
+            group: "g".to_owned(),
+            partition: TopicPartition::new("t", 0),
+            to: kept(10),
+            before: Some(kept(50)),
+        };
+        Some(
+            from_where_they_stand(Some(&target), vec![back])
+                .pop()?
+                .before?
+                .offset
+                .0,
+        )
+    }
+
+    #[test]
+    fn a_group_that_an_act_did_not_reach_is_no_obstacle_to_the_way_back() {
+        assert_eq!(expected(10), Some(10));
+        assert_eq!(expected(50), Some(50));
+        assert_eq!(
+            expected(70),
+            Some(50),
+            "one that went on since must be noticed"
+        );
+    }
+}
