@@ -45,6 +45,8 @@ pub struct SegmentBytes<'a> {
     /// The position of the first valid byte, and how many bytes are valid from there on.
     start: u64,
     filled: usize,
+    /// Bytes of the next window, unless more are needed.
+    window: usize,
     shrank: bool,
     manner: ReadManner<'a>,
     /// For each step of the file, whether it was in the page cache before the first read; empty if that is not asked.
@@ -74,11 +76,20 @@ impl<'a> SegmentBytes<'a> {
             buffer: &mut buffer.0,
             start: 0,
             filled: 0,
+            window: WINDOW,
             shrank: false,
             manner,
             was_cached,
             dropped: 0,
         }
+    }
+
+    /// Lets the windows begin with a page and double up to [`WINDOW`]: for who mostly wants a header or two of each of
+    /// thousands of files.
+    #[must_use]
+    pub fn growing(mut self) -> Self {
+        self.window = PAGE;
+        self
     }
 
     /// Returns the bytes from `position` on: at least `needed` of them, unless the file ends before.
@@ -89,7 +100,8 @@ impl<'a> SegmentBytes<'a> {
         let rest = usize::try_from(self.len.saturating_sub(position)).unwrap_or(usize::MAX);
         let wanted = needed.min(rest);
         if self.filled < wanted || self.filled == 0 {
-            self.fill(wanted.max(WINDOW).min(rest), wanted)?;
+            self.fill(wanted.max(self.window).min(rest), wanted)?;
+            self.window = WINDOW.min(self.window * 2);
         }
         let place = self.place();
         Ok(self
@@ -130,7 +142,7 @@ impl<'a> SegmentBytes<'a> {
 
     /// Makes room for `size` bytes; a buffer that one large batch made is given back.
     fn reserve(&mut self, size: usize) {
-        let room = size.max(WINDOW) + 2 * PAGE;
+        let room = size.max(self.window) + 2 * PAGE;
         if self.buffer.len() < room || (self.buffer.len() > 4 * WINDOW && size <= WINDOW) {
             let place = self.place();
             let kept = self
@@ -274,6 +286,30 @@ mod tests {
         let mut buffer = WindowBuffer::default();
         let mut bytes = SegmentBytes::new(Box::new(file), Path::new("f"), len, &mut buffer, manner);
         run(&mut bytes)
+    }
+
+    #[test]
+    fn growing_windows_begin_with_a_page_and_keep_what_was_not_used() {
+        let len = 4 * WINDOW as u64;
+        let (counter, pace) = (AtomicU64::new(0), Pace::unlimited());
+        let manner = ReadManner {
+            pace: &pace,
+            keeps_cache: false,
+            counter: &counter,
+        };
+        let (file, mut buffer) = (Box::new(fake(len, None)), WindowBuffer::default());
+        let mut bytes = SegmentBytes::new(file, Path::new("f"), len, &mut buffer, manner).growing();
+        let mut position = 7;
+        for kib in [4, 8, 16, 32, 64, 128, 256, 256] {
+            let window = bytes.window(position, 61).unwrap();
+            assert!(
+                window
+                    .iter()
+                    .copied()
+                    .eq((position..position + kib * 1024).map(byte_at))
+            );
+            position += kib * 1024 - 30;
+        }
     }
 
     #[test]

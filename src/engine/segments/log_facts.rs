@@ -361,7 +361,7 @@ impl<'a> LogRead<'a> {
                 keeps_cache: self.files.is_live,
                 counter: &counter,
             };
-            let mut bytes = SegmentBytes::new(file, &path, len, &mut self.buffer, manner);
+            let mut bytes = SegmentBytes::new(file, &path, len, &mut self.buffer, manner).growing();
             let mut needed = 0;
             loop {
                 match walk.feed(bytes.window(walk.position().0, needed)?) {
