@@ -264,8 +264,10 @@ impl PlanStore {
         let folder = self.plans.join(hash);
         let path = folder.join(PLAN);
         let text = std::fs::read(&path).map_err(DiskError::of(DiskAction::Read, &path))?;
+        // Checked at once, which is several times faster than string by string.
+        let text = str::from_utf8(&text).map_err(|error| EngineError::damaged(&path, &error))?;
         let plan: RecoveryPlan =
-            serde_json::from_slice(&text).map_err(|error| EngineError::damaged(&path, &error))?;
+            serde_json::from_str(text).map_err(|error| EngineError::damaged(&path, &error))?;
         if plan_hash(&plan) != hash {
             return Err(EngineError::damaged(&path, &"it does not fit its hash"));
         }
