@@ -105,7 +105,7 @@ pub fn write_large(
         spec,
         on_progress,
         written: 0,
-        ends: vec![OffsetCheckpoint::default(); tree.log_dirs.len()],
+        ends: vec![Vec::new(); tree.log_dirs.len()],
     };
     let mut number = 0;
     for topic in TOPICS {
@@ -122,7 +122,7 @@ pub fn write_large(
             let dir = dir.join(name.to_string());
             let end = writer.partition(&dir, &source, &mut template, (each, Damage::of(number)))?;
             if let Some(ends) = writer.ends.get_mut(at) {
-                ends.entries.push((name, end));
+                ends.push((name, end));
             }
             number += 1;
         }
@@ -165,7 +165,7 @@ struct Writer<'a> {
     on_progress: &'a mut dyn FnMut(u64, u64),
     written: u64,
     /// High watermarks to be, by log dir.
-    ends: Vec<OffsetCheckpoint>,
+    ends: Vec<Vec<(TopicPartition, Offset)>>,
 }
 
 impl Writer<'_> {
@@ -284,12 +284,12 @@ fn write_sparse(path: &Path, bytes: &[u8], len: u64) -> Result<(), DemoError> {
 }
 
 /// Adds the ends of new logs to the high watermarks of their dirs; recovery points they have none, so all is read.
-fn add_ends(tree: &DemoTree, ends: &[OffsetCheckpoint]) -> Result<(), DemoError> {
+fn add_ends(tree: &DemoTree, ends: &[Vec<(TopicPartition, Offset)>]) -> Result<(), DemoError> {
     for (dir, ends) in tree.log_dirs.iter().zip(ends) {
         let path = dir.join(HIGH_WATERMARK_CHECKPOINT);
         let bytes = fs::read(&path).unwrap_or_default();
-        let mut checkpoint = OffsetCheckpoint::parse(&bytes).unwrap_or_default();
-        checkpoint.entries.extend(ends.entries.iter().cloned());
+        let known = OffsetCheckpoint::parse(&bytes).unwrap_or_default();
+        let checkpoint = OffsetCheckpoint::new([known.entries(), ends].concat());
         write(&path, &checkpoint.encode())?;
     }
     Ok(())

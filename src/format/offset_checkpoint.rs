@@ -8,20 +8,39 @@
 //!
 //! The order is that of a hash map of the JVM and means nothing.
 
+use foldhash::HashMap;
+
 use crate::format::checkpoint::{self, CheckpointError, Line};
 use crate::terms::{Offset, TopicPartition};
 
 /// An offset checkpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OffsetCheckpoint {
-    /// The entries in file order; of two for one partition the later counts.
-    pub entries: Vec<(TopicPartition, Offset)>,
+    entries: Vec<(TopicPartition, Offset)>,
+    /// The same by partition: each of a log dir's thousands of logs asks for its own.
+    offsets: HashMap<TopicPartition, Offset>,
 }
 
 impl OffsetCheckpoint {
+    /// Returns the checkpoint of `entries`; of two for one partition the later counts.
+    pub fn new(entries: Vec<(TopicPartition, Offset)>) -> Self {
+        let offsets = entries.iter().cloned().collect();
+        Self { entries, offsets }
+    }
+
+    /// Returns the entries in file order.
+    pub fn entries(&self) -> &[(TopicPartition, Offset)] {
+        &self.entries
+    }
+
+    /// Gives up the entries, in file order.
+    pub fn into_entries(self) -> impl Iterator<Item = (TopicPartition, Offset)> {
+        self.entries.into_iter()
+    }
+
     /// Parses a checkpoint; an empty file has no entries.
     pub fn parse(bytes: &[u8]) -> Result<Self, CheckpointError> {
-        checkpoint::parse(bytes, parse_entry).map(|entries| Self { entries })
+        checkpoint::parse(bytes, parse_entry).map(Self::new)
     }
 
     /// Encodes the checkpoint in the order of its entries.
@@ -33,10 +52,7 @@ impl OffsetCheckpoint {
 
     /// Returns the offset of `partition`.
     pub fn get(&self, partition: &TopicPartition) -> Option<Offset> {
-        let mut latest_first = self.entries.iter().rev();
-        latest_first
-            .find(|(entry, _)| entry == partition)
-            .map(|(_, offset)| *offset)
+        self.offsets.get(partition).copied()
     }
 }
 
@@ -132,7 +148,7 @@ mod tests {
         #[test]
         fn entries_survive_the_way_there_and_back(entries: Vec<(i32, i64)>, topic in "[A-Za-z0-9._-]{1,20}") {
             let entries = entries.into_iter().map(|(p, o)| (TopicPartition::new(&*topic, p), Offset(o))).collect();
-            let checkpoint = OffsetCheckpoint { entries };
+            let checkpoint = OffsetCheckpoint::new(entries);
             prop_assert_eq!(OffsetCheckpoint::parse(&checkpoint.encode()), Ok(checkpoint));
         }
 

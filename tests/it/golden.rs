@@ -44,7 +44,7 @@ fn checkpoint(files: &Files, path: &str) -> (Option<Offset>, bool) {
     (
         parsed
             .ok()
-            .and_then(|checkpoint| checkpoint.entries.first().map(|(_, offset)| *offset)),
+            .and_then(|checkpoint| checkpoint.entries().first().map(|(_, offset)| *offset)),
         malformed,
     )
 }

@@ -34,11 +34,12 @@ pub(crate) fn write(dir: &MemoryDir, files: &Files, name: &str, log_dir: &Path) 
         // The entry of another name would not be found.
         let bytes = OffsetCheckpoint::parse(bytes).map_or_else(
             |_| bytes.clone(),
-            |mut parsed| {
-                for (partition, _) in &mut parsed.entries {
+            |parsed| {
+                let mut entries = parsed.entries().to_vec();
+                for (partition, _) in &mut entries {
                     topic_of(&dir.name).clone_into(&mut partition.topic);
                 }
-                parsed.encode()
+                OffsetCheckpoint::new(entries).encode()
             },
         );
         std::fs::write(log_dir.join(checkpoint), bytes).unwrap();

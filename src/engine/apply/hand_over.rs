@@ -143,7 +143,7 @@ fn encode(entries: &[CheckpointEntry]) -> Vec<u8> {
         .iter()
         .map(|entry| (entry.topic_partition.clone(), entry.offset))
         .collect();
-    OffsetCheckpoint { entries }.encode()
+    OffsetCheckpoint::new(entries).encode()
 }
 
 /// Takes the marker of a clean stop away, durably.

@@ -345,7 +345,7 @@ impl CleanupDir {
         }
         partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
         let log_starts = (!starts.is_empty()).then(|| {
-            let known = self.facts.log_starts.entries.iter();
+            let known = self.facts.log_starts.entries().iter();
             let others = known.filter(|(partition, _)| !starts.contains_key(partition));
             let others = others.map(|(partition, offset)| (partition.clone(), *offset));
             let new = starts.clone().into_iter();

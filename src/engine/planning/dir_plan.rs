@@ -149,7 +149,7 @@ fn recovery_points(
     partitions: &[PartitionPlan],
 ) -> Option<Vec<CheckpointEntry>> {
     let mut places: HashMap<TopicPartition, usize> = HashMap::new();
-    let mut entries: Vec<CheckpointEntry> = Vec::with_capacity(existing.entries.len());
+    let mut entries: Vec<CheckpointEntry> = Vec::with_capacity(existing.entries().len());
     let mut set = |partition: &TopicPartition, offset: Offset| {
         let place = *places
             .entry(partition.clone())
@@ -166,7 +166,7 @@ fn recovery_points(
         *known = entry;
         changed
     };
-    for (partition, offset) in &existing.entries {
+    for (partition, offset) in existing.entries() {
         set(partition, *offset);
     }
     let mut changed = false;

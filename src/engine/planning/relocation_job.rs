@@ -292,7 +292,7 @@ fn with(
     partition: &TopicPartition,
     offset: Option<Offset>,
 ) -> Vec<CheckpointEntry> {
-    let others = checkpoint.entries.iter();
+    let others = checkpoint.entries().iter();
     let others = others.filter(|(of, _)| of != partition);
     let line = offset.map(|offset| (partition.clone(), offset));
     others

@@ -102,7 +102,7 @@ fn changed(
     value: impl Fn(&Cut, Option<Offset>) -> Option<Offset>,
 ) -> Option<Vec<CheckpointEntry>> {
     let mut entries: Vec<CheckpointEntry> = existing
-        .entries
+        .entries()
         .iter()
         .map(|(topic_partition, offset)| CheckpointEntry {
             topic_partition: topic_partition.clone(),

@@ -206,7 +206,7 @@ fn checkpointed(facts: &LogDirFacts, name: &str) -> Option<HashMap<TopicPartitio
         SmallFile::Missing => Some(HashMap::new()),
         SmallFile::Bytes(bytes) => {
             let parsed = OffsetCheckpoint::parse(bytes).ok()?;
-            Some(parsed.entries.into_iter().collect())
+            Some(parsed.into_entries().collect())
         }
         SmallFile::Unreadable(_) => None,
     }

@@ -134,7 +134,7 @@ fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartitio
         Err(error) if error.is_not_found() => return Some(BTreeSet::new()),
         Err(_) => return None,
     };
-    let entries = OffsetCheckpoint::parse(&bytes).ok()?.entries.into_iter();
+    let entries = OffsetCheckpoint::parse(&bytes).ok()?.into_entries();
     Some(entries.map(|(partition, _)| partition).collect())
 }
 

@@ -18,9 +18,7 @@ pub(super) struct Salvaged {
 impl Salvaged {
     /// Returns the file as Kafka writes it.
     pub(super) fn text(&self) -> String {
-        let checkpoint = OffsetCheckpoint {
-            entries: self.entries.clone().into_iter().collect(),
-        };
+        let checkpoint = OffsetCheckpoint::new(self.entries.clone().into_iter().collect());
         String::from_utf8_lossy(&checkpoint.encode()).into_owned()
     }
 }
@@ -34,9 +32,9 @@ pub(super) fn salvage(
 ) -> Salvaged {
     let whole = tmp.filter(|tmp| !tmp.is_empty());
     if let Some(Ok(checkpoint)) = whole.map(OffsetCheckpoint::parse)
-        && !checkpoint.entries.is_empty()
+        && !checkpoint.entries().is_empty()
     {
-        let entries = checkpoint.entries.into_iter();
+        let entries = checkpoint.into_entries();
         return Salvaged {
             entries: entries
                 .filter(|(partition, _)| is_here(partition))

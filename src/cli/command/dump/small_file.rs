@@ -65,7 +65,7 @@ pub(super) fn offset_checkpoint(
             OffsetCheckpoint::default()
         }
     };
-    for (partition, offset) in &checkpoint.entries {
+    for (partition, offset) in checkpoint.entries() {
         report.row(
             &Row::new("checkpoint_entry")
                 .with("topic", partition.topic.as_str())
@@ -73,7 +73,7 @@ pub(super) fn offset_checkpoint(
                 .with("offset", *offset),
         )?;
     }
-    Ok(Row::new("summary").with("entries", checkpoint.entries.len()))
+    Ok(Row::new("summary").with("entries", checkpoint.entries().len()))
 }
 
 pub(super) fn leader_epochs(
