@@ -14,8 +14,8 @@ use crate::cli::{
 use crate::engine::{PlanHandle, Reading, start_plan};
 use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
 use crate::observe::{
-    BootReport, BootSigns, BootSources, BootWatch, CatchUp, LoadedDir, MetricsPoll, Origin,
-    ProcessLife, SETTLE, SignSources, ToldBy, agents_of_process, is_broker, is_listening,
+    BootReport, BootSigns, BootSources, BootWatch, CatchUp, LoadedDir, LookDistance, MetricsPoll,
+    Origin, ProcessLife, SETTLE, SignSources, ToldBy, agents_of_process, is_broker, is_listening,
     log_file_of,
 };
 
@@ -122,8 +122,10 @@ impl Watching {
         });
         let mut last: Option<BootReport> = None;
         let mut first_pass = FirstPassWatch::start(&self.context, &self.look.candidate);
+        let mut distance = LookDistance::default();
         while !self.stop.load(Ordering::Relaxed) {
-            let look = match watch.look(now(), LOOK) {
+            let patience = distance.keep(&watch, LOOK);
+            let look = match watch.look(now(), patience) {
                 Ok(look) => look,
                 Err(error) => {
                     return self.tell(format!("cannot read the broker's log: {error}"));

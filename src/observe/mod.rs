@@ -18,9 +18,9 @@ mod unit_setting;
 
 pub use boot::{
     Attempt, BootMeter, BootProgress, BootReport, BootSigns, BootSource, BootSources, BootWatch,
-    CatchUp, DirReport, FirstPass, History, LoadedDir, LogBytes, Origin, ProcessLife, Reads,
-    RecoveryThreads, SETTLE, SegmentBytes, SignSources, SourceReport, Span, ThreadReads, ToldBy,
-    WorkReport, is_listening, listening_here, log_file_of, reads_per_byte,
+    CatchUp, DirReport, FirstPass, History, LoadedDir, LogBytes, LookDistance, Origin, ProcessLife,
+    Reads, RecoveryThreads, SETTLE, SegmentBytes, SignSources, SourceReport, Span, ThreadReads,
+    ToldBy, WorkReport, is_listening, listening_here, log_file_of, reads_per_byte,
 };
 pub use heap::{Heap, heap_of};
 pub use host::{NamedMount, max_map_count, mount_error, named_mounts, open_files_of};

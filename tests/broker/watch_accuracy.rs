@@ -197,14 +197,20 @@ fn sample(broker: &Broker, watch: u32) -> Vec<Sample> {
     // What all else in the process had read before; meanwhile it reads next to nothing. The process keeps what a thread
     // has read that has ended.
     let mut others: Option<u64> = None;
+    // A thread names itself once it runs; to read all names at each look would take a processor from the boot.
+    let mut other_names: BTreeMap<PathBuf, u32> = BTreeMap::new();
     loop {
         let (begin, mut own, mut ran) = (now_ms(), None, [0; 2]);
         let tasks = fs::read_dir(process.join("task"));
         for entry in tasks.into_iter().flatten().flatten() {
+            let seen = other_names.entry(entry.path()).or_default();
+            if *seen > 20 {
+                continue;
+            }
             let name = fs::read_to_string(entry.path().join("comm")).unwrap_or_default();
-            if name.starts_with("log-recovery-")
-                && let Some(read) = bytes_read(&entry.path())
-            {
+            if !name.starts_with("log-recovery-") {
+                *seen += 1;
+            } else if let Some(read) = bytes_read(&entry.path()) {
                 *own.get_or_insert(0) += read;
                 let of = times(&entry.path()).unwrap_or_default();
                 ran = [ran[0] + of[0], ran[1] + of[1]];
@@ -225,7 +231,7 @@ fn sample(broker: &Broker, watch: u32) -> Vec<Sample> {
         if own.is_none() && !truth.is_empty() {
             return truth;
         }
-        std::thread::sleep(Duration::from_millis(20));
+        std::thread::sleep(Duration::from_millis(40));
     }
 }
 

@@ -4,6 +4,7 @@ mod attempts;
 mod catch_up;
 mod cut_bytes;
 mod dir_meter;
+mod distance;
 mod first_pass;
 mod gauges;
 mod log_bytes;
@@ -19,6 +20,7 @@ mod watch;
 
 pub use attempts::{Attempt, History};
 pub use catch_up::CatchUp;
+pub use distance::LookDistance;
 pub use first_pass::FirstPass;
 pub use log_bytes::{LogBytes, SegmentBytes, reads_per_byte};
 pub use meter::{BootMeter, Reads};

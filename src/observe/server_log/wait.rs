@@ -1,28 +1,39 @@
 //! Waits until a file is written, by the kernel's word where it gives it; else for as long as the wait lasts.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::time::Duration;
 
 use notify::{RecommendedWatcher, RecursiveMode, Watcher as _};
 
 /// Waits for the file at a path, whatever file lies there.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct FileWait {
+    /// The file, until somebody waits for it: to be told costs the writer and us a wake-up for each line.
+    unwatched: Option<PathBuf>,
     /// `None` where the kernel does not tell: no watch is left, or the file system has none.
     told: Option<(RecommendedWatcher, Receiver<()>)>,
 }
 
 impl FileWait {
-    /// Asks to be told of the file at `path`. Its dir is watched: the file is renamed, and another takes its place.
+    /// Returns a wait for the file at `path`. Its dir is watched: the file is renamed, and another takes its place.
     pub(super) fn of(path: &Path) -> Self {
         Self {
-            told: watch(path).ok(),
+            unwatched: Some(path.to_owned()),
+            told: None,
         }
     }
 
     /// Waits until something may have been written, at most `patience`: over a network nobody tells.
     pub(super) fn wait(&mut self, patience: Duration) {
+        if patience.is_zero() {
+            return;
+        }
+        if let Some(path) = self.unwatched.take() {
+            // Nobody tells of what was written until now, so the caller looks again first.
+            self.told = watch(&path).ok();
+            return;
+        }
         let told = self
             .told
             .as_ref()
@@ -71,6 +82,9 @@ mod tests {
         let path = tmp.path().join("server.log");
         std::fs::write(&path, "a").unwrap();
         let mut wait = FileWait::of(&path);
+        wait.wait(Duration::ZERO);
+        assert!(wait.told.is_none(), "who does not wait is not told");
+        wait.wait(LONG);
         assert!(
             wait.told.is_some(),
             "this system tells nothing of its files"
@@ -93,6 +107,7 @@ mod tests {
     #[test]
     fn where_nobody_tells_the_wait_just_ends() {
         let mut wait = FileWait::of(Path::new("/nowhere/at/all"));
+        wait.wait(LONG);
         assert!(wait.told.is_none());
         wait.wait(Duration::from_millis(1));
     }

@@ -11,8 +11,8 @@ use crate::cli::report::{StatusBoot, phase_name, time};
 use crate::cli::target::Presence;
 use crate::observe::server_log::LogSource;
 use crate::observe::{
-    BootReport, BootSigns, BootSources, BootWatch, Origin, ProcessLife, SignSources, ToldBy,
-    is_broker, is_listening, log_file_of,
+    BootReport, BootSigns, BootSources, BootWatch, LookDistance, Origin, ProcessLife, SignSources,
+    ToldBy, is_broker, is_listening, log_file_of,
 };
 use crate::plan::RecoveryPlan;
 use crate::terms::Timestamp;
@@ -82,8 +82,10 @@ pub(super) fn boot(look: &Look, plan: &RecoveryPlan) -> BootSeen {
     let mut watch = watch_of(life, ports, plan);
     let begin = Instant::now();
     let mut last = None;
+    let mut distance = LookDistance::default();
     while begin.elapsed() < LOOKED_AT {
-        let Ok(seen) = watch.look(clock::now(), TICK) else {
+        let patience = distance.keep(&watch, TICK);
+        let Ok(seen) = watch.look(clock::now(), patience) else {
             return BootSeen::Unknown;
         };
         if seen.as_ref().is_some_and(|seen| seen.end.is_some()) {

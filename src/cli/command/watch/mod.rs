@@ -20,8 +20,8 @@ use crate::cli::target::{Candidate, Presence, presence_of};
 use crate::cli::{CatchUpWatch, CliError, Context, Exit, FirstPassWatch, Recorder, clock};
 use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
 use crate::observe::{
-    BootReport, BootSources, BootWatch, CatchUp, KernelKill, MetricsAgent, MetricsPoll, Origin,
-    SETTLE, ToldBy,
+    BootReport, BootSources, BootWatch, CatchUp, KernelKill, LookDistance, MetricsAgent,
+    MetricsPoll, Origin, SETTLE, ToldBy,
 };
 
 /// How often a line is written.
@@ -111,6 +111,7 @@ pub(in crate::cli) fn watch(
         candidate: broker.as_ref().map(Broker::candidate).or(candidate),
         by_locks: false,
         watch,
+        distance: LookDistance::default(),
         report,
         recorder,
         catch_up: broker.as_ref().and_then(Broker::catch_up),
@@ -215,6 +216,7 @@ struct Follow<'a> {
     /// Whether the locks of its log dirs showed that it is gone.
     by_locks: bool,
     watch: BootWatch,
+    distance: LookDistance,
     report: Report<'a>,
     recorder: Option<Recorder>,
     catch_up: Option<CatchUpWatch>,
@@ -226,17 +228,9 @@ impl Follow<'_> {
     fn run(&mut self, until_in_sync: bool) -> Result<Exit, CliError> {
         let mut last: Option<Instant> = None;
         let mut first: Option<Instant> = None;
-        let mut next = Instant::now();
         loop {
-            // A log alone tells when there is more of it. Beside the broker looks keep their distance: it writes hundreds of
-            // lines a second, and needs the processors.
-            let patience = if self.watch.has_process() {
-                std::thread::sleep(next.saturating_duration_since(Instant::now()));
-                next = Instant::now() + TICK;
-                Duration::ZERO
-            } else {
-                LINE
-            };
+            let distance = if self.watch.has_process() { TICK } else { LINE };
+            let patience = self.distance.keep(&self.watch, distance);
             let look = self.watch.look(clock::now(), patience);
             let look = look.map_err(|error| cannot_read("of the broker", &error))?;
             let is_due = last.is_none_or(|last| last.elapsed() >= LINE);
@@ -308,7 +302,8 @@ impl Follow<'_> {
     }
 
     /// Looks once more at a boot that has ended; tells and records what is new.
-    fn look_again(&mut self, patience: Duration) -> Result<Option<BootReport>, CliError> {
+    fn look_again(&mut self, distance: Duration) -> Result<Option<BootReport>, CliError> {
+        let patience = self.distance.keep(&self.watch, distance);
         let look = self.watch.look(clock::now(), patience);
         let Some(mut look) = look.map_err(|error| cannot_read("of the broker", &error))? else {
             return Ok(None);
