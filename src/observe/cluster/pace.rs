@@ -121,19 +121,31 @@ impl Pace {
         if net <= 0.0 {
             return Some(InSyncIn::Never);
         }
-        let mut left = left as f64;
-        if goes_on && are_apart {
-            left -= (brings - last.amount as f64).max(0.0);
-            if left <= brings * LEFT_OVER {
-                return Some(InSyncIn::Seconds(1));
-            }
-        }
-        let bursts = (left / net - LEFT_OVER).ceil().max(1.0) as i64;
-        // One that is late is due at any moment.
-        let due = (last.began() + period).max(now.0);
-        let end = due.saturating_add(period.saturating_mul(bursts - 1));
-        let seconds = end.saturating_sub(now.0).max(1).div_euclid(1000) + 1;
-        Some(InSyncIn::Seconds(seconds.unsigned_abs()))
+        // The end lies as far into the last burst as what is left for that one takes.
+        let lasting = self
+            .bursts
+            .iter()
+            .rev()
+            .take(MEASURED)
+            .map(|burst| burst.to.0 - burst.from.0);
+        let lasts = lasting.max().filter(|_| are_apart).unwrap_or(0) as f64;
+        let takes = |amount: f64| (lasts * amount / brings) as i64;
+        let left = left as f64;
+        let to_come = if goes_on && are_apart {
+            (brings - last.amount as f64).max(0.0)
+        } else {
+            0.0
+        };
+        let ms = if goes_on && are_apart && left - to_come <= brings * LEFT_OVER {
+            takes(left)
+        } else {
+            let whole = ((left - to_come) / net - LEFT_OVER).ceil().max(1.0) - 1.0;
+            // One that is late is due at any moment.
+            let due = (last.began() + period - now.0).max(0);
+            let begins = due.saturating_add(period.saturating_mul(whole as i64));
+            begins.saturating_add(takes(left - to_come - whole * net))
+        };
+        Some(InSyncIn::Seconds(ms.max(1).unsigned_abs().div_ceil(1000)))
     }
 
     /// Returns how far bursts begin apart, in ms, leaving out gaps that are none of theirs; `None` before there are two.
@@ -222,7 +234,7 @@ mod tests {
     #[test]
     fn a_throttled_follower_s_end_is_told_within_30_percent_once_half_is_done() {
         // As often as the command looks; and as the pane does, which sees where a burst begins to 3 s.
-        for (every, least) in [(1, 3_000), (3, 6_000)] {
+        for (every, least) in [(1, 0), (3, 6_000)] {
             let told = told(every);
             assert!(told.len() > 5);
             for (told, was, lag) in told {
