@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use crate::app::Event;
 use crate::app::state::ClusterFacts;
 use crate::cli::target::Candidate;
-use crate::cli::{CliError, Context, LiveClient, forecast_truncations, live_client};
+use crate::cli::{CliError, Context, LiveClient, forecast_truncations, live_client, runtime};
 use crate::observe::cluster::{BrokerVolume, Configs, ReplicaMeter, look_at_cluster, read_configs};
 
 use super::look::{News, now};
@@ -69,11 +69,8 @@ impl ClusterWatch {
 }
 
 fn ask(mut asker: Asker, news: &UnboundedSender<News>, mut wishes: watch::Receiver<Wish>) {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build();
     let lost = |cause: String| News::Event(Event::ClusterLost { cause, at: now() });
-    let runtime = match runtime {
+    let runtime = match runtime() {
         Ok(runtime) => runtime,
         Err(error) => {
             let _ = news.send(lost(error.to_string()));
