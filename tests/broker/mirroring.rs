@@ -141,8 +141,9 @@ fn mirrored(version: &str) {
     pair.ask(&["make", &from]);
     // Active-passive up to the restart, active-active after it.
     let mut mirror = pair.start_mirror();
-    pair.ask_all(&[&settle, &["more", &from, "1"], &settle, &ask_forth]);
+    pair.ask_all(&[&settle, &["more", &from, "1"], &settle]);
     mirror.stop(Signal::SIGKILL);
+    pair.ask(&ask_forth);
     let one_way = pair.same_translations(version, &answers_of(&forth), Seen::Live);
     eprintln!("{version}: {one_way} translations equal, active-passive");
     assert!(one_way > 60);
@@ -150,11 +151,12 @@ fn mirrored(version: &str) {
     pair.what_no_mirror_has_is_good_data(version, &source, &target);
     pair.both_ways = true;
     let mut mirror = pair.start_mirror();
-    let (source, target) = pair.dump_after(&[&settle, &ask_forth, &ask_back]);
+    pair.settle();
+    mirror.stop(Signal::SIGKILL);
+    let (source, target) = pair.dump_after(&[&ask_forth, &ask_back]);
     let (mut told, back) = (answers_of(&forth), answers_of(&back));
     assert!(back.len() > 10, "{back:?}");
     told.extend(back);
-    mirror.stop(Signal::SIGKILL);
     // The brokers tell what their dirs will tell.
     let compared = pair.same_translations(version, &told, Seen::Live);
     pair.nothing_is_behind(&source, Seen::Live);

@@ -10,6 +10,9 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -228,7 +231,7 @@ public final class Mirrored {
     }
 
     private static boolean isAtTheEnd(String target, String alias, String group, List<TopicPartition> copies) throws Exception {
-        Map<TopicPartition, OffsetAndMetadata> told = RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target, "consumer.fetch.max.wait.ms", FETCH_WAIT_MS), alias, group, Duration.ofSeconds(20));
+        Map<TopicPartition, OffsetAndMetadata> told = RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target), alias, group, Duration.ofSeconds(20));
         try (KafkaConsumer<String, String> consumer = consumer(target)) {
             Map<TopicPartition, Long> ends = consumer.endOffsets(copies);
             for (Map.Entry<TopicPartition, Long> end : ends.entrySet()) {
@@ -256,9 +259,16 @@ public final class Mirrored {
                 }
             }
         }
+        // Each call closes a consumer, which waits half a second for its last fetch.
+        ExecutorService askers = Executors.newFixedThreadPool(6);
+        Map<String, Future<Map<TopicPartition, OffsetAndMetadata>>> asked = new TreeMap<>();
+        for (String group : groups) {
+            asked.put(group, askers.submit(() -> RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target), alias, group, Duration.ofSeconds(60))));
+        }
+        askers.shutdown();
         StringBuilder text = new StringBuilder();
         for (String group : groups) {
-            RemoteClusterUtils.translateOffsets(Map.of("bootstrap.servers", target, "consumer.fetch.max.wait.ms", FETCH_WAIT_MS), alias, group, Duration.ofSeconds(30)).forEach((place, offset) ->
+            asked.get(group).get().forEach((place, offset) ->
                 text.append(group).append(' ').append(place.topic()).append(' ').append(place.partition()).append(' ').append(offset.offset()).append('\n'));
         }
         Files.writeString(file, text.toString());

@@ -91,7 +91,7 @@ impl Broker {
              advertised.listeners=PLAINTEXT://127.0.0.1:{port}\ncontroller.listener.names=CONTROLLER\n\
              listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\nlog.dirs={folder}/data1,{folder}/data2\n\
              offsets.topic.replication.factor=1\ntransaction.state.log.replication.factor=1\ntransaction.state.log.min.isr=1\n\
-             group.initial.rebalance.delay.ms=0\n{settings}\n",
+             group.initial.rebalance.delay.ms=0\nlog.cleaner.dedupe.buffer.size=4194304\n{settings}\n",
             id = seat.id,
             voters = seat.voters,
             port = seat.port,

@@ -1,9 +1,10 @@
 //! Kafka of one version: its jars, and the Java programs of these tests compiled against them.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::class_archive;
 
@@ -24,8 +25,6 @@ enum Parts {
     /// MirrorMaker 2 too.
     Mirror,
 }
-
-static RESOLVED: Mutex<Vec<Arc<Kafka>>> = Mutex::new(Vec::new());
 
 /// The compiled programs; a class archive takes no folders.
 const CLASSES: &str = "classes.jar";
@@ -65,22 +64,20 @@ impl Kafka {
     }
 
     fn resolve_parts(version: &str, parts: Parts) -> Arc<Self> {
-        let mut resolved = RESOLVED.lock().unwrap_or_else(|poisoned| {
-            // A failure to resolve is told by the test that met it first; the others try again.
-            RESOLVED.clear_poison();
-            poisoned.into_inner()
-        });
-        if let Some(kafka) = resolved
-            .iter()
-            .find(|kafka| kafka.version == version && kafka.parts == parts)
-        {
-            return Arc::clone(kafka);
-        }
-        require_tools();
-        let folder = target().join("kafka").join(match parts {
+        type Place = Arc<OnceLock<Arc<Kafka>>>;
+        static RESOLVED: Mutex<BTreeMap<String, Place>> = Mutex::new(BTreeMap::new());
+        let name = match parts {
             Parts::Broker => version.to_owned(),
             Parts::Mirror => format!("{version}-mirror"),
-        });
+        };
+        let folder = target().join("kafka").join(&name);
+        let place = Arc::clone(RESOLVED.lock().unwrap().entry(name).or_default());
+        // Tests of other versions go on meanwhile. A failure is told by the test that met it; the next one tries again.
+        Arc::clone(place.get_or_init(|| Self::prepare(version, parts, folder)))
+    }
+
+    fn prepare(version: &str, parts: Parts, folder: PathBuf) -> Arc<Self> {
+        require_tools();
         fs::create_dir_all(&folder).unwrap();
         let kafka = Arc::new(Self {
             version: version.to_owned(),
@@ -90,10 +87,7 @@ impl Kafka {
         });
         kafka.compile();
         kafka.write_log_settings();
-        if parts == Parts::Broker {
-            class_archive::make(&kafka, &kafka.folder);
-        }
-        resolved.push(Arc::clone(&kafka));
+        class_archive::make(&kafka, &kafka.folder);
         kafka
     }
 
@@ -135,6 +129,9 @@ impl Kafka {
             .arg(format!("-Xmx{heap}"))
             .args([
                 "-XX:+UseSerialGC",
+                // Young objects stay in pages that were touched before.
+                "-XX:MaxNewSize=32m",
+                "-XX:-UsePerfData",
                 "-XX:TieredStopAtLevel=1",
                 "-Xshare:auto",
                 "-XX:+UnlockDiagnosticVMOptions",
@@ -197,12 +194,15 @@ impl Kafka {
 
     fn write_log_settings(&self) {
         let pattern = "[%d] %p %m (%c)%n";
+        // Each of thousands of clients would print its settings.
+        let quiet = "org.apache.kafka.clients";
         let old = format!(
-            "log4j.rootLogger=INFO, out\nlog4j.appender.out=org.apache.log4j.ConsoleAppender\n\
+            "log4j.rootLogger=INFO, out\nlog4j.logger.{quiet}=WARN\nlog4j.appender.out=org.apache.log4j.ConsoleAppender\n\
              log4j.appender.out.layout=org.apache.log4j.PatternLayout\nlog4j.appender.out.layout.ConversionPattern={pattern}\n"
         );
         let new = format!(
             "rootLogger.level=INFO\nrootLogger.appenderRef.out.ref=Out\nappender.out.type=Console\nappender.out.name=Out\n\
+             logger.quiet.name={quiet}\nlogger.quiet.level=WARN\n\
              appender.out.layout.type=PatternLayout\nappender.out.layout.pattern={pattern}\n"
         );
         fs::write(self.folder.join("log4j.properties"), old).unwrap();
