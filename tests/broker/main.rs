@@ -44,7 +44,6 @@ mod preflight_host;
 mod preflight_metadata;
 mod relocating;
 mod retaining;
-mod security;
 mod set_aside;
 #[expect(dead_code, reason = "no change is half done here")]
 #[path = "../it/support/storage.rs"]

@@ -5,22 +5,23 @@ use std::path::Path;
 use std::thread;
 use std::time::Instant;
 
+use super::security::by_each_way;
 use crate::support::broker::PATIENCE;
 use crate::support::trio::{Told, Trio};
 
-/// Looks that are compared, each of them while the log grew.
-const LOOKS: usize = 5;
+/// Looks that are compared, two by each way into the cluster, each of them while the log grew.
+const LOOKS: usize = 6;
 /// Records that one append may have put in a file before its broker counts them: a fetch of 64 KiB.
 const IN_FLIGHT: i64 = 65;
 
 pub(super) fn lag_is_the_difference_of_the_files_ends(trio: &mut Trio) {
     let folders = [1, 2, 3].map(|id| trio.broker(id).folder().to_owned());
-    let bootstrap = trio.bootstrap();
-    let mut look = trio.command(&["--bootstrap", &bootstrap, "replicas", "orders", "--json"]);
+    let mut looks = by_each_way(trio, &["replicas", "orders", "--json"]);
     let looker = thread::spawn(move || {
         let ends = || folders.each_ref().map(|folder| end_of_files(folder));
         let (begin, mut compared) = (Instant::now(), 0);
         while compared < LOOKS {
+            let look = &mut looks[compared % 3];
             let (before, told, after) = (ends(), Told::of(look.output().unwrap()), ends());
             assert!(begin.elapsed() < PATIENCE, "{told:?}");
             compared += usize::from(before != after && compare(&told, before, after).is_some());
@@ -52,7 +53,7 @@ fn compare(told: &Told, before: [i64; 3], after: [i64; 3]) -> Option<()> {
 }
 
 /// Returns where a broker's `orders-0` ends, by the batches' headers: a JVM would start for longer than a look takes.
-fn end_of_files(folder: &Path) -> i64 {
+pub(super) fn end_of_files(folder: &Path) -> i64 {
     let dirs = ["data1", "data2"].map(|dir| fs::read_dir(folder.join(dir).join("orders-0")));
     let paths = dirs
         .into_iter()

@@ -7,6 +7,7 @@ mod load;
 mod readme;
 mod replicas;
 mod scale;
+mod security;
 mod segments;
 
 use std::fs;
@@ -27,6 +28,7 @@ fn a_living_cluster_4_4_0() {
 fn live(version: &str) {
     let folder = work_folder(&format!("live-{version}"));
     let mut trio = Trio::start(version, &folder);
+    security::tls_scram_plain_and_certificates_let_in(&trio);
     replicas::followers_are_measured(&mut trio);
     forecast::cuts_are_foretold(&mut trio);
     segments::segments_are_judged_by_the_brokers(&mut trio);

@@ -2,7 +2,8 @@
 
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
-use std::path::PathBuf;
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Instant;
@@ -10,6 +11,8 @@ use std::time::Instant;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
+use super::load::end_of_files;
+use super::security::by_each_way;
 use crate::support::broker::PATIENCE;
 use crate::support::kafka::run;
 use crate::support::process::Process;
@@ -54,16 +57,12 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
         "\"fenced\":false,\"partitions\":2,\"partitions_not_in_sync\":1",
         PATIENCE,
     );
-    let (line, before, after) = held_back(trio);
-    let told = line["log_end_offset"].as_i64().unwrap();
-    assert!(
-        (before..=after).contains(&told),
-        "{before}..={after}: {line}"
-    );
-    assert_eq!(line["lag_records"], 15_000 - told, "{line}");
-    assert_eq!(line["in_sync"], false, "{line}");
-    let causes = line["causes"].to_string();
-    assert!(causes.contains("throttle of 1 B/s"), "{line}");
+    let (lines, files) = between_its_files_ends(trio);
+    for line in &lines {
+        assert_eq!(line["in_sync"], false, "{line}");
+        let causes = line["causes"].to_string();
+        assert!(causes.contains("throttle of 1 B/s"), "{line}");
+    }
 
     // This host's broker is the one of the configuration.
     let config = trio.broker(3).properties();
@@ -82,13 +81,10 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
     trio.admin.run(&format!(
         "set broker - follower.replication.throttled.rate {CATCH_UP_RATE}"
     ));
-    let (moving, before_it, after_it) = held_back(trio);
-    let while_it = moving["log_end_offset"].as_i64().unwrap();
-    assert!(
-        (before_it..=after_it).contains(&while_it),
-        "{before_it}..={after_it}: {moving}"
-    );
-    let estimates = estimates(&mut wait, &log);
+    let follower = trio.broker(3).folder().to_owned();
+    let estimates = std::thread::spawn(move || estimates(&follower, &log));
+    between_its_files_ends(trio);
+    let estimates = estimates.join().unwrap();
     assert_eq!(wait.wait(PATIENCE).code(), Some(0), "{}", wait.output());
     let caught_up = Told::read(&wait.output());
     assert_eq!(caught_up.replica(0, 3)["log_end_offset"], 15_000);
@@ -103,9 +99,10 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
     one_is_frozen(trio);
     one_answers_garbage(trio);
     eprintln!(
-        "{}: a held back follower said it ends at {told}; its files, by Kafka's own tool, ended at {before} before and at {after} after; \
-         one that catches up said {while_it}, its files {before_it} and {after_it}; end times once half was done: {estimates}",
-        trio.kafka.version
+        "{}: a held back follower said it ends at {:?} (plain, SCRAM, mTLS), its files by Kafka's own tool at {files:?}; \
+         end times once half was done: {estimates}",
+        trio.kafka.version,
+        lines.map(|line| line["log_end_offset"].to_string())
     );
 }
 
@@ -128,13 +125,14 @@ fn the_living_are_asked_for_the_dead(trio: &mut Trio) {
 const CATCH_UP_RATE: u64 = 350_000;
 
 /// What an end time may be off by: so many seconds, or this part of what is left.
-const OFF: (f64, f64) = (3.0, 0.3);
+const OFF: (f64, f64) = (2.0, 0.3);
 
-/// Follows a wait to its end; returns what was foretold once half was done, with what came true, in seconds.
-fn estimates(wait: &mut Process, log: &std::path::Path) -> String {
+/// Follows the `log` of a wait until the files of the `follower` have all; returns what was foretold once half was done,
+/// with what came true, in seconds.
+fn estimates(follower: &Path, log: &Path) -> String {
     let mut told: Vec<(Instant, u64, Option<u64>)> = Vec::new();
     let (begin, mut seen) = (Instant::now(), 0);
-    while !wait.has_ended() {
+    while end_of_files(follower) < 15_000 {
         assert!(begin.elapsed() < PATIENCE, "it does not catch up");
         let lines = crate::cluster::lines(log);
         let lines = lines
@@ -164,7 +162,7 @@ fn estimates(wait: &mut Process, log: &std::path::Path) -> String {
     #[expect(clippy::cast_precision_loss, reason = "seconds of a test")]
     let is_off = |(left, was): &&(u64, f64)| (*left as f64 - was).abs() > OFF.0.max(OFF.1 * was);
     let off = late.iter().filter(is_off).count();
-    assert!(off * 2 <= late.len(), "{off} of {late:?} are off: {told:?}");
+    assert!(off * 2 < late.len(), "{off} of {late:?} are off: {told:?}");
     let words = late
         .iter()
         .map(|(left, was)| format!("{left} s (was {was:.1})"));
@@ -250,12 +248,14 @@ fn all_in_sync(trio: &mut Trio) {
 
 fn one_is_frozen(trio: &mut Trio) {
     trio.signal(2, Signal::SIGSTOP);
-    let told = trio.krescue(&["replicas", "orders", "--json"]).exits(3);
-    let line = told.replica(0, 2);
-    assert!(line["log_end_offset"].is_null(), "{line}");
-    assert!(line["lag_records"].is_null(), "{line}");
-    assert!(!line["causes"].as_array().unwrap().is_empty(), "{line}");
-    assert_eq!(told.replica(0, 3)["lag_records"], 0);
+    for told in measured(trio) {
+        let told = told.exits(3);
+        let line = told.replica(0, 2);
+        assert!(line["log_end_offset"].is_null(), "{line}");
+        assert!(line["lag_records"].is_null(), "{line}");
+        assert!(!line["causes"].as_array().unwrap().is_empty(), "{line}");
+        assert_eq!(told.replica(0, 3)["lag_records"], 0);
+    }
     trio.signal(2, Signal::SIGCONT);
     let words = [
         "replicas",
@@ -322,11 +322,32 @@ fn one_answers_garbage(trio: &mut Trio) {
     trio.krescue(&words).exits(0);
 }
 
-/// Returns what is told of the throttled follower, and its end by its files before and after.
-fn held_back(trio: &mut Trio) -> (Value, i64, i64) {
+/// Fails unless the throttled follower's end and lag, by each way into the cluster, are those of its files; returns what was
+/// told, and where the files ended before and after.
+fn between_its_files_ends(trio: &mut Trio) -> ([Value; 3], RangeInclusive<i64>) {
     let before = end_on_disk(trio, "orders-0");
-    let line = trio.replica("orders", 0, 3);
-    (line, before, end_on_disk(trio, "orders-0"))
+    let lines = measured(trio).map(|told| told.replica(0, 3));
+    let files = before..=end_on_disk(trio, "orders-0");
+    for line in &lines {
+        let end = line["log_end_offset"].as_i64().unwrap();
+        assert!(files.contains(&end), "{files:?}: {line}");
+        assert_eq!(line["lag_records"], 15_000 - end, "{line}");
+    }
+    (lines, files)
+}
+
+/// Returns a look by each way into the cluster in which broker 3 has a lag: its first handshakes may take too long.
+fn measured(trio: &Trio) -> [Told; 3] {
+    let begin = Instant::now();
+    by_each_way(trio, &["replicas", "orders", "--json"]).map(|mut look| {
+        loop {
+            let told = Told::of(look.output().unwrap());
+            if told.exit != 1 && !told.replica(0, 3)["lag_records"].is_null() {
+                return told;
+            }
+            assert!(begin.elapsed() < PATIENCE, "{told:?}");
+        }
+    })
 }
 
 /// Returns the end of broker 3's log `name` by Kafka's `DumpLogSegments`.

@@ -12,6 +12,7 @@ use serde_json::Value;
 use super::admin::Admin;
 use super::broker::{Broker, Seat};
 use super::kafka::Kafka;
+use super::secured::Secured;
 
 /// A dead broker is found soon, and a follower that lags leaves the ISR soon; but none that lives on a loaded machine.
 const SETTINGS: [&str; 9] = [
@@ -33,6 +34,7 @@ pub(crate) struct Trio {
     pub(crate) kafka: Arc<Kafka>,
     pub(crate) brokers: Vec<Broker>,
     pub(crate) admin: Admin,
+    pub(crate) secured: Secured,
     home: std::path::PathBuf,
 }
 
@@ -49,11 +51,14 @@ impl Trio {
     /// Formats and starts three brokers in `folder`.
     pub(crate) fn start(version: &str, folder: &Path) -> Self {
         let kafka = Kafka::resolve(version);
+        let secured = Secured::new(&kafka, folder, 3);
         let brokers = Seat::of_cluster(3).into_iter().map(|seat| {
             let folder = folder.join(format!("node{}", seat.id));
             fs::create_dir_all(&folder).unwrap();
-            let broker = Broker::seated(Arc::clone(&kafka), &folder, seat, &SETTINGS);
-            broker.format(&[]);
+            let listeners = secured.settings(&seat);
+            let settings = [&SETTINGS[..], &[&listeners]].concat();
+            let broker = Broker::seated(Arc::clone(&kafka), &folder, seat, &settings);
+            broker.format(&Secured::users().each_ref().map(String::as_str));
             broker
         });
         let mut brokers: Vec<_> = brokers.collect();
@@ -67,6 +72,7 @@ impl Trio {
             kafka,
             brokers,
             admin,
+            secured,
             home,
         }
     }

@@ -1,0 +1,147 @@
+//! Three brokers that let nobody in without TLS, a login or a certificate.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Instant;
+
+use crate::support::broker::PATIENCE;
+use crate::support::secured::{PASSWORD, SCRAM};
+use crate::support::trio::{Told, Trio};
+
+/// Returns krescue with `words` for each way into the cluster: plain, by SCRAM over TLS, by a certificate.
+pub(super) fn by_each_way(trio: &Trio, words: &[&str]) -> [Command; 3] {
+    let secured = &trio.secured;
+    let scram = secured.login("SCRAM-SHA-512", SCRAM, PASSWORD);
+    let ways = [
+        (trio.brokers[0].seat.ports().0, String::new()),
+        (secured.sasl[0], scram),
+        (secured.mutual[0], secured.identity()),
+    ];
+    ways.map(|(port, config)| {
+        let file = secured.folder.join(format!("client-{port}.properties"));
+        fs::write(&file, config).unwrap();
+        let mut command = trio.command(&["--bootstrap", &address(port), "--command-config"]);
+        command.arg(file).args(words);
+        command
+    })
+}
+
+fn address(port: u16) -> String {
+    format!("127.0.0.1:{port}")
+}
+
+pub(super) fn tls_scram_plain_and_certificates_let_in(trio: &Trio) {
+    let (secured, folder) = (&trio.secured, &trio.secured.folder);
+    let [sasl, mutual] = [secured.sasl[0], secured.mutual[0]].map(address);
+    let ask = |address: &str, config: &str| asked(folder, address, config);
+    let plain = secured.login("PLAIN", "plain.PlainLoginModule", PASSWORD);
+    lets_in(|| ask(&sasl, &plain));
+    for (mechanism, module) in [
+        ("SCRAM-SHA-256", SCRAM),
+        ("SCRAM-SHA-512", SCRAM),
+        ("PLAIN", "plain.PlainLoginModule"),
+    ] {
+        let told = ask(&sasl, &secured.login(mechanism, module, PASSWORD)).exits(0);
+        assert_eq!(
+            told.lines[0]["brokers"],
+            serde_json::json!([1, 2, 3]),
+            "{mechanism}: {}",
+            told.out
+        );
+        let told = ask(&sasl, &secured.login(mechanism, module, "wrong")).exits(1);
+        assert!(told.err.contains(mechanism), "{}", told.err);
+        assert!(
+            !told.err.contains("wrong") && !told.out.contains("wrong"),
+            "{}{}",
+            told.err,
+            told.out
+        );
+    }
+    mirrors_own_keys(folder, &sasl, &secured.login("PLAIN", SCRAM, "wrong"));
+    let (tls, identity) = (secured.trust(), secured.identity());
+    lets_in(|| ask(&mutual, &identity));
+    ask(&mutual, &identity).exits(0);
+    // Without a certificate of ours, with another's trust, with the wrong security.
+    ask(&mutual, &format!("security.protocol=SSL\n{tls}")).exits(1);
+    let foreign = identity.replace("broker-certificate", "client-certificate");
+    let told = ask(&mutual, &foreign).exits(1);
+    assert!(told.err.contains("TLS with"), "{}", told.err);
+    ask(&mutual, "security.protocol=PLAINTEXT\n").exits(1);
+    let told = ask(
+        &trio.brokers[0].bootstrap(),
+        &secured.login("SCRAM-SHA-512", SCRAM, PASSWORD),
+    )
+    .exits(1);
+    assert!(told.err.contains("next: "), "{}", told.err);
+    // The certificate names the address, not the name: without the check of names both will do.
+    let named = format!("localhost:{}", secured.mutual[0]);
+    ask(&named, &identity).exits(1);
+    ask(
+        &named,
+        &format!("{identity}ssl.endpoint.identification.algorithm=\n"),
+    )
+    .exits(0);
+}
+
+/// Asks until it is let in: the first handshakes of a Java that has just begun may take longer than krescue waits.
+fn lets_in(ask: impl Fn() -> Told) {
+    let begin = Instant::now();
+    while ask().exit != 0 {
+        assert!(begin.elapsed() < PATIENCE, "the broker lets nobody in");
+    }
+}
+
+/// MirrorMaker 2's file gives the security: the general keys, better ones of the cluster, the flow's own best of all.
+fn mirrors_own_keys(folder: &Path, address: &str, general: &str) {
+    let file = folder.join("mm2.properties");
+    let right = format!(
+        "org.apache.kafka.common.security.scram.ScramLoginModule required username=\"anna\" password=\"{PASSWORD}\";"
+    );
+    let text = format!(
+        "clusters = here, there\nhere.bootstrap.servers = {address}\nthere.bootstrap.servers = {address}\n{general}\
+         here.sasl.mechanism = SCRAM-SHA-512\n"
+    );
+    let cluster = format!("here={address}");
+    let ask = |text: &str| {
+        fs::write(&file, text).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
+        command
+            .env("XDG_STATE_HOME", folder.join("state"))
+            .args(["mirror", "facts", "--cluster", &cluster, "--mm2"])
+            .arg(&file)
+            .stdin(Stdio::null());
+        Told::of(command.output().unwrap())
+    };
+    // The general login is a wrong one.
+    let told = ask(&text).exits(1);
+    assert!(told.err.contains("SCRAM-SHA-512"), "{}", told.err);
+    for key in [
+        "here.sasl.jaas.config",
+        "here->there.source.admin.sasl.jaas.config",
+    ] {
+        let told = ask(&format!("{text}{key} = {right}\n")).exits(0);
+        let here = &told.lines[0]["facts"]["clusters"]["here"];
+        assert_eq!(here["sources"][0]["live"], true, "{}", told.out);
+        assert!(!told.out.contains(PASSWORD), "{}", told.out);
+    }
+    // Another flow's login is not this cluster's.
+    ask(&format!(
+        "{text}there->here.source.admin.sasl.jaas.config = {right}\n"
+    ))
+    .exits(1);
+}
+
+/// Asks with a client's configuration.
+fn asked(folder: &Path, address: &str, config: &str) -> Told {
+    let file = folder.join("client.properties");
+    fs::write(&file, config).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
+    command
+        .env("XDG_STATE_HOME", folder.join("state"))
+        .args(["--bootstrap", address, "--command-config"])
+        .arg(&file)
+        .args(["replicas", "--json"])
+        .stdin(Stdio::null());
+    Told::of(command.output().unwrap())
+}
