@@ -13,7 +13,7 @@ use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{FindingCode, Severity};
 use crate::observe::{
-    heap_of, is_broker, max_map_count, mount_error, named_mounts, open_files_of, seconds_of,
+    Heap, heap_of, is_broker, max_map_count, mount_error, named_mounts, open_files_of, seconds_of,
     unit_setting,
 };
 use crate::plan::preflight::{
@@ -66,6 +66,10 @@ pub fn boot_facts_counted(
         || dirs.iter().any(is_v1);
     let root = Path::new("/");
     let unit = look.candidate.unit.as_deref();
+    let heap = match (unit, look.candidate.pid) {
+        (None, None) => Heap::of_session(),
+        (unit, pid) => heap_of(root, unit, pid),
+    };
     BootFacts {
         version: look.version.version,
         now: context.now,
@@ -79,7 +83,7 @@ pub fn boot_facts_counted(
         host: HostFacts {
             open_files: open_files(root, unit, look.candidate.pid),
             map_count: max_map_count(root),
-            heap: heap_of(root, unit, look.candidate.pid).map(|heap| Limit {
+            heap: heap.map(|heap| Limit {
                 value: heap.bytes,
                 source: heap.source,
             }),

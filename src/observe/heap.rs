@@ -14,6 +14,18 @@ pub struct Heap {
     pub source: String,
 }
 
+impl Heap {
+    /// Returns the heap of a broker that is started from this session, by hand or as a container's command; `None` where
+    /// `KAFKA_HEAP_OPTS` names none.
+    pub fn of_session() -> Option<Self> {
+        let options = std::env::var("KAFKA_HEAP_OPTS").ok()?;
+        Some(Self {
+            bytes: last_limit(options.split_whitespace())?,
+            source: "KAFKA_HEAP_OPTS of this session; the broker's own may differ".to_owned(),
+        })
+    }
+}
+
 /// What `kafka-server-start.sh` gives where nobody says otherwise.
 const OF_SCRIPT: u64 = 1 << 30;
 const SCRIPT: &str = "kafka-server-start.sh";

@@ -40,6 +40,7 @@ mod middle;
 mod mirroring;
 mod prefixes;
 mod preflight;
+mod preflight_cluster;
 mod preflight_host;
 mod preflight_metadata;
 mod relocating;

@@ -148,6 +148,8 @@ pub(crate) struct Bench {
     folder: PathBuf,
     broker: Broker,
     boots: u32,
+    /// The memory maps of the last broker that was killed.
+    pub(crate) maps: usize,
     /// The words before a broker's command line: a program that changes its rights or limits.
     pub(crate) under: Vec<&'static str>,
     pub(crate) proved: Vec<&'static str>,
@@ -170,6 +172,7 @@ impl Bench {
             folder,
             broker,
             boots: 0,
+            maps: 0,
             under: Vec::new(),
             proved: Vec::new(),
         };
@@ -289,6 +292,8 @@ impl Bench {
             for text in texts {
                 process.wait_for(text, PATIENCE);
             }
+            let maps = fs::read_to_string(format!("/proc/{}/maps", process.id()));
+            self.maps = maps.map_or(0, |maps| maps.lines().count());
             process.stop(Signal::SIGKILL);
         }
         process.output()

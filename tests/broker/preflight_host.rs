@@ -69,7 +69,7 @@ fn no_inodes_and_a_read_only_volume_are_named_4_4_0() {
         &bench.path("data2"),
     );
     bench.is_safe();
-    boots_whole(&mut bench);
+    boots_with_the_maps_foretold(&mut bench);
     // A boot would take the inodes of the snapshots and leftovers that it deletes.
     let frees_an_inode = |path: &str| {
         let endings = [".snapshot", ".deleted", ".cleaned", ".swap", ".tmp"];
@@ -84,6 +84,29 @@ fn no_inodes_and_a_read_only_volume_are_named_4_4_0() {
         .find(|name| fs::write(filler.join(name.to_string()), "").is_err())
         .unwrap();
     loses_a_segment(&mut bench, "inodes", &victim);
+}
+
+/// `vm.max_map_count` is the whole host's, so no test lowers it. A limit that krescue alone sees shows that the rule turns
+/// where a real boot's count of maps lies.
+fn boots_with_the_maps_foretold(bench: &mut Bench) {
+    boots_whole(bench);
+    reads_all(bench);
+    let limit = bench.path("max_map_count");
+    fs::write(&limit, "").unwrap();
+    mount(
+        &["--bind", limit.to_str().unwrap()],
+        Path::new("/proc/sys/vm/max_map_count"),
+    );
+    for (maps, is_fatal) in [(bench.maps * 4 / 5, true), (bench.maps * 2, false)] {
+        fs::write(&limit, maps.to_string()).unwrap();
+        let found = bench.found("map_count");
+        let exits = found.iter().any(|line| line["at_boot"] == "exits");
+        assert_eq!(
+            exits, is_fatal,
+            "a boot had {} maps: {found:#?}",
+            bench.maps
+        );
+    }
 }
 
 /// Lets the next boot read every segment of the second log dir.
