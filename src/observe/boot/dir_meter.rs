@@ -7,6 +7,7 @@ use crate::observe::server_log::{Boot, BootPhase, DoneLog};
 use super::log_bytes::{LogBytes, as_float};
 use super::pace::{BATCH_COST, Left, Pace, SMALL, Sample};
 use super::report::BootProgress;
+use super::sharing::DirShare;
 use super::threads::ThreadReads;
 
 /// What a broker reads for a byte of a segment, before anything is known of its batches.
@@ -281,6 +282,11 @@ impl DirMeter {
         self.lanes.len()
     }
 
+    /// Returns how it shares the processors; `None` while its end is not known.
+    pub(super) fn share(&self) -> Option<DirShare> {
+        self.pace.share(self.progress.left?, self.lanes.len())
+    }
+
     pub(super) fn is_busy(&self) -> bool {
         self.progress.bytes_done < self.progress.bytes_total
     }
@@ -289,7 +295,7 @@ impl DirMeter {
         &mut self,
         now_ms: Option<i64>,
         (all_cost, all_left): (f64, f64),
-        cpu: Option<u64>,
+        threads: Option<&[ThreadReads]>,
     ) {
         self.progress.bytes_done = self.bytes_done;
         let Some(at_ms) = now_ms else { return };
@@ -300,7 +306,8 @@ impl DirMeter {
             cost: work_cost,
             all_cost,
             logs: self.done_logs,
-            cpu_ms: cpu,
+            cpu_ms: threads.and_then(|all| all.iter().map(|thread| thread.cpu_ms).sum()),
+            waited_ms: threads.map_or(0, |all| all.iter().map(|thread| thread.waited_ms).sum()),
         });
         let costs = self
             .open()

@@ -11,6 +11,7 @@ use super::dir_meter::{DirMeter, THREADS_CAP};
 use super::log_bytes::LogBytes;
 use super::pace::Span;
 use super::report::{BootProgress, BootSource};
+use super::sharing::last_end_ms;
 use super::threads::ThreadReads;
 
 /// What the recovery threads had read before and after the log was read.
@@ -106,13 +107,23 @@ impl BootMeter {
             |cost: fn(&DirMeter) -> f64| self.dirs.iter().map(cost).sum::<f64>() * self.core_share;
         let (all_cost, all_left) = (warming(DirMeter::cost_done), warming(DirMeter::cost_left));
         for (index, dir) in self.dirs.iter_mut().enumerate() {
-            let cpu = threads.as_ref().and_then(|(reads, counts)| {
+            let own = threads.as_ref().and_then(|(reads, counts)| {
                 let first: usize = counts.iter().take(index).sum();
-                let own = reads.after.get(first..first + counts.get(index)?)?;
-                own.iter().map(|thread| thread.cpu_ms).sum()
+                reads.after.get(first..first + counts.get(index)?)
             });
             let has_begun = boot.phase >= BootPhase::Loading;
-            dir.take_pace(has_begun.then_some(now_ms), (all_cost, all_left), cpu);
+            dir.take_pace(has_begun.then_some(now_ms), (all_cost, all_left), own);
+        }
+        let shares: Option<Vec<_>> = self.dirs.iter().map(DirMeter::share).collect();
+        if let Some(end) = shares.as_deref().and_then(last_end_ms) {
+            for left in self
+                .dirs
+                .iter_mut()
+                .filter_map(|dir| dir.progress.left.as_mut())
+            {
+                left.likely_ms = left.likely_ms.min(end);
+                left.least_ms = left.least_ms.min(end);
+            }
         }
     }
 
@@ -314,7 +325,7 @@ mod tests {
                 .iter()
                 .map(|mb| ThreadReads {
                     bytes: mb * MB,
-                    cpu_ms: None,
+                    ..ThreadReads::default()
                 })
                 .collect();
             let reads = Reads {

@@ -12,6 +12,7 @@ mod meter;
 mod open_logs;
 mod pace;
 mod report;
+mod sharing;
 mod signs;
 mod signs_of_log;
 mod threads;

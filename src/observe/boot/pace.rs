@@ -12,6 +12,7 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 
 use super::log_bytes::as_float;
+use super::sharing::DirShare;
 
 /// The bytes whose reading takes as long as what is done once for a batch.
 pub(super) const BATCH_COST: f64 = 16_384.0;
@@ -57,6 +58,8 @@ pub(super) struct Sample {
     pub(super) logs: u64,
     /// Time that its threads had or wanted a processor, in ms; `None` where that cannot be seen.
     pub(super) cpu_ms: Option<u64>,
+    /// The part of that in which they waited, in ms.
+    pub(super) waited_ms: u64,
 }
 
 /// What a log dir has still to do.
@@ -190,6 +193,25 @@ impl Pace {
         speed.is_some_and(|speed| speed.bytes.is_finite() && speed.on_processor >= 1.0)
     }
 
+    /// Returns how `threads` shared the processors while `left` was measured; `None` before there are two samples.
+    pub(super) fn share(&self, left: Span, threads: usize) -> Option<DirShare> {
+        let (first, last) = (self.samples.front()?, self.samples.back()?);
+        let until = |sample: &Sample| as_float(sample.at_ms.abs_diff(first.at_ms));
+        let ended = match left.likely_ms {
+            0 => self
+                .samples
+                .iter()
+                .find(|sample| sample.bytes == last.bytes)?,
+            _ => last,
+        };
+        let waited = as_float(last.waited_ms.saturating_sub(first.waited_ms));
+        (last.at_ms > first.at_ms).then(|| DirShare {
+            left_ms: left.likely_ms.unsigned_abs(),
+            busy: until(ended) / until(last),
+            waited: waited / until(last) / as_float(threads.max(1) as u64),
+        })
+    }
+
     /// Returns the first sample at or after `at_ms`.
     fn since(&self, at_ms: i64) -> Option<&Sample> {
         self.samples.iter().find(|sample| sample.at_ms >= at_ms)
@@ -285,7 +307,7 @@ fn ahead(done: f64, left: f64) -> f64 {
     clippy::cast_possible_truncation,
     reason = "a time in ms; what does not fit is the largest there is"
 )]
-fn whole(ms: f64) -> i64 {
+pub(super) fn whole(ms: f64) -> i64 {
     ms.min(1e15) as i64
 }
 
@@ -306,6 +328,7 @@ mod tests {
                 all_cost: cost,
                 logs: 0,
                 cpu_ms: Some(whole(ms).unsigned_abs()),
+                waited_ms: 0,
             });
             cost += warm * MB * 0.1 / boost(cost);
             ms += 100.0;
@@ -350,6 +373,7 @@ mod tests {
                 all_cost: f64::from(step),
                 logs: u64::from(step) * 20,
                 cpu_ms: None,
+                waited_ms: 0,
             });
             pace.take_log(10);
         }

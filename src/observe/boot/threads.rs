@@ -76,6 +76,8 @@ pub struct ThreadReads {
     pub bytes: u64,
     /// Time that it had a processor or waited for one, in ms; `None` where that cannot be seen.
     pub cpu_ms: Option<u64>,
+    /// The part of that in which it waited, in ms.
+    pub waited_ms: u64,
 }
 
 /// When a thread began, in the system's ticks, and its id: together the order in which threads were started.
@@ -156,13 +158,15 @@ impl RecoveryThreads {
     fn take(&mut self, thread: &Path, id: u32) -> io::Result<()> {
         let text = fs::read_to_string(thread.join("io"))?;
         let stat = fs::read_to_string(thread.join("stat"))?;
-        let wanted = fs::read_to_string(thread.join("schedstat")).ok();
+        let times = fs::read_to_string(thread.join("schedstat")).ok();
+        let times = times.and_then(|text| ran_and_waited_ms(&text));
         let Some((_, started)) = state_and_start(&stat) else {
             return Ok(());
         };
         let reads = ThreadReads {
             bytes: read_bytes(&text).unwrap_or(0),
-            cpu_ms: wanted.and_then(|text| wanted_ms(&text)),
+            cpu_ms: times.map(|(ran, waited)| ran + waited),
+            waited_ms: times.map_or(0, |(_, waited)| waited),
         };
         let seen = self.seen.entry((started, id)).or_default();
         seen.now = reads;
@@ -207,16 +211,11 @@ fn read_bytes(text: &str) -> Option<u64> {
     line.trim().parse().ok()
 }
 
-/// Returns the time that a thread ran or was ready to, by its `schedstat`: both in ns, then the number of its turns.
-fn wanted_ms(text: &str) -> Option<u64> {
+/// Returns how long a thread ran and how long it was ready to, by its `schedstat`: both in ns, then the number of its turns.
+fn ran_and_waited_ms(text: &str) -> Option<(u64, u64)> {
     let mut fields = text.split_whitespace();
-    let (ran, waited) = (fields.next()?, fields.next()?);
-    Some(
-        (ran.parse::<u64>()
-            .ok()?
-            .saturating_add(waited.parse().ok()?))
-            / 1_000_000,
-    )
+    let mut ms = || Some(fields.next()?.parse::<u64>().ok()? / 1_000_000);
+    Some((ms()?, ms()?))
 }
 
 /// Returns the file that the broker of process `pid` logs to: its open `server.log`, else its standard output where
