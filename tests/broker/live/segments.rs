@@ -1,8 +1,11 @@
 //! Segments judged by what the brokers say, beside what Kafka's own clients say and what the next pass does.
 
+use std::time::Instant;
+
 use serde_json::Value;
 
 use super::acts::becomes;
+use crate::support::broker::PATIENCE;
 use crate::support::trio::{Told, Trio};
 
 /// High watermark, log start and settings are the brokers' own, and the verdicts are what the next pass does.
@@ -49,7 +52,15 @@ pub(super) fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
     let config = config.to_str().unwrap();
     let words = ["--config", config, "--bootstrap", "127.0.0.1:1"];
     let words = [&words[..], &["segments", "told-0", "--json"]].concat();
-    let deaf = Told::of(trio.command(&words).output().unwrap()).exits(3);
+    // The topic may be younger than the broker's last checkpoint.
+    let begin = Instant::now();
+    let deaf = loop {
+        let deaf = Told::of(trio.command(&words).output().unwrap()).exits(3);
+        if !log(&deaf)["high_watermark"].is_null() {
+            break deaf;
+        }
+        assert!(begin.elapsed() < PATIENCE, "{}", deaf.out);
+    };
     assert!(deaf.out.contains("cluster_not_asked"), "{}", deaf.out);
     let told = log(&deaf);
     assert_eq!(told["high_watermark_source"], "checkpoint", "{told}");
