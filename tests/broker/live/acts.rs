@@ -13,6 +13,8 @@ use crate::support::trio::{Told, Trio};
 
 /// Retention is shortened, segments go, the old value comes back; records are deleted; writers are capped; a replica moves.
 pub(super) fn acts_are_what_kafka_says(trio: &mut Trio) {
+    // Made first: a broker that has fetched records of the next topic knows this one.
+    trio.admin.run("create keyed 1,2,3 cleanup.policy=compact");
     trio.admin.run("create clicks 1,2,3 retention.ms=86400000");
     trio.admin.run("produce clicks 0 5000 1000");
     retention_is_shortened_and_put_back(trio);
@@ -112,7 +114,6 @@ fn retention_is_shortened_and_put_back(trio: &mut Trio) {
         .krescue(&["retention", "clicks", "--set", "retention.ms=1", "--json"])
         .exits(3);
     assert_eq!(nonsense.lines[0]["class"], "C");
-    trio.admin.run("create keyed 1,2,3 cleanup.policy=compact");
     let keyed = ["retention", "keyed", "--set", "retention.ms=1h", "--json"];
     let plan = &trio.krescue(&keyed).exits(3).lines[0];
     assert_eq!(plan["class"], "A", "{plan}");
