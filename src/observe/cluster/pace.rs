@@ -156,6 +156,13 @@ impl Pace {
             .zip(began.iter().skip(1))
             .map(|(one, next)| next - one)
             .collect();
+        // No period is shorter than a burst: such a gap is from before a change of the quota.
+        let longest = self
+            .bursts
+            .iter()
+            .map(|burst| burst.to.0 - burst.from.0)
+            .max()?;
+        gaps.retain(|gap| *gap > longest);
         gaps.sort_unstable();
         let middle = *gaps.get(gaps.len().checked_sub(1)? / 2)?;
         gaps.retain(|gap| (middle / 2..=middle * 2).contains(gap));
@@ -292,6 +299,20 @@ mod tests {
         assert_eq!(seconds(pace.ends_in(900, 50.0, at)), Some(19));
         // One that stays away for long tells nothing more.
         assert_eq!(pace.ends_in(900, 50.0, Timestamp(60_000)), None);
+    }
+
+    /// As a follower of 3.9.1 did: a last fetch under the old quota, then 352 records a second for ten seconds of eleven.
+    #[test]
+    fn a_gap_from_before_the_quota_was_raised_is_no_period() {
+        let (mut pace, mut had) = (Pace::default(), 64);
+        pace.note(Timestamp(-2000), 0);
+        pace.note(Timestamp(-1000), had);
+        for second in 0..=17 {
+            had += if second % 11 == 0 { 0 } else { 352 };
+            pace.note(Timestamp(second * 1000), had);
+        }
+        let told = seconds(pace.ends_in(5536, 0.0, Timestamp(17_000))).unwrap();
+        assert!((16..=20).contains(&told), "{told} s for 18");
     }
 
     #[test]
