@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::MetadataRequest;
@@ -60,6 +60,8 @@ pub struct Client {
 struct Known {
     brokers: BTreeMap<i32, Address>,
     controller: Option<i32>,
+    /// Who answered last when any broker would do.
+    answered: Option<Address>,
 }
 
 /// A connection's owner: a broker, or an address of the bootstrap list.
@@ -109,7 +111,7 @@ impl Client {
 
     /// Takes what metadata say of the brokers.
     pub(super) fn learn(&self, brokers: &[BrokerNode], controller: Option<i32>) {
-        let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known();
         known.brokers = brokers
             .iter()
             .map(|broker| (broker.id, broker.address.clone()))
@@ -119,8 +121,7 @@ impl Client {
 
     /// Returns the brokers that the last metadata named.
     pub fn brokers(&self) -> Vec<i32> {
-        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        known.brokers.keys().copied().collect()
+        self.known().brokers.keys().copied().collect()
     }
 
     /// Asks once; `build` makes the request for the version that both sides speak.
@@ -139,10 +140,7 @@ impl Client {
                 self.ask_at(Key::Broker(id), &address, &build).await
             }
             Whom::Controller => {
-                let controller = {
-                    let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-                    known.controller
-                };
+                let controller = self.known().controller;
                 match controller.and_then(|id| Some((id, self.address(id)?))) {
                     Some((id, address)) => self.ask_at(Key::Broker(id), &address, &build).await,
                     None => self.ask_any(&build).await,
@@ -206,9 +204,12 @@ impl Client {
         Ok(connection.versions().clone())
     }
 
+    fn known(&self) -> MutexGuard<'_, Known> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn address(&self, id: i32) -> Option<Address> {
-        let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        known.brokers.get(&id).cloned()
+        self.known().brokers.get(&id).cloned()
     }
 
     fn node(&self, key: Key) -> Arc<AsyncMutex<Node>> {
@@ -216,24 +217,36 @@ impl Client {
         Arc::clone(nodes.entry(key).or_default())
     }
 
-    /// Asks the brokers that are known, then those of the bootstrap list, until one answers.
+    /// Returns the brokers that are known, then those of the bootstrap list. Who answered last comes before all: one that is
+    /// frozen would cost its time-out at each question.
+    fn in_order_of_asking(&self) -> Vec<(Key, Address)> {
+        let known = self.known();
+        let brokers = known.brokers.iter();
+        let brokers = brokers.map(|(id, address)| (Key::Broker(*id), address.clone()));
+        let bootstrap = self.config.bootstrap.iter();
+        let bootstrap = bootstrap.map(|address| (Key::Bootstrap(address.clone()), address.clone()));
+        let mut all: Vec<_> = brokers.chain(bootstrap).collect();
+        if let Some(at) = all
+            .iter()
+            .position(|(_, address)| Some(address) == known.answered.as_ref())
+        {
+            all.swap(0, at);
+        }
+        all
+    }
+
+    /// Asks one broker after the other until one answers.
     async fn ask_any<A: Api>(
         &self,
         build: &impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
-        let brokers: Vec<_> = {
-            let known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
-            let brokers = known.brokers.iter();
-            brokers
-                .map(|(id, address)| (Key::Broker(*id), address.clone()))
-                .collect()
-        };
-        let bootstrap = self.config.bootstrap.iter();
-        let bootstrap = bootstrap.map(|address| (Key::Bootstrap(address.clone()), address.clone()));
         let mut tried = Vec::new();
-        for (key, address) in brokers.into_iter().chain(bootstrap) {
+        for (key, address) in self.in_order_of_asking() {
             match self.ask_at(key, &address, build).await {
-                Ok(answer) => return Ok(answer),
+                Ok(answer) => {
+                    self.known().answered = Some(address);
+                    return Ok(answer);
+                }
                 // Another broker would say the same.
                 Err(error @ (ClientError::Config { .. } | ClientError::Login { .. })) => {
                     return Err(error);

@@ -45,6 +45,14 @@ fn a_frozen_broker_does_not_hide_what_the_living_one_has() {
 }
 
 #[test]
+fn a_frozen_broker_is_waited_for_once_where_any_would_do() {
+    let cluster = Scripted::start();
+    cluster.script().frozen = Some(2);
+    cluster.run("move t-0 --to /d2 --broker 3").exits(3);
+    assert_eq!(cluster.script().unanswered, 1);
+}
+
+#[test]
 fn only_replicas_that_exist_and_are_in_sync_end_a_wait_well() {
     let cluster = Scripted::start();
     let wait = |words| cluster.run(&format!("replicas {words} --wait-in-sync 1s"));

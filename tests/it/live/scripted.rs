@@ -50,6 +50,8 @@ pub(super) struct Script {
     pub(super) ends: [i64; 2],
     /// The broker that accepts connections and answers nothing.
     pub(super) frozen: Option<i32>,
+    /// The requests that it got.
+    pub(super) unanswered: u32,
     /// Returns the error code for each request that changes something.
     pub(super) on_change: Box<dyn FnMut() -> i16 + Send>,
     /// The brokers that were asked to change something, in order.
@@ -81,6 +83,7 @@ impl Scripted {
             isr: vec![2, 3],
             ends: [5000; 2],
             frozen: None,
+            unanswered: 0,
             on_change: Box::new(|| 0),
             changes: Vec::new(),
             moving: Vec::new(),
@@ -171,6 +174,7 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
         stream.read_exact(&mut request)?;
         let mut script = script.lock().unwrap();
         if script.frozen == Some(id) {
+            script.unanswered += 1;
             continue;
         }
         let correlation = &request[4..8];
