@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::watch;
@@ -11,16 +11,18 @@ use crate::app::Event;
 use crate::app::state::ClusterFacts;
 use crate::cli::target::Candidate;
 use crate::cli::{CliError, Context, LiveClient, forecast_truncations, live_client, runtime};
-use crate::observe::cluster::{BrokerVolume, Configs, ReplicaMeter, look_at_cluster, read_configs};
+use crate::observe::cluster::{
+    BrokerVolume, CATCH_UP_PAUSE, Configs, ReplicaMeter, ReplicaRow, look_at_cluster, read_configs,
+};
 
 use super::look::{News, now};
 
 /// How long from the end of one look to the next.
 const PAUSE: Duration = Duration::from_secs(3);
-/// Looks after which settings are asked for anew.
-const CONFIGS_EVERY: u64 = 20;
+/// After how long settings are asked for anew.
+const CONFIGS_EVERY: Duration = Duration::from_mins(1);
 /// The same while replicas are not in sync: a throttle may hold them back.
-const CONFIGS_EVERY_LAGGING: u64 = 4;
+const CONFIGS_EVERY_LAGGING: Duration = Duration::from_secs(12);
 
 /// What the asking thread is told: whether somebody looks, and how often a look was asked for at once.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -49,7 +51,7 @@ impl ClusterWatch {
             live: None,
             meter: ReplicaMeter::new(),
             configs: Configs::default(),
-            configs_age: CONFIGS_EVERY,
+            configs_asked: None,
         };
         let news = news.clone();
         std::thread::spawn(move || ask(asker, &news, wishes));
@@ -81,16 +83,27 @@ fn ask(mut asker: Asker, news: &UnboundedSender<News>, mut wishes: watch::Receiv
         // The screen has gone once either end of a channel has.
         while wishes.wait_for(|wish| wish.looks).await.is_ok() {
             wishes.mark_unchanged();
-            let told = match asker.look().await {
-                Ok(facts) => News::Event(Event::Cluster(Box::new(facts))),
-                Err(cause) => lost(cause),
+            let (pause, told) = match asker.look().await {
+                Ok(facts) => (
+                    pause_after(&facts.rows),
+                    News::Event(Event::Cluster(Box::new(facts))),
+                ),
+                Err(cause) => (PAUSE, lost(cause)),
             };
             if news.send(told).is_err() {
                 return;
             }
-            let _ = tokio::time::timeout(PAUSE, wishes.changed()).await;
+            let _ = tokio::time::timeout(pause, wishes.changed()).await;
         }
     });
+}
+
+fn pause_after(rows: &[ReplicaRow]) -> Duration {
+    if rows.iter().any(ReplicaRow::catches_up) {
+        CATCH_UP_PAUSE
+    } else {
+        PAUSE
+    }
 }
 
 /// The quorum is no reason to be late: without a controller a broker holds back its answer.
@@ -103,8 +116,7 @@ struct Asker {
     live: Option<LiveClient>,
     meter: ReplicaMeter,
     configs: Configs,
-    /// Looks since settings were asked for.
-    configs_age: u64,
+    configs_asked: Option<Instant>,
 }
 
 impl Asker {
@@ -122,14 +134,13 @@ impl Asker {
         let mut sample = looked.map_err(|error| error.in_one_line())?;
         let mut partitions = sample.metadata.partitions.values();
         let is_whole = partitions.all(|known| known.isr.len() >= known.replicas.len());
-        self.configs_age += 1;
         let every = if is_whole {
             CONFIGS_EVERY
         } else {
             CONFIGS_EVERY_LAGGING
         };
-        if self.configs_age > every {
-            self.configs_age = 0;
+        if self.configs_asked.is_none_or(|at| at.elapsed() >= every) {
+            self.configs_asked = Some(Instant::now());
             if let Ok(configs) = read_configs(&live.client, &sample.metadata, sample.at).await {
                 sample.configs = configs.clone();
                 self.configs = configs;

@@ -510,7 +510,7 @@ mod tests {
             (first.lag_records, first.lag_bytes),
             (Some(900), Some(90_000))
         );
-        assert!(first.lag_bytes_exact);
+        assert!(first.lag_bytes_exact && first.catches_up());
         assert_eq!(first.in_sync_in, InSyncIn::Unknown, "one look has no rate");
         let second = follower(&mut meter, &look(10, 1100, 400, &[1]));
         // 30 a second taken, 10 appended, 700 behind.
@@ -575,6 +575,7 @@ mod tests {
         let failure = "it did not answer".to_owned();
         sample.brokers.get_mut(&2).unwrap().failure = Some(failure.clone());
         let row = follower(&mut ReplicaMeter::new(), &sample);
+        assert!(!row.catches_up());
         assert_eq!(
             (row.log_end, row.lag_records, row.lag_bytes),
             (None, None, None)

@@ -12,6 +12,7 @@ mod volumes;
 pub use crate::client::{Quorum, QuorumReplica};
 pub use configs::read_configs;
 pub use meter::{MoveMeter, ReplicaMeter};
+pub use pace::CATCH_UP_PAUSE;
 pub use poll::{LOOK_LIMIT, look_at_cluster};
 pub use row::{Cause, InSyncIn, ReplicaRow};
 pub use sample::{BrokerSample, ClusterSample, Configs, ReplicaSample, Throttle};

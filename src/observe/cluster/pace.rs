@@ -11,10 +11,13 @@
 //! ```
 
 use std::collections::VecDeque;
+use std::time::Duration;
 
 use super::row::InSyncIn;
 use crate::terms::Timestamp;
 
+/// How long from one look at a follower that catches up to the next: one window of its quota, or bursts run into each other.
+pub const CATCH_UP_PAUSE: Duration = Duration::from_secs(1);
 /// Bursts that are remembered.
 const REMEMBERED: usize = 6;
 /// Of these the newest tell how much one brings.
@@ -43,6 +46,10 @@ impl Burst {
     /// Returns when it began: in the middle of the two looks that it began between, in ms.
     fn began(&self) -> i64 {
         i64::midpoint(self.before.0, self.from.0)
+    }
+
+    fn lasted_ms(&self) -> i64 {
+        self.to.0 - self.from.0
     }
 }
 
@@ -127,7 +134,7 @@ impl Pace {
             .iter()
             .rev()
             .take(MEASURED)
-            .map(|burst| burst.to.0 - burst.from.0);
+            .map(Burst::lasted_ms);
         let lasts = lasting.max().filter(|_| are_apart).unwrap_or(0) as f64;
         let takes = |amount: f64| (lasts * amount / brings) as i64;
         let left = left as f64;
@@ -157,11 +164,7 @@ impl Pace {
             .map(|(one, next)| next - one)
             .collect();
         // No period is shorter than a burst: such a gap is from before a change of the quota.
-        let longest = self
-            .bursts
-            .iter()
-            .map(|burst| burst.to.0 - burst.from.0)
-            .max()?;
+        let longest = self.bursts.iter().map(Burst::lasted_ms).max()?;
         gaps.retain(|gap| *gap > longest);
         gaps.sort_unstable();
         let middle = *gaps.get(gaps.len().checked_sub(1)? / 2)?;
@@ -240,7 +243,7 @@ mod tests {
 
     #[test]
     fn a_throttled_follower_s_end_is_told_within_30_percent_once_half_is_done() {
-        // As often as the command looks; and as the pane does, which sees where a burst begins to 3 s.
+        // As often as command and pane look; and where a look takes so long that a burst's begin is known to 3 s.
         for (every, least) in [(1, 0), (3, 6_000)] {
             let told = told(every);
             assert!(told.len() > 5);

@@ -151,6 +151,11 @@ impl ReplicaRow {
         self.isr.contains(&self.broker)
     }
 
+    /// Says whether it is outside the ISR and was measured to be behind: one that is dead or silent is not.
+    pub fn catches_up(&self) -> bool {
+        !self.is_in_sync() && self.lag_records.is_some_and(|lag| lag > 0)
+    }
+
     /// Says whether it may be elected beside the ISR.
     pub fn is_eligible(&self) -> bool {
         self.eligible

@@ -10,10 +10,8 @@ use crate::cli::args::ReplicasArgs;
 use crate::cli::live::Live;
 use crate::cli::report::{CatchUpLine, JsonReport, Line};
 use crate::cli::{CliError, Context, Exit};
-use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::cluster::{CATCH_UP_PAUSE, InSyncIn, ReplicaRow};
 
-/// How long from one look to the next.
-const PAUSE: Duration = Duration::from_secs(1);
 /// How long from one line to the next, for people.
 const LINE: Duration = Duration::from_secs(10);
 /// The same for programs.
@@ -37,7 +35,7 @@ pub(super) fn wait_in_sync(
     live.run(async {
         loop {
             let seen = looker.look().await;
-            let over = begin.elapsed() + PAUSE >= limit;
+            let over = begin.elapsed() + CATCH_UP_PAUSE >= limit;
             let error = match seen {
                 Ok(seen) => {
                     check_named(&seen, args, Some(broker))?;
@@ -57,7 +55,7 @@ pub(super) fn wait_in_sync(
             if let Some(error) = error.filter(|error| over || !may_pass(error)) {
                 return Err(CliError::from(error));
             }
-            tokio::time::sleep(PAUSE).await;
+            tokio::time::sleep(CATCH_UP_PAUSE).await;
         }
     })
 }
