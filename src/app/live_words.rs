@@ -112,10 +112,16 @@ fn mirror_lines(mirrors: &LiveMirrors) -> Vec<String> {
     lines
 }
 
-/// Returns what a class means for a living cluster.
-pub fn class_words(class: Class) -> &'static str {
-    match class {
+/// Returns what the class of a plan means.
+pub fn class_words(plan: &LivePlan) -> &'static str {
+    match plan.class() {
         Class::A => "class A: nothing is lost",
+        Class::B if matches!(plan.act, LiveAct::ProducerQuota { .. }) => {
+            "class B: a default of the whole cluster"
+        }
+        Class::B if matches!(plan.act, LiveAct::GroupPositions(_)) => {
+            "class B: positions are overwritten"
+        }
         Class::B => "class B: what the brokers delete then",
         Class::C => "class C: good data is lost",
     }

@@ -167,6 +167,12 @@ impl LivePlan {
             LiveAct::DeleteRecords { .. } if self.loss.records == Some(0) => Class::A,
             LiveAct::DeleteRecords { .. } => Class::C,
             LiveAct::GroupPositions(positions) if positions.overwrites() => Class::B,
+            // A default of the whole cluster holds back writers that nobody thought of.
+            LiveAct::ProducerQuota {
+                client_id: None,
+                bytes_per_s: Some(_),
+                ..
+            } if self.restores.is_none() => Class::B,
             LiveAct::MoveReplica { .. }
             | LiveAct::ProducerQuota { .. }
             | LiveAct::Cordon { .. }
@@ -500,6 +506,25 @@ mod tests {
         plan.made_anew = false;
         plan.topic_id = Some("AAAAAAAAAAAAAAAAAAAAAQ".to_owned());
         assert_ne!(plan.hash(), hash, "another topic, another plan");
+    }
+
+    #[test]
+    fn a_cap_on_all_clients_needs_its_own_word() {
+        let quota = |client: Option<&str>, bytes_per_s| LivePlan {
+            act: LiveAct::ProducerQuota {
+                client_id: client.map(str::to_owned),
+                bytes_per_s,
+                before: None,
+            },
+            ..configs("", None, None, 0)
+        };
+        let all = quota(None, Some(1));
+        assert_eq!(
+            (all.class(), all.object().as_str()),
+            (Class::B, "all clients")
+        );
+        assert_eq!(quota(Some("loud"), Some(1)).class(), Class::A);
+        assert_eq!(quota(None, None).class(), Class::A);
     }
 
     #[test]

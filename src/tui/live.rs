@@ -20,7 +20,7 @@ pub(super) fn plan(dialog: &LiveDialog, state: &State, theme: &Theme) -> ListBox
         "{} · cluster {cluster} · PLAN {} · {}",
         state.setup.host,
         short_hash(&dialog.hash),
-        class_words(class)
+        class_words(&dialog.plan)
     );
     let lines = match &dialog.outcome {
         Some(Ok(done)) => outcome(dialog, done, state, theme),
