@@ -6,10 +6,12 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use super::security::all_let_in;
 use crate::support::broker::PATIENCE;
 use crate::support::process::Process;
+use crate::support::secured::PASSWORD;
 use crate::support::source::now_ms;
-use crate::support::trio::{Told, Trio};
+use crate::support::trio::{Told, Trio, WAYS, Way};
 
 /// Retention is shortened, segments go, the old value comes back; records are deleted; writers are capped; a replica moves.
 pub(super) fn acts_are_what_kafka_says(trio: &mut Trio) {
@@ -17,15 +19,29 @@ pub(super) fn acts_are_what_kafka_says(trio: &mut Trio) {
     trio.admin.run("create keyed 1,2,3 cleanup.policy=compact");
     trio.admin.run("create clicks 1,2,3 retention.ms=86400000");
     trio.admin.run("produce clicks 0 5000 1000");
-    retention_is_shortened_and_put_back(trio);
-    records_are_deleted(trio);
-    records_are_deleted_by_size_and_by_time(trio);
-    a_log_dir_is_cordoned(trio);
-    writers_are_capped(trio);
-    a_replica_moves(trio);
-    a_followed_move_is_cancelled(trio);
-    a_topic_that_was_made_anew_is_another(trio);
+    all_let_in(trio);
+    let acts = [
+        retention_is_shortened_and_put_back,
+        records_are_deleted,
+        records_are_deleted_by_size_and_by_time,
+        a_log_dir_is_cordoned,
+        writers_are_capped,
+        a_replica_moves,
+        a_followed_move_is_cancelled,
+        a_topic_that_was_made_anew_is_another,
+    ];
+    // Each act takes the next way into the cluster, and another one than with the other release.
+    let ways = WAYS
+        .into_iter()
+        .cycle()
+        .skip(1 + usize::from(trio.kafka.is_4()));
+    for (act, way) in acts.into_iter().zip(ways) {
+        trio.way = way;
+        act(trio);
+    }
+    trio.way = Way::Plain;
     let audit = trio.krescue(&["audit", "--json"]).exits(0);
+    assert!(!audit.out.contains(PASSWORD), "{}", audit.out);
     let acts = audit.lines.iter().filter(|line| line["act"] == "live");
     let (begun, ended): (Vec<_>, Vec<_>) = acts.partition(|line| line["outcome"] == "begun");
     let cordons = if trio.kafka.is_4() { 2 } else { 0 };
@@ -374,7 +390,7 @@ fn a_followed_move_is_cancelled(trio: &mut Trio) {
     let folder = trio.broker(3).folder().to_owned();
     let mut dirs = ["data1", "data2"].iter().map(|dir| folder.join(dir));
     let to = dirs.find(|dir| !dir.join("orders-0").exists()).unwrap();
-    let mut command = trio.command(&["--bootstrap", &trio.bootstrap(), "move", "orders-0"]);
+    let mut command = trio.command_by(trio.way, &["move", "orders-0"]);
     command.args(["--broker", "3", "--apply", "--yes-to-all", "--json", "--to"]);
     let mut follows = Process::spawn(command.arg(to), &folder.join("move"));
     follows.wait_for("moving_left", PATIENCE);

@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::Signal;
 
 use super::replicas::end_on_disk;
+use super::security::all_let_in;
 use crate::support::broker::PATIENCE;
-use crate::support::trio::{Told, Trio};
+use crate::support::trio::{Told, Trio, WAYS};
 
 const TOPIC: &str = "forked";
 
@@ -16,6 +17,7 @@ pub(super) fn cuts_are_foretold(trio: &mut Trio) {
     trio.admin
         .run(&format!("create {TOPIC} 3,1,2 min.insync.replicas=1"));
     trio.admin.run(&format!("produce {TOPIC} 0 1000 1000"));
+    all_let_in(trio);
     let first = fork(trio, 500);
     // Its preferred leader is broker 3: it leads again, in an epoch of its own.
     let begin = Instant::now();
@@ -51,10 +53,15 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
     let config = trio.broker(3).properties();
     let words = ["--config", config.to_str().unwrap(), "replicas", "--json"];
     // No cluster is named, and this host's own listener is closed.
-    let told = Told::of(trio.command(&words).output().unwrap()).exits(3);
+    let [told, secured @ ..] =
+        WAYS.map(|way| Told::of(trio.secured_command(way, &words).output().unwrap()).exits(3));
     let line = told.of_topic(TOPIC, 0, 3);
     let to = line["will_cut_to_offset"].as_i64().unwrap();
     let cut = line["will_cut_records"].as_i64().unwrap();
+    for told in secured {
+        let line = told.of_topic(TOPIC, 0, 3);
+        assert_eq!(line["will_cut_to_offset"], to, "{line}");
+    }
     assert_eq!(cut, end - to, "{line}");
     assert!(cut >= i64::from(records), "{line}");
     assert_eq!(line["will_cut_cause"], "diverged", "{line}");

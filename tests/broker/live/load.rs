@@ -5,9 +5,8 @@ use std::path::Path;
 use std::thread;
 use std::time::Instant;
 
-use super::security::by_each_way;
 use crate::support::broker::PATIENCE;
-use crate::support::trio::{Told, Trio};
+use crate::support::trio::{Told, Trio, WAYS};
 
 /// Looks that are compared, two by each way into the cluster, each of them while the log grew.
 const LOOKS: usize = 6;
@@ -16,7 +15,7 @@ const IN_FLIGHT: i64 = 65;
 
 pub(super) fn lag_is_the_difference_of_the_files_ends(trio: &mut Trio) {
     let folders = [1, 2, 3].map(|id| trio.broker(id).folder().to_owned());
-    let mut looks = by_each_way(trio, &["replicas", "orders", "--json"]);
+    let mut looks = WAYS.map(|way| trio.command_by(way, &["replicas", "orders", "--json"]));
     let looker = thread::spawn(move || {
         let ends = || folders.each_ref().map(|folder| end_of_files(folder));
         let (begin, mut compared) = (Instant::now(), 0);

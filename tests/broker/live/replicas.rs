@@ -12,11 +12,11 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 
 use super::load::end_of_files;
-use super::security::by_each_way;
+use super::security::all_let_in;
 use crate::support::broker::PATIENCE;
 use crate::support::kafka::run;
 use crate::support::process::Process;
-use crate::support::trio::{Told, Trio};
+use crate::support::trio::{Told, Trio, WAYS};
 
 /// A follower in sync, dead, held back by a throttle, caught up; another one frozen.
 pub(super) fn followers_are_measured(trio: &mut Trio) {
@@ -57,6 +57,7 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
         "\"fenced\":false,\"partitions\":2,\"partitions_not_in_sync\":1",
         PATIENCE,
     );
+    all_let_in(trio);
     let (lines, files) = between_its_files_ends(trio);
     for line in &lines {
         assert_eq!(line["in_sync"], false, "{line}");
@@ -336,18 +337,13 @@ fn between_its_files_ends(trio: &mut Trio) -> ([Value; 3], RangeInclusive<i64>) 
     (lines, files)
 }
 
-/// Returns a look by each way into the cluster in which broker 3 has a lag: its first handshakes may take too long.
+/// Returns one look by each way into the cluster, all at once.
 fn measured(trio: &Trio) -> [Told; 3] {
-    let begin = Instant::now();
-    by_each_way(trio, &["replicas", "orders", "--json"]).map(|mut look| {
-        loop {
-            let told = Told::of(look.output().unwrap());
-            if told.exit != 1 && !told.replica(0, 3)["lag_records"].is_null() {
-                return told;
-            }
-            assert!(begin.elapsed() < PATIENCE, "{told:?}");
-        }
-    })
+    let looks = WAYS.map(|way| {
+        let mut look = trio.command_by(way, &["replicas", "orders", "--json"]);
+        std::thread::spawn(move || Told::of(look.output().unwrap()))
+    });
+    looks.map(|look| look.join().unwrap())
 }
 
 /// Returns the end of broker 3's log `name` by Kafka's `DumpLogSegments`.

@@ -7,24 +7,29 @@ use std::time::Instant;
 
 use crate::support::broker::PATIENCE;
 use crate::support::secured::{PASSWORD, SCRAM};
-use crate::support::trio::{Told, Trio};
+use crate::support::trio::{Told, Trio, WAYS};
 
-/// Returns krescue with `words` for each way into the cluster: plain, by SCRAM over TLS, by a certificate.
-pub(super) fn by_each_way(trio: &Trio, words: &[&str]) -> [Command; 3] {
-    let secured = &trio.secured;
-    let scram = secured.login("SCRAM-SHA-512", SCRAM, PASSWORD);
-    let ways = [
-        (trio.brokers[0].seat.ports().0, String::new()),
-        (secured.sasl[0], scram),
-        (secured.mutual[0], secured.identity()),
-    ];
-    ways.map(|(port, config)| {
-        let file = secured.folder.join(format!("client-{port}.properties"));
-        fs::write(&file, config).unwrap();
-        let mut command = trio.command(&["--bootstrap", &address(port), "--command-config"]);
-        command.arg(file).args(words);
-        command
-    })
+/// Asks until each broker answers by each way: the first handshakes of a Java that has just begun may take longer than
+/// krescue waits.
+pub(super) fn all_let_in(trio: &Trio) {
+    let begin = Instant::now();
+    for way in WAYS {
+        loop {
+            let told = Told::of(
+                trio.command_by(way, &["volumes", "--json"])
+                    .output()
+                    .unwrap(),
+            );
+            let dirs = told
+                .lines
+                .iter()
+                .filter(|line| line["kind"] == "broker_volume");
+            if dirs.count() == 2 * trio.brokers.len() {
+                break;
+            }
+            assert!(begin.elapsed() < PATIENCE, "{way:?}: {told:?}");
+        }
+    }
 }
 
 fn address(port: u16) -> String {
@@ -35,8 +40,7 @@ pub(super) fn tls_scram_plain_and_certificates_let_in(trio: &Trio) {
     let (secured, folder) = (&trio.secured, &trio.secured.folder);
     let [sasl, mutual] = [secured.sasl[0], secured.mutual[0]].map(address);
     let ask = |address: &str, config: &str| asked(folder, address, config);
-    let plain = secured.login("PLAIN", "plain.PlainLoginModule", PASSWORD);
-    lets_in(|| ask(&sasl, &plain));
+    all_let_in(trio);
     for (mechanism, module) in [
         ("SCRAM-SHA-256", SCRAM),
         ("SCRAM-SHA-512", SCRAM),
@@ -60,7 +64,6 @@ pub(super) fn tls_scram_plain_and_certificates_let_in(trio: &Trio) {
     }
     mirrors_own_keys(folder, &sasl, &secured.login("PLAIN", SCRAM, "wrong"));
     let (tls, identity) = (secured.trust(), secured.identity());
-    lets_in(|| ask(&mutual, &identity));
     ask(&mutual, &identity).exits(0);
     // Without a certificate of ours, with another's trust, with the wrong security.
     ask(&mutual, &format!("security.protocol=SSL\n{tls}")).exits(1);
@@ -82,14 +85,6 @@ pub(super) fn tls_scram_plain_and_certificates_let_in(trio: &Trio) {
         &format!("{identity}ssl.endpoint.identification.algorithm=\n"),
     )
     .exits(0);
-}
-
-/// Asks until it is let in: the first handshakes of a Java that has just begun may take longer than krescue waits.
-fn lets_in(ask: impl Fn() -> Told) {
-    let begin = Instant::now();
-    while ask().exit != 0 {
-        assert!(begin.elapsed() < PATIENCE, "the broker lets nobody in");
-    }
 }
 
 /// MirrorMaker 2's file gives the security: the general keys, better ones of the cluster, the flow's own best of all.

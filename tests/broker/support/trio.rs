@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::admin::Admin;
 use super::broker::{Broker, Seat};
 use super::kafka::Kafka;
-use super::secured::Secured;
+use super::secured::{PASSWORD, SCRAM, Secured};
 
 /// A dead broker is found soon, and a follower that lags leaves the ISR soon; but none that lives on a loaded machine.
 const SETTINGS: [&str; 9] = [
@@ -28,6 +28,18 @@ const SETTINGS: [&str; 9] = [
     "num.recovery.threads.per.data.dir=2",
 ];
 
+/// A way into the cluster.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Way {
+    Plain,
+    /// `SASL_SSL` with SCRAM-SHA-512.
+    Scram,
+    /// TLS with a certificate on either side.
+    Mutual,
+}
+
+pub(crate) const WAYS: [Way; 3] = [Way::Plain, Way::Scram, Way::Mutual];
+
 /// Three running brokers with the ids 1, 2 and 3.
 #[derive(Debug)]
 pub(crate) struct Trio {
@@ -35,6 +47,8 @@ pub(crate) struct Trio {
     pub(crate) brokers: Vec<Broker>,
     pub(crate) admin: Admin,
     pub(crate) secured: Secured,
+    /// The way that [`Trio::krescue`] takes.
+    pub(crate) way: Way,
     home: std::path::PathBuf,
 }
 
@@ -73,6 +87,7 @@ impl Trio {
             brokers,
             admin,
             secured,
+            way: Way::Plain,
             home,
         }
     }
@@ -96,9 +111,36 @@ impl Trio {
 
     /// Runs krescue over the cluster's bootstrap list.
     pub(crate) fn krescue(&self, words: &[&str]) -> Told {
-        let bootstrap = self.bootstrap();
-        let all = [&["--bootstrap", &bootstrap], words].concat();
-        Told::of(self.command(&all).output().unwrap())
+        Told::of(self.command_by(self.way, words).output().unwrap())
+    }
+
+    /// Returns krescue with `words`, the listeners of `way` and its security.
+    pub(crate) fn command_by(&self, way: Way, words: &[&str]) -> Command {
+        let list = |ports: &[u16]| {
+            let all: Vec<_> = ports
+                .iter()
+                .map(|port| format!("127.0.0.1:{port}"))
+                .collect();
+            all.join(",")
+        };
+        let bootstrap = match way {
+            Way::Plain => self.bootstrap(),
+            Way::Scram => list(&self.secured.sasl),
+            Way::Mutual => list(&self.secured.mutual),
+        };
+        self.secured_command(way, &[&["--bootstrap", &bootstrap], words].concat())
+    }
+
+    /// Returns krescue with `words` and the security of `way`; no listener is named.
+    pub(crate) fn secured_command(&self, way: Way, words: &[&str]) -> Command {
+        let config = match way {
+            Way::Plain => return self.command(words),
+            Way::Scram => self.secured.login("SCRAM-SHA-512", SCRAM, PASSWORD),
+            Way::Mutual => self.secured.identity(),
+        };
+        let file = self.home.join(format!("{way:?}.properties"));
+        fs::write(&file, config).unwrap();
+        self.command(&[&["--command-config", file.to_str().unwrap()], words].concat())
     }
 
     /// Returns krescue with `words` alone.
