@@ -1,7 +1,6 @@
 //! Gathers what the rules of a preflight look at in the log dirs: names, sizes, owners, small files; no batch, unless a
 //! leader-epoch checkpoint cannot be used or a segment spans too many offsets for its bytes.
 
-use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
@@ -22,7 +21,7 @@ use crate::plan::preflight::{
     Access, CheckpointFacts, DirState, EntryFacts, LockFacts, LogDirFacts, PartitionFacts,
     SmallFile, VolumeFacts, VolumeKept, needs_log_epochs,
 };
-use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset};
 
 /// The largest checkpoint of a log dir that is read.
 const MAX_CHECKPOINT: u64 = 100_000_000;
@@ -168,12 +167,12 @@ fn read_dir(
             let point = parsed
                 .partition()
                 .and_then(|partition| points.get(partition));
-            let point = point.copied().unwrap_or(Offset::ZERO);
+            let point = point.unwrap_or(Offset::ZERO);
             // What was compacted has holes by nature; what a broker writes to is not read.
             let is_still = matches!(facts.lock, LockFacts::Free | LockFacts::Absent);
             let may_have_gaps = match (&parsed, &cleaned) {
                 (DirName::Normal(partition), Some(cleaned)) if is_still => {
-                    !cleaned.contains_key(partition) && !partition.topic.starts_with("__")
+                    cleaned.get(partition).is_none() && !partition.topic.starts_with("__")
                 }
                 _ => false,
             };
@@ -199,15 +198,12 @@ fn read_dir(
 }
 
 /// Returns the entries of a checkpoint, none of one that is not there; `None` of one that a boot cannot read.
-fn checkpointed(facts: &LogDirFacts, name: &str) -> Option<HashMap<TopicPartition, Offset>> {
+fn checkpointed(facts: &LogDirFacts, name: &str) -> Option<OffsetCheckpoint> {
     let mut checkpoints = facts.checkpoints.iter();
     let found = checkpoints.find(|checkpoint| checkpoint.name == name);
     match &found?.file {
-        SmallFile::Missing => Some(HashMap::new()),
-        SmallFile::Bytes(bytes) => {
-            let parsed = OffsetCheckpoint::parse(bytes).ok()?;
-            Some(parsed.into_entries().collect())
-        }
+        SmallFile::Missing => Some(OffsetCheckpoint::default()),
+        SmallFile::Bytes(bytes) => OffsetCheckpoint::parse(bytes).ok(),
         SmallFile::Unreadable(_) => None,
     }
 }
