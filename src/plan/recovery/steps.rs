@@ -296,9 +296,16 @@ impl Order<'_> {
         let keys: Vec<Key> = steps.iter().map(key_or_later).collect();
         let mut keyed: Vec<(Key, Step)> = keys.into_iter().zip(steps).collect();
         keyed.sort_by_key(|(key, _)| *key);
+        let mut indexes = keyed.iter().filter(|(key, _)| key.0 == Turn::Indexes);
+        let are_rebuilt = indexes.all(|(key, _)| self.is_read_by_any_boot(Offset(key.2)));
+        // What a boot makes of such indexes does not hang on what it finds in them, nor do snapshots.
+        let is_free = |earlier: Key, later: Key| {
+            are_rebuilt && earlier.0 == Turn::Indexes && later.0 <= Turn::NewerSnapshots
+        };
         let mut before: Option<Key> = None;
         for (key, step) in &mut keyed {
-            step.after_sync = before.is_some_and(|before| self.waits(before, *key));
+            step.after_sync =
+                before.is_some_and(|before| self.waits(before, *key) && !is_free(before, *key));
             before = Some(*key);
         }
         keyed.into_iter().map(|(_, step)| step).collect()
@@ -313,6 +320,15 @@ impl Order<'_> {
             !self.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
         let writer = steps.iter().find(|it| it.file == name && !removes(it));
         writer.filter(|_| removes(step) && is_valid_index)
+    }
+
+    /// Says whether a boot reads the segment at `base` for its recovery point alone, whichever steps are done.
+    fn is_read_by_any_boot(&self, base: Offset) -> bool {
+        self.repaired.is_empty()
+            && self.swap_range.is_none()
+            && self.split_bases.is_empty()
+            && self.truncated.is_none()
+            && self.first_read.is_some_and(|first| base >= first)
     }
 
     /// Says whether a power cut that leaves the later step without the earlier one would mislead a boot.
