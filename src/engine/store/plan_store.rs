@@ -1,13 +1,15 @@
-//! Plans that were shown, kept until they are applied: `STATE/plans/HASH/{plan.json, contents}`.
+//! Plans that were shown, kept until they are applied: `STATE/plans/HASH/{plan.json.lz4, contents}`.
 //!
 //! A plan's folder appears whole or not at all: it is filled under another name and renamed.
 
 use std::fs::File;
-use std::io::{self, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+
+use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
 
 use super::content_pack::ContentPack;
 use super::plan_hash::plan_hash;
@@ -16,7 +18,8 @@ use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
 use crate::plan::{Content, PlanAct, RecoveryPlan, StepAction};
 
-const PLAN: &str = "plan.json";
+/// Packed to a tenth: the state dir may be nearly full, and an apply waits until the plan is on its disk.
+const PLAN: &str = "plan.json.lz4";
 const CONTENTS: &str = "contents";
 const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
@@ -144,9 +147,7 @@ impl PlanStore {
         }
         let Staging { dir, pack } = staging;
         let path = dir.0.join(PLAN);
-        let text =
-            serde_json::to_vec(&plan).map_err(|error| EngineError::damaged(&path, &error))?;
-        write_synced(&path, &text)?;
+        write_plan(&path, &plan)?;
         pack.sync()
             .map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
         sync_dir(&dir.0)?;
@@ -184,11 +185,9 @@ impl PlanStore {
         }
         let folder = self.plans.join(hash);
         let path = folder.join(PLAN);
-        let text = serde_json::to_vec(&stored.plan)
-            .map_err(|error| EngineError::damaged(&path, &error))?;
         let number = NEXT_HALF.fetch_add(1, Ordering::Relaxed);
         let half = folder.join(format!("{PLAN}.{}.{number}", std::process::id()));
-        let written = write_synced(&half, &text).map_err(|_| ());
+        let written = write_plan(&half, &stored.plan).map_err(|_| ());
         let renamed = written.and_then(|()| std::fs::rename(&half, &path).map_err(|_| ()));
         // On a full state volume the plan stays as it was stored; what is seen now is shown all the same.
         if renamed.is_err() {
@@ -263,11 +262,7 @@ impl PlanStore {
     fn open(&self, hash: &str) -> Result<StoredPlan, EngineError> {
         let folder = self.plans.join(hash);
         let path = folder.join(PLAN);
-        let text = std::fs::read(&path).map_err(DiskError::of(DiskAction::Read, &path))?;
-        // Checked at once, which is several times faster than string by string.
-        let text = str::from_utf8(&text).map_err(|error| EngineError::damaged(&path, &error))?;
-        let plan: RecoveryPlan =
-            serde_json::from_str(text).map_err(|error| EngineError::damaged(&path, &error))?;
+        let plan = read_plan(&path)?;
         if plan_hash(&plan) != hash {
             return Err(EngineError::damaged(&path, &"it does not fit its hash"));
         }
@@ -292,6 +287,26 @@ impl PlanStore {
             }
         }
     }
+}
+
+fn write_plan(path: &Path, plan: &RecoveryPlan) -> Result<(), EngineError> {
+    let pack = || -> io::Result<Vec<u8>> {
+        let frame = FrameInfo::new().block_size(BlockSize::Max64KB);
+        let mut text = io::BufWriter::new(FrameEncoder::with_frame_info(frame, Vec::new()));
+        serde_json::to_writer(&mut text, plan)?;
+        Ok(text.into_inner()?.finish()?)
+    };
+    let packed = pack().map_err(|error| EngineError::damaged(path, &error))?;
+    Ok(write_synced(path, &packed)?)
+}
+
+fn read_plan(path: &Path) -> Result<RecoveryPlan, EngineError> {
+    let packed = std::fs::read(path).map_err(DiskError::of(DiskAction::Read, path))?;
+    let mut text = String::new();
+    FrameDecoder::new(packed.as_slice())
+        .read_to_string(&mut text)
+        .map_err(|error| EngineError::damaged(path, &error))?;
+    serde_json::from_str(&text).map_err(|error| EngineError::damaged(path, &error))
 }
 
 /// Returns every content that the plan's steps write.
