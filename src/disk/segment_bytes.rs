@@ -63,7 +63,9 @@ impl<'a> SegmentBytes<'a> {
         buffer: &'a mut WindowBuffer,
         manner: ReadManner<'a>,
     ) -> Self {
-        file.advise_sequential();
+        if len > WINDOW as u64 {
+            file.advise_sequential();
+        }
         let was_cached = if manner.keeps_cache {
             steps_cached(file.as_ref(), len)
         } else {

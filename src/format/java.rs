@@ -23,15 +23,20 @@ pub fn parse_i64(text: &str) -> Option<i64> {
     if digits.is_empty() {
         return None;
     }
-    digits.chars().try_fold(0_i64, |value, character| {
-        let digit = i64::from(digit(character)?);
-        let value = value.checked_mul(10)?;
-        if negative {
-            value.checked_sub(digit)
-        } else {
-            value.checked_add(digit)
-        }
-    })
+    // Most of a segment's name is zeros.
+    let zeros = digits.bytes().take_while(|byte| *byte == b'0').count();
+    digits
+        .get(zeros..)?
+        .chars()
+        .try_fold(0_i64, |value, character| {
+            let digit = i64::from(digit(character)?);
+            let value = value.checked_mul(10)?;
+            if negative {
+                value.checked_sub(digit)
+            } else {
+                value.checked_add(digit)
+            }
+        })
 }
 
 /// Parses `text` as `Integer.parseInt` does.

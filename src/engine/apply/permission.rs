@@ -86,11 +86,7 @@ pub(in crate::engine) fn check_log_permissions(
     if creates {
         may_give_away(log_dir, &dir.join("new"))?;
     }
-    // A dir in a file's place is met here rather than in the middle.
-    storage
-        .stat(&dir)
-        .map(|_| ())
-        .map_err(|error| error.sentence())
+    Ok(())
 }
 
 fn may_change_names(dir: &Path) -> Result<(), String> {

@@ -212,10 +212,13 @@ impl AuditFile {
         let mut newest = self.newest.lock().unwrap_or_else(PoisonError::into_inner);
         locked(&self.lock, &lock_path(&self.state_dir), || {
             // Another process may have given the file its next name.
-            if std::fs::metadata(&path).map_or(true, |now| now.ino() != newest.inode) {
-                *newest = Newest::open(&self.state_dir)?;
-            }
-            let mut len = newest.file.metadata().map_err(write)?.len();
+            let mut len = match std::fs::metadata(&path) {
+                Ok(now) if now.ino() == newest.inode => now.len(),
+                _ => {
+                    *newest = Newest::open(&self.state_dir)?;
+                    newest.file.metadata().map_err(write)?.len()
+                }
+            };
             if len > 0 && len + bytes.len() as u64 > self.full {
                 self.rotate()?;
                 *newest = Newest::open(&self.state_dir)?;

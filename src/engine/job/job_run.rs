@@ -93,11 +93,11 @@ impl Drop for TickerEnd<'_> {
     }
 }
 
-/// The job's events file. Lines are appended at each tick and at the end, many at once.
+/// The job's events file. Lines are made and appended at each tick and at the end, many at once: no worker waits for that.
 #[derive(Debug)]
 struct EventsFile {
     file: File,
-    lines: Mutex<Vec<u8>>,
+    said: Mutex<Vec<JobEvent>>,
 }
 
 impl EventsFile {
@@ -111,22 +111,28 @@ impl EventsFile {
             .map_err(DiskError::of(DiskAction::Create, &path))?;
         Ok(Arc::new(Self {
             file,
-            lines: Mutex::default(),
+            said: Mutex::default(),
         }))
     }
 
     fn emit(self: &Arc<Self>) -> Emit {
         let this = Arc::clone(self);
         Box::new(move |event| {
-            let mut lines = this.lines.lock().unwrap_or_else(PoisonError::into_inner);
-            if serde_json::to_writer(&mut *lines, &event).is_ok() {
-                lines.push(b'\n');
-            }
+            this.said
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .push(event);
         })
     }
 
     fn flush(&self) {
-        let lines = std::mem::take(&mut *self.lines.lock().unwrap_or_else(PoisonError::into_inner));
+        let said = std::mem::take(&mut *self.said.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut lines = Vec::new();
+        for event in said {
+            if serde_json::to_writer(&mut lines, &event).is_ok() {
+                lines.push(b'\n');
+            }
+        }
         // What is said matters less than what is done: a full state volume must not end the job.
         let _ = (&self.file).write_all(&lines);
     }

@@ -189,7 +189,12 @@ pub fn leading_offset(name: &str) -> Option<Offset> {
 /// Returns the name of a segment's file or a snapshot as Kafka writes it, without `.deleted`, `.cleaned`, `.swap`.
 pub fn segment_file_name(offset: Offset, kind: FileKind) -> String {
     let sign = if offset.0 < 0 { "-" } else { "" };
-    format!("{sign}{:020}{}", offset.0.unsigned_abs(), kind.suffix())
+    // `format!` pads a character at a time, and a log's plan asks for dozens of names.
+    let digits = offset.0.unsigned_abs().to_string();
+    let zeros = "00000000000000000000"
+        .get(digits.len()..)
+        .unwrap_or_default();
+    [sign, zeros, &digits, kind.suffix()].concat()
 }
 
 /// Returns the name of a snapshot of KRaft's metadata.

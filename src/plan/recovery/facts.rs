@@ -1,6 +1,6 @@
 //! What the machine has been told so far.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 use super::need::{CutRequest, LookupRequest, Need, ReplayRequest, SplitRequest, WalkRequest};
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
