@@ -10,13 +10,14 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use krescue::disk::{LockState, look_at_lock, users_in};
+use serde_json::Value;
 
 use crate::loading::work_folder;
 use crate::relocating::{done, krescue};
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, PATIENCE};
 use crate::support::kafka::{Kafka, tool};
-use crate::support::krescue::Answer;
+use crate::support::krescue::{Answer, watch_command};
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::source::SETTINGS;
 
@@ -183,9 +184,29 @@ impl Host<'_> {
         }
     }
 
+    /// `preflight` names the full volume before the boot, `watch` after it.
     fn fails_to_boot(&mut self) {
+        let before = krescue(
+            &self.node,
+            self.version,
+            &["preflight", "--structure", "--json"],
+        );
+        assert!(
+            before.lines.iter().any(|line| line["rule"] == "blocks"),
+            "{}",
+            before.tail()
+        );
         self.broker.launch();
         self.broker.wait_for_failure(&FAILURES);
+        // As input, which ends: a file that breaks off may grow for all that krescue knows.
+        let log = fs::File::open(self.broker.log()).unwrap();
+        let mut watch = watch_command(&self.node, &[]);
+        let after = Answer::new(&watch.args(["--log", "-"]).stdin(log).output().unwrap());
+        // A boot that dies before it names a log dir is told by its last words alone.
+        let names_it = |line: &Value| {
+            line["rule"] == "blocks" || line["next"].to_string().contains("cleanup --free")
+        };
+        assert!(after.lines.iter().any(names_it), "{}", after.tail());
     }
 
     /// Frees a megabyte on a dir; returns the new log starts by partition.

@@ -133,7 +133,7 @@ impl Broker {
     /// Starts it; it may have to wait for others of its cluster.
     pub(crate) fn launch(&mut self) {
         self.starts += 1;
-        let log = self.folder.join(format!("server-{}.log", self.starts));
+        let log = self.log();
         let mut command = self.kafka.attached("512m", "kafka.Kafka");
         command.arg(self.properties());
         self.process = Some(Process::spawn(&mut command, &log));
@@ -170,9 +170,14 @@ impl Broker {
         self.process.take().unwrap().wait(limit);
     }
 
+    /// Returns the log of its last start.
+    pub(crate) fn log(&self) -> PathBuf {
+        self.folder.join(format!("server-{}.log", self.starts))
+    }
+
     /// Returns what it has logged since its last start.
     pub(crate) fn output(&self) -> String {
-        fs::read_to_string(self.folder.join(format!("server-{}.log", self.starts))).unwrap()
+        fs::read_to_string(self.log()).unwrap()
     }
 
     /// Stops it in order: it leaves its clean marker.
