@@ -78,7 +78,8 @@ fn progress_is_what_the_threads_have_read_4_4_0_2_threads() {
 fn ends_are_foretold_over_3_gib() {
     for (version, threads) in [("3.9.1", 1), ("4.0.2", 1), ("4.4.0", 2)] {
         for shape in [FEW_LARGE, MANY_SMALL] {
-            measured(version, threads, shape);
+            let off = measured(version, threads, shape);
+            assert!(off <= END_OFF, "{version}, {shape:?}: {off:.0} %");
         }
     }
 }
@@ -95,8 +96,8 @@ struct Sample {
     looked: u64,
 }
 
-/// Watches the boot of a crashed broker.
-fn measured(version: &str, threads: u32, shape: Shape) {
+/// Watches the boot of a crashed broker; returns how far the worst end time was off, as for [`END_OFF`].
+fn measured(version: &str, threads: u32, shape: Shape) -> f64 {
     let folder = work_folder(&format!("watch-accuracy-{version}-{threads}"));
     let node = folder.join("node");
     let setting = format!("num.recovery.threads.per.data.dir={threads}");
@@ -150,6 +151,7 @@ fn measured(version: &str, threads: u32, shape: Shape) {
     );
     replayed(&folder);
     fs::remove_dir_all(&folder).unwrap();
+    most
 }
 
 /// Compares each line of the load with the truth; returns how many there were.
