@@ -18,7 +18,7 @@ use crate::support::checkpoint::{self, LOG_START, RECOVERY_POINT};
 use crate::support::compare::counts;
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::source::Source;
-use crate::support::tree;
+use crate::support::tree::{self, Tree};
 
 #[test]
 fn a_boot_after_a_kill_at_any_change_of_an_apply_ends_where_the_apply_ends_3_9_1() {
@@ -96,6 +96,7 @@ fn kill_everywhere(version: &str) {
             )),
             Loaded::Yes => {
                 let mut found = tree::read(&path, counts);
+                found.extend(copy.strays.clone());
                 if copy.hand_over == HandOver::Clean {
                     // A clean load of a log without a snapshot begins with empty ones; this one has no records.
                     found.retain(|name, content| {
@@ -127,6 +128,21 @@ struct Copy {
     partition: String,
     hand_over: HandOver,
     what: String,
+    /// What a clean load removes is compared as the apply left it.
+    strays: Tree,
+}
+
+/// Returns the snapshots of a log that a clean load removes: those at no segment's base, but for the newest. Kafka's
+/// recovery leaves one where message sets follow the last batch.
+fn strays(log_dir: &Path, name: &str) -> Tree {
+    if !log_dir.join(".kafka_cleanshutdown").exists() {
+        return Tree::new();
+    }
+    let log = log_dir.join(name);
+    let mut snapshots = tree::read(&log, |file| file.ends_with(".snapshot"));
+    snapshots.pop_last();
+    snapshots.retain(|file, _| !log.join(file).with_extension("log").exists());
+    snapshots
 }
 
 struct Copies<'a> {
@@ -175,6 +191,7 @@ impl Copies<'_> {
             partition: partition.to_owned(),
             hand_over,
             what,
+            strays: strays(&log_dir, &name),
         };
         self.expected.insert(log_dir.join(name), copy);
         outcome

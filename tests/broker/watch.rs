@@ -140,7 +140,11 @@ fn bytes_cut(text: &str, before: &BTreeMap<String, u64>, after: &BTreeMap<String
         let base: i64 = of("text").split(' ').nth(2).unwrap().parse().unwrap();
         let path = format!("{}/{}/{base:020}.log", of("dir"), of("partition"));
         // The broker's own topics are written to again once it is up.
-        if !of("partition").starts_with("__") {
+        if of("partition").contains("transactions-") {
+            // So are these, a marker of 78 bytes for each transaction that has timed out.
+            let grown = (after[&path] + lost).checked_sub(before[&path]);
+            assert_eq!(grown.map(|bytes| bytes % 78), Some(0), "{line}");
+        } else if !of("partition").starts_with("__") {
             assert_eq!(before[&path] - after[&path], lost, "{line}");
         }
         measured += 1;
