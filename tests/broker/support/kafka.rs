@@ -28,6 +28,8 @@ enum Parts {
 
 /// The compiled programs; a class archive takes no folders.
 const CLASSES: &str = "classes.jar";
+/// Halves what a JVM takes that runs for seconds.
+const SHORT_LIVED: [&str; 2] = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 const LOG4J: &str = "2.25.4";
 /// The program that needs MirrorMaker 2's classes.
 const MIRRORED: (&str, &str) = ("Mirrored.java", include_str!("../java/Mirrored.java"));
@@ -127,12 +129,11 @@ impl Kafka {
         }
         command
             .arg(format!("-Xmx{heap}"))
+            .args(SHORT_LIVED)
             .args([
-                "-XX:+UseSerialGC",
                 // Young objects stay in pages that were touched before.
                 "-XX:MaxNewSize=32m",
                 "-XX:-UsePerfData",
-                "-XX:TieredStopAtLevel=1",
                 "-Xshare:auto",
                 "-XX:+UnlockDiagnosticVMOptions",
                 "-XX:-BytecodeVerificationRemote",
@@ -175,7 +176,8 @@ impl Kafka {
         fs::create_dir_all(&folder).unwrap();
         fs::create_dir_all(&classes).unwrap();
         let mut command = Command::new(tool("javac"));
-        command.args(["-nowarn", "-cp", &self.class_path, "-d"]);
+        command.args(SHORT_LIVED.map(|option| format!("-J{option}")));
+        command.args(["-proc:none", "-nowarn", "-cp", &self.class_path, "-d"]);
         command.arg(&classes);
         for (name, source) in programs {
             fs::write(folder.join(name), source).unwrap();
@@ -238,6 +240,9 @@ pub(crate) fn jar(artifact: &str) -> PathBuf {
 fn maven(command: &mut Command, what: &str) {
     static ALONE: Mutex<()> = Mutex::new(());
     let _alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
+    if std::env::var_os("MAVEN_OPTS").is_none() {
+        command.env("MAVEN_OPTS", SHORT_LIVED.join(" "));
+    }
     for _ in 0..2 {
         if command.output().is_ok_and(|output| output.status.success()) {
             return;
