@@ -103,7 +103,11 @@ fn a_volume_that_stays_bad_leaves_whole_files_and_no_marker() {
     let (before, storage) = (whole.contents(), honest());
     assert_eq!(whole.apply(&storage), JobOutcome::Done);
     let end = whole.contents();
-    for (step, errno) in (0..storage.calls()).step_by(3).zip(ERRORS.iter().cycle()) {
+    // The very last call only lists, which a full volume still does.
+    for (step, errno) in (0..storage.calls() - 1)
+        .step_by(3)
+        .zip(ERRORS.iter().cycle())
+    {
         let work = Work::copy_of(&tree);
         let errno = *errno;
         let outcome = work.apply(&FaultyStorage::new(move |call| match call.action {

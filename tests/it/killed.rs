@@ -10,7 +10,7 @@ use nix::sys::signal::Signal;
 
 use crate::support::apply::{contents, copy_tree};
 use crate::support::fixture::Tree;
-use crate::support::jobs::{BegunJob, damaged_logs, halt_job, kill_when_told};
+use crate::support::jobs::{BegunJob, damaged_logs, halt_job, kill_when_told, told};
 use crate::support::program::{Ran, program, ran, run};
 
 const LOGS: usize = 50;
@@ -73,7 +73,7 @@ impl Undisturbed {
         let want = contents(&tree.path("d1"));
         assert_ne!(want, before);
         let state = tree.path("state/krescue");
-        let told = BegunJob::newest(&state).unwrap().told(&state);
+        let told = told(&state);
         Self {
             tree,
             before,

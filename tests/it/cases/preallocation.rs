@@ -114,3 +114,22 @@ fn a_bad_batch_under_a_clean_marker_is_no_nul_tail() {
     assert!(matches!(plan.verdict, Verdict::Refused { .. }));
     assert_eq!(codes(&plan), [FindingCode::Refused]);
 }
+
+#[test]
+fn indexes_that_any_boot_rebuilds_are_trimmed_without_a_sync_between() {
+    let mut dir = t4();
+    for suffix in ["index", "timeindex"] {
+        bytes_of(&mut dir, &format!("{:020}.{suffix}", 3000)).resize(2400, 0);
+    }
+    let plan = dir.plan(&inputs(3000));
+    let first = plan
+        .steps
+        .chunk_by(|_, next| !next.after_sync)
+        .next()
+        .unwrap();
+    let names: Vec<_> = first
+        .iter()
+        .map(|step| step.file.trim_start_matches('0'))
+        .collect();
+    assert_eq!(names, ["3000.timeindex", "3000.index", "4000.snapshot"]);
+}

@@ -53,7 +53,11 @@ pub(crate) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
                 paths.push(path);
             } else if !path.ends_with(".lock") {
                 let name = path.strip_prefix(dir).unwrap().to_owned();
-                files.insert(name, std::fs::read(&path).unwrap());
+                match std::fs::read(&path) {
+                    // A job that still runs has renamed it.
+                    Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
+                    bytes => drop(files.insert(name, bytes.unwrap())),
+                }
             }
         }
     }

@@ -42,19 +42,19 @@ impl BegunJob {
         self.dir.join(name)
     }
 
-    /// Returns how many bytes it has said and noted so far: they grow from its begin to its end.
-    pub(crate) fn told(&self, state_dir: &Path) -> u64 {
-        let len = |path: PathBuf| fs::metadata(path).map_or(0, |file| file.len());
-        let journals = fs::read_dir(state_dir.join("journals"));
-        let journals = journals.into_iter().flatten();
-        let noted: u64 = journals.map(|file| len(file.unwrap().path())).sum();
-        len(self.dir.join("events.jsonl")) + noted
-    }
-
     /// Sends it a signal; a process that has ended takes none.
     pub(crate) fn signal(&self, signal: Signal) {
         let _ = kill(self.pid, signal);
     }
+}
+
+/// Returns the bytes of journals and audit: they grow log by log, whereas events come many at once.
+pub(crate) fn told(state_dir: &Path) -> u64 {
+    let len = |path: PathBuf| fs::metadata(path).map_or(0, |file| file.len());
+    let journals = fs::read_dir(state_dir.join("journals"));
+    let journals = journals.into_iter().flatten();
+    let noted: u64 = journals.map(|file| len(file.unwrap().path())).sum();
+    len(state_dir.join("audit.jsonl")) + noted
 }
 
 /// Makes of a job that has ended, by its folder, one that was killed in the middle: neither it nor its journal says how.
@@ -95,11 +95,12 @@ pub(crate) fn kill_when_told(child: &mut Child, state_dir: &Path, bytes: u64) {
             job = BegunJob::newest(state_dir);
         }
         if let Some(job) = &job
-            && job.told(state_dir) >= bytes
+            && told(state_dir) >= bytes
         {
             return job.signal(Signal::SIGKILL);
         }
-        std::thread::yield_now();
+        // Who yields on a busy machine comes back too late.
+        std::thread::sleep(Duration::from_micros(200));
     }
 }
 
