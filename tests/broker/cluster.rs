@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::hand_over::{cut_tails, nothing_recovered};
 use crate::loading::work_folder;
 use crate::support::broker::{Broker, PATIENCE, Seat};
-use crate::support::kafka::{Kafka, run};
+use crate::support::kafka::Kafka;
 use crate::support::krescue::Target;
 use crate::support::process::Process;
 use crate::support::source::now_ms;
@@ -112,9 +112,9 @@ fn survive(version: &str, name: &str, format: &[&str]) {
             );
         }
         let file = side_folder.join("records");
-        let mut read = kafka.java("256m", "ReadAll");
+        let mut read = kafka.program("ReadAll");
         read.arg(bootstrap(&brokers)).arg(&file);
-        run(&mut read, "reading every record");
+        read.run("reading every record");
         let served: BTreeSet<String> = lines(&file).into_iter().collect();
         let expected = lines(&acknowledged);
         let lost: Vec<_> = expected
@@ -257,10 +257,9 @@ fn ends_on_disk(
         _ => "kafka.tools.DumpLogSegments",
     };
     let list: Vec<_> = files.iter().map(|file| file.to_str().unwrap()).collect();
-    let mut dump = kafka.java("256m", class);
+    let mut dump = kafka.program(class);
     dump.arg("--files").arg(list.join(","));
-    let output = run(&mut dump, "dumping the last segments");
-    let text = String::from_utf8(output.stdout).unwrap();
+    let text = dump.run("dumping the last segments");
     let (mut ends, mut name) = (BTreeMap::new(), String::new());
     for line in text.lines() {
         if let Some(file) = line.strip_prefix("Dumping ") {
@@ -322,9 +321,9 @@ pub(crate) struct State {
 /// Waits until each partition has a leader and just `in_sync`; returns how each was seen at first and is at the end.
 pub(crate) fn replicas(kafka: &Kafka, brokers: &[Broker], in_sync: &str) -> Vec<State> {
     let file = brokers[0].folder().join("replicas");
-    let mut command = kafka.java("256m", "Replicas");
+    let mut command = kafka.program("Replicas");
     command.arg(bootstrap(brokers)).arg(in_sync).arg(&file);
-    run(&mut command, "waiting for the in-sync replicas");
+    command.run("waiting for the in-sync replicas");
     let lines = lines(&file);
     assert!(!lines.is_empty());
     let states = lines.iter().map(|line| {

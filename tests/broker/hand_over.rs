@@ -10,7 +10,7 @@ use crate::loading::work_folder;
 use crate::support::broker::{Broker, PATIENCE};
 use crate::support::checkpoint::{self, LOG_START, RECOVERY_POINT};
 use crate::support::damage::{Victim, damage, tails};
-use crate::support::kafka::{Kafka, run};
+use crate::support::kafka::Kafka;
 use crate::support::krescue::Target;
 use crate::support::process::Process;
 use crate::support::random::Random;
@@ -179,9 +179,9 @@ pub(crate) fn served_to(
     eprintln!("{}: up after {:?}", folder.display(), begin.elapsed());
     look(&broker.output());
     let file = folder.join("records");
-    let mut read = kafka.java("256m", "ReadAll");
+    let mut read = kafka.program("ReadAll");
     read.arg(broker.bootstrap()).arg(&file).arg(checks);
-    run(&mut read, "reading every record");
+    read.run("reading every record");
     broker.kill();
     let mut records: BTreeMap<String, Vec<Record>> = BTreeMap::new();
     for line in fs::read_to_string(file).unwrap().lines() {

@@ -212,9 +212,9 @@ impl Pair {
     }
 
     fn ask(&self, arguments: &[&str]) {
-        let mut command = self.kafka.java("256m", "Mirrored");
+        let mut command = self.kafka.program("Mirrored");
         command.args(arguments);
-        run(&mut command, &format!("{arguments:?}"));
+        command.run(&format!("{arguments:?}"));
     }
 
     fn start_mirror(&mut self) -> Process {
@@ -482,14 +482,13 @@ impl Pair {
         let lines = self.krescue(&words, Seen::TargetLive);
         let groups = ["everything", "g-plain-0-7"];
         for group in groups {
-            let mut tool = self.kafka.java(
-                "128m",
-                "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand",
-            );
+            let mut tool = self
+                .kafka
+                .program("org.apache.kafka.tools.consumer.group.ConsumerGroupCommand");
             tool.args(["--bootstrap-server", &bootstrap, "--group", group]);
             tool.args(["--reset-offsets", "--execute", "--from-file"]);
             tool.arg(csv.join(format!("{group}.csv")));
-            run(&mut tool, group);
+            tool.run(group);
         }
         let file = self.folder.join("commits.txt");
         self.ask(&[

@@ -12,7 +12,7 @@ use crate::cluster::batches;
 use crate::loading::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, PATIENCE, Seat};
-use crate::support::kafka::{Kafka, run};
+use crate::support::kafka::Kafka;
 use crate::support::process::Process;
 use crate::support::trio::Told;
 
@@ -104,9 +104,9 @@ impl Nodes {
         drop(process);
 
         self.set(&format!("log.dirs={},{}", left.display(), dead.display()));
-        let mut format = self.kafka.java("256m", "kafka.tools.StorageTool");
+        let mut format = self.kafka.program("kafka.tools.StorageTool");
         format.args(behind(&told.lines, "text", "kafka-storage.sh ").split(' '));
-        run(&mut format, "formatting the new disk");
+        format.run("formatting the new disk");
         let _process = self.comes_up();
         admin.run("create replicated-1 1,2");
         admin.run("produce replicated-1 0 50 100");

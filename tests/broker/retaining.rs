@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 use crate::fidelity::number;
 use crate::loading::work_folder;
 use crate::support::batches::seal;
-use crate::support::kafka::{Kafka, run};
+use crate::support::kafka::Kafka;
 use crate::support::krescue::Target;
 use crate::support::random::Random;
 
@@ -483,13 +483,12 @@ fn by_krescue(folder: &Path, version: &str) -> BTreeMap<String, Outcome> {
 
 /// Lets Kafka's own logs run one pass, and returns what they logged, by partition.
 fn by_kafka(folder: &Path, kafka: &Kafka, now: i64) -> BTreeMap<String, Outcome> {
-    let mut command = kafka.java("512m", "RetainLogs");
+    let mut command = kafka.program("RetainLogs");
     command
         .arg(folder.join("server.properties"))
         .arg(folder.join("topics"))
         .arg(now.to_string());
-    let output = run(&mut command, "a pass of retention by Kafka's own logs");
-    let output = String::from_utf8(output.stdout).unwrap();
+    let output = command.run("a pass of retention by Kafka's own logs");
     fs::write(folder.join("kafka.log"), &output).unwrap();
     assert!(output.ends_with("DONE\n"), "{output}");
     let mut outcomes: BTreeMap<String, Outcome> = BTreeMap::new();

@@ -27,7 +27,6 @@ use crate::support::checkpoint::{
     self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT,
 };
 use crate::support::compare::{counts, differences, order};
-use crate::support::kafka::run;
 use crate::support::random::Random;
 use crate::support::source::Source;
 use crate::support::tree::{self, Tree};
@@ -392,17 +391,13 @@ pub(crate) fn kafka(source: &Source, folder: &Path, asked: &Asked) -> BTreeMap<S
     }
     let targets = folder.join("targets");
     fs::write(&targets, lines).unwrap();
-    let mut command = source.kafka.java("768m", "TruncateLogs");
+    let mut command = source.kafka.program("TruncateLogs");
     command
         .arg(folder.join("server.properties"))
         .arg(folder.join("topics"))
         .arg(source.now.to_string())
         .arg(targets);
-    let output = run(
-        &mut command,
-        "truncating the logs with Kafka's own LogManager",
-    );
-    let output = String::from_utf8(output.stdout).unwrap();
+    let output = command.run("truncating the logs with Kafka's own LogManager");
     assert!(output.ends_with("DONE\n"), "{output}");
     let relative = |path: &str| {
         let path = Path::new(path).strip_prefix(folder).unwrap();

@@ -72,8 +72,6 @@ public final class LoadLogs {
             all.loadDir(new File(dir.trim()).getAbsoluteFile(), topics);
         }
         System.out.println("DONE");
-        System.out.flush();
-        Runtime.getRuntime().halt(0);
     }
 
     /** Calls the factory that the broker calls; its parameters differ between versions. */

@@ -51,13 +51,14 @@ public final class Mirrored {
 
     public static void main(String[] args) throws Exception {
         Thread main = Thread.currentThread();
-        CompletableFuture.delayedExecutor(5, TimeUnit.MINUTES).execute(() -> {
+        CompletableFuture<Void> limit = CompletableFuture.runAsync(() -> {
             System.err.println("still waits at " + List.of(main.getStackTrace()));
             Runtime.getRuntime().halt(1);
-        });
+        }, CompletableFuture.delayedExecutor(5, TimeUnit.MINUTES));
         for (String command : String.join("\n", args).split("\nthen\n")) {
             run(command.split("\n"));
         }
+        limit.cancel(false);
     }
 
     private static void run(String[] args) throws Exception {

@@ -64,8 +64,6 @@ public final class ReadAll {
         }
         Files.writeString(Path.of(args[1]), text.toString());
         System.out.println("DONE");
-        System.out.flush();
-        Runtime.getRuntime().halt(0);
     }
 
     private static long checksum(ConsumerRecord<byte[], byte[]> record) {

@@ -43,7 +43,5 @@ public final class RetainLogs {
                 String.valueOf(TruncateLogs.number(log, "logStartOffset")), String.valueOf(TruncateLogs.number(log, "logEndOffset"))));
         }
         System.out.println("DONE");
-        System.out.flush();
-        Runtime.getRuntime().halt(0);
     }
 }

@@ -55,8 +55,6 @@ public final class TruncateLogs {
         these.checkpointHighWatermarks(dirs);
         all.logManager.getClass().getMethod("shutdown", long.class).invoke(all.logManager, -1L);
         System.out.println("DONE");
-        System.out.flush();
-        Runtime.getRuntime().halt(0);
     }
 
     /** Gives each log its checkpointed high watermark, as its partition does when it is assigned. */

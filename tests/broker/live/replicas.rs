@@ -14,7 +14,6 @@ use serde_json::Value;
 use super::load::end_of_files;
 use super::security::all_let_in;
 use crate::support::broker::PATIENCE;
-use crate::support::kafka::run;
 use crate::support::process::Process;
 use crate::support::trio::{Told, Trio, WAYS};
 
@@ -361,10 +360,9 @@ pub(super) fn end_on_disk(trio: &mut Trio, name: &str) -> i64 {
         "4.4.0" => "org.apache.kafka.tools.DumpLogSegments",
         _ => "kafka.tools.DumpLogSegments",
     };
-    let mut dump = trio.kafka.java("256m", class);
+    let mut dump = trio.kafka.program(class);
     dump.arg("--files").arg(segments.last().unwrap());
-    let output = run(&mut dump, "dumping a segment");
-    let text = String::from_utf8(output.stdout).unwrap();
+    let text = dump.run("dumping a segment");
     let last = text
         .lines()
         .filter_map(|line| line.split("lastOffset: ").nth(1))

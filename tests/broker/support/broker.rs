@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-use super::kafka::{Kafka, run};
+use super::kafka::Kafka;
 use super::process::Process;
 
 /// How long a broker may take to come up: it shares two cores with other tests.
@@ -70,12 +70,12 @@ impl Broker {
 
     /// Formats its log dirs, with further `arguments` for Kafka's storage tool.
     pub(crate) fn format(&self, arguments: &[&str]) {
-        let mut format = self.kafka.java("256m", "kafka.tools.StorageTool");
+        let mut format = self.kafka.program("kafka.tools.StorageTool");
         format
             .args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"])
             .arg(self.properties())
             .args(arguments);
-        run(&mut format, "formatting the log dirs");
+        format.run("formatting the log dirs");
     }
 
     /// Takes the log dirs that lie in `folder`, with `server.properties` written anew for ports that are free now.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use nix::sys::signal::Signal;
 
+use super::admin::Admin;
 use super::broker::{Broker, PATIENCE};
 use super::kafka::Kafka;
 use super::process::Process;
@@ -15,7 +16,7 @@ pub(super) fn path(folder: &Path) -> PathBuf {
     folder.join("classes.jsa")
 }
 
-/// Makes the archive in `folder` by a broker that boots and stops, unless it is there. A JVM that cannot use it goes on
+/// Makes the archive in `folder` by a broker that boots, serves and stops, unless it is there. A JVM that cannot use it goes on
 /// without.
 pub(super) fn make(kafka: &Arc<Kafka>, folder: &Path) {
     let archive = path(folder);
@@ -33,6 +34,9 @@ pub(super) fn make(kafka: &Arc<Kafka>, folder: &Path) {
         .env("JDK_JAVA_OPTIONS", option);
     let mut process = Process::spawn(&mut boot, &node.join("server.log"));
     process.wait_for("Kafka Server started", PATIENCE);
+    let mut admin = Admin::start(kafka, &broker.bootstrap());
+    admin.run("create archived 1");
+    admin.run("produce archived 0 50 100");
     process.stop(Signal::SIGTERM);
     assert!(unfinished.exists(), "no archive\n{}", process.output());
     fs::rename(unfinished, archive).unwrap();

@@ -7,6 +7,7 @@ use std::process::{Command, Output, Stdio};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::class_archive;
+use super::resident::{Program, Resident};
 
 /// A resolved version.
 #[derive(Debug)]
@@ -16,6 +17,8 @@ pub(crate) struct Kafka {
     class_path: String,
     folder: PathBuf,
     parts: Parts,
+    /// JVMs that wait for a program.
+    pub(super) residents: Mutex<Vec<Resident>>,
 }
 
 /// What of Kafka is on the class path.
@@ -33,7 +36,8 @@ const SHORT_LIVED: [&str; 2] = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"];
 const LOG4J: &str = "2.25.4";
 /// The program that needs MirrorMaker 2's classes.
 const MIRRORED: (&str, &str) = ("Mirrored.java", include_str!("../java/Mirrored.java"));
-const PROGRAMS: [(&str, &str); 12] = [
+const PROGRAMS: [(&str, &str); 13] = [
+    ("Resident.java", include_str!("../java/Resident.java")),
     ("AdminShell.java", include_str!("../java/AdminShell.java")),
     ("GoOn.java", include_str!("../java/GoOn.java")),
     ("Attached.java", include_str!("../java/Attached.java")),
@@ -79,13 +83,15 @@ impl Kafka {
     }
 
     fn prepare(version: &str, parts: Parts, folder: PathBuf) -> Arc<Self> {
-        require_tools();
+        static TOOLS: OnceLock<()> = OnceLock::new();
+        TOOLS.get_or_init(require_tools);
         fs::create_dir_all(&folder).unwrap();
         let kafka = Arc::new(Self {
             version: version.to_owned(),
             class_path: class_path(version, parts, &folder),
             folder,
             parts,
+            residents: Mutex::default(),
         });
         kafka.compile();
         kafka.write_log_settings();
@@ -117,6 +123,11 @@ impl Kafka {
         let mut command = self.java(heap, "Attached");
         command.arg(class).stdin(Stdio::piped());
         command
+    }
+
+    /// Returns a program that ends by itself.
+    pub(crate) fn program(&self, class: &str) -> Program<'_> {
+        Program::new(self, class)
     }
 
     /// Returns a command that runs `class` with at most `heap` of memory, logging to its standard output.
@@ -161,8 +172,11 @@ impl Kafka {
         let programs: Vec<_> = match self.parts {
             Parts::Broker => PROGRAMS.to_vec(),
             Parts::Mirror => {
-                let attached = PROGRAMS.iter().filter(|(name, _)| *name == "Attached.java");
-                attached.copied().chain([MIRRORED]).collect()
+                let needed = ["Attached.java", "Resident.java", "AdminShell.java"];
+                let common = PROGRAMS
+                    .into_iter()
+                    .filter(|(name, _)| needed.contains(name));
+                common.chain([MIRRORED]).collect()
             }
         };
         let sources: String = programs.iter().map(|(_, source)| *source).collect();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::kafka::{Kafka, run};
+use super::kafka::Kafka;
 
 /// What became of one partition dir.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -24,16 +24,15 @@ pub(crate) struct Node<'a> {
     pub(crate) log_dirs: Vec<PathBuf>,
 }
 
-/// Loads every log with the version's own `LogManager` and ends its JVM right after; returns the outcome by partition dir.
+/// Loads every log with the version's own `LogManager` and does nothing more; returns the outcome by partition dir.
 pub(crate) fn load(kafka: &Kafka, node: &Node<'_>) -> BTreeMap<PathBuf, Loaded> {
-    let mut command = kafka.java("768m", "LoadLogs");
+    let mut command = kafka.program("LoadLogs");
     command
         .arg(node.properties)
         .arg(node.topics)
         .arg(node.now.to_string())
         .args(&node.log_dirs);
-    let output = run(&mut command, "loading the logs with Kafka's own LogManager");
-    let output = String::from_utf8(output.stdout).unwrap();
+    let output = command.run("loading the logs with Kafka's own LogManager");
     assert!(output.ends_with("DONE\n"), "{output}");
     output
         .lines()

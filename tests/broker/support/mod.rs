@@ -18,6 +18,7 @@ pub(crate) mod namespace;
 pub(crate) mod pack;
 pub(crate) mod process;
 pub(crate) mod random;
+mod resident;
 pub(crate) mod secured;
 pub(crate) mod source;
 #[expect(dead_code, reason = "no terminal is resized here")]

@@ -121,10 +121,10 @@ fn certificate(kafka: &Kafka, folder: &Path, name: &str) {
         ])
         .arg(&store);
     run(&mut keytool, "making a certificate");
-    let mut pem = kafka.java("128m", "WritePem");
+    let mut pem = kafka.program("WritePem");
     pem.arg(&store)
         .arg("password")
         .arg(folder.join(format!("{name}.pem")))
         .arg(folder.join(format!("{name}-certificate.pem")));
-    run(&mut pem, "writing it as PEM");
+    pem.run("writing it as PEM");
 }

@@ -1,0 +1,83 @@
+//! Java programs that end by themselves, run in JVMs that stay: a start costs more than most of them.
+
+use std::ffi::OsStr;
+use std::io::{BufRead as _, BufReader, PipeReader, Write as _};
+use std::process::{Child, Stdio};
+
+use super::kafka::Kafka;
+
+const READY: &[u8] = b"RESIDENT READY\n";
+
+/// A class with a `main`, and its arguments.
+#[derive(Debug)]
+pub(crate) struct Program<'a> {
+    kafka: &'a Kafka,
+    words: Vec<String>,
+}
+
+impl<'a> Program<'a> {
+    pub(super) fn new(kafka: &'a Kafka, class: &str) -> Self {
+        Self {
+            kafka,
+            words: vec![class.to_owned()],
+        }
+    }
+
+    /// Adds an argument.
+    pub(crate) fn arg(&mut self, argument: impl AsRef<OsStr>) -> &mut Self {
+        self.args([argument])
+    }
+
+    /// Adds arguments.
+    pub(crate) fn args(&mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> &mut Self {
+        for argument in arguments {
+            self.words
+                .push(argument.as_ref().to_str().unwrap().to_owned());
+        }
+        self
+    }
+
+    /// Runs it to its end and returns its output; fails with that unless it succeeds. No file of its stays open.
+    pub(crate) fn run(&self, what: &str) -> String {
+        let idle = self.kafka.residents.lock().unwrap().pop();
+        let mut resident = idle.unwrap_or_else(|| Resident::start(self.kafka));
+        let input = resident.child.stdin.as_mut().unwrap();
+        writeln!(input, "{}", self.words.join("\t")).unwrap();
+        let mut output = Vec::new();
+        while resident.output.read_until(b'\n', &mut output).unwrap() > 0 {
+            if let Some(output) = output.strip_suffix(READY) {
+                self.kafka.residents.lock().unwrap().push(resident);
+                return String::from_utf8_lossy(output).into_owned();
+            }
+        }
+        let (status, output) = (
+            resident.child.wait().unwrap(),
+            String::from_utf8_lossy(&output),
+        );
+        assert!(status.success(), "{what} failed with {status}\n{output}");
+        eprintln!("{what}: its JVM could not stay");
+        output.into_owned()
+    }
+}
+
+/// A running `Resident`; ends with its standard input, and so with this process.
+#[derive(Debug)]
+pub(super) struct Resident {
+    child: Child,
+    output: BufReader<PipeReader>,
+}
+
+impl Resident {
+    fn start(kafka: &Kafka) -> Self {
+        let (output, into) = std::io::pipe().unwrap();
+        let mut command = kafka.java("768m", "Resident");
+        command
+            .stdin(Stdio::piped())
+            .stdout(into.try_clone().unwrap())
+            .stderr(into);
+        Self {
+            child: command.spawn().unwrap(),
+            output: BufReader::new(output),
+        }
+    }
+}
