@@ -104,10 +104,9 @@ fn a_volume_that_stays_bad_leaves_whole_files_and_no_marker() {
     assert_eq!(whole.apply(&storage), JobOutcome::Done);
     let end = whole.contents();
     // The very last call only lists, which a full volume still does.
-    for (step, errno) in (0..storage.calls() - 1)
-        .step_by(3)
-        .zip(ERRORS.iter().cycle())
-    {
+    let last = storage.calls() - 1;
+    let earlier = (0..last).step_by(3).zip(ERRORS.iter().cycle());
+    for (step, errno) in earlier.chain([(last, &EIO)]) {
         let work = Work::copy_of(&tree);
         let errno = *errno;
         let outcome = work.apply(&FaultyStorage::new(move |call| match call.action {

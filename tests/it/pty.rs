@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use krescue::engine::{JobState, list_jobs};
+
 use crate::cli::stopping::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};
 use crate::support::apply::contents;
@@ -119,7 +121,12 @@ fn a_person_takes_a_recovery_back() {
     terminal.type_keys("\r");
     terminal.see("takes back");
     confirm(&mut terminal);
-    terminal.wait_for("a torn log again", |_| contents(&tree.path("d1")) == before);
+    terminal.wait_for("the undo's end", |_| {
+        let jobs = list_jobs(&state).unwrap();
+        jobs.get(1)
+            .is_some_and(|undo| matches!(undo.state, JobState::Ended(_)))
+    });
+    assert!(contents(&tree.path("d1")) == before);
     terminal.see("not carried out");
     terminal.type_keys("q");
     assert!(terminal.end());

@@ -569,13 +569,22 @@ mod tests {
     }
 
     #[test]
+    fn only_a_follower_outside_the_isr_whose_lag_is_known_catches_up() {
+        let catches_up = |sample: &_| follower(&mut ReplicaMeter::new(), sample).catches_up();
+        assert!(!catches_up(&look(0, 1000, 900, &[1, 2])));
+        let mut sample = look(0, 1000, 900, &[1]);
+        assert!(catches_up(&sample));
+        sample.replicas.retain(|(_, broker), _| *broker == 1);
+        assert!(!catches_up(&sample));
+    }
+
+    #[test]
     fn unknown_is_not_zero() {
         let mut sample = look(0, 1000, 900, &[1, 2]);
         sample.replicas.retain(|(_, broker), _| *broker == 1);
         let failure = "it did not answer".to_owned();
         sample.brokers.get_mut(&2).unwrap().failure = Some(failure.clone());
         let row = follower(&mut ReplicaMeter::new(), &sample);
-        assert!(!row.catches_up());
         assert_eq!(
             (row.log_end, row.lag_records, row.lag_bytes),
             (None, None, None)

@@ -53,11 +53,7 @@ pub(crate) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
                 paths.push(path);
             } else if !path.ends_with(".lock") {
                 let name = path.strip_prefix(dir).unwrap().to_owned();
-                match std::fs::read(&path) {
-                    // A job that still runs has renamed it.
-                    Err(error) if error.kind() == std::io::ErrorKind::NotFound => {}
-                    bytes => drop(files.insert(name, bytes.unwrap())),
-                }
+                files.insert(name, std::fs::read(&path).unwrap());
             }
         }
     }
