@@ -4,7 +4,6 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
-use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 
@@ -179,9 +178,12 @@ impl Storage for RealStorage {
                 Err(source) if source.kind() == io::ErrorKind::NotFound => continue,
                 Err(source) => return Err(DiskError::new(DiskAction::Stat, &entry.path(), source)),
             };
-            let is_utf8 = std::str::from_utf8(name.as_bytes()).is_ok();
+            let (name, is_utf8) = match name.into_string() {
+                Ok(name) => (name, true),
+                Err(name) => (name.to_string_lossy().into_owned(), false),
+            };
             entries.push(Listed {
-                name: name.to_string_lossy().into_owned(),
+                name,
                 is_utf8,
                 stat,
             });
@@ -273,11 +275,13 @@ impl Storage for RealStorage {
 
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
         may_change(DiskAction::SetLen, path)?;
-        OpenOptions::new()
-            .write(true)
-            .open(path)
-            .and_then(|file| file.set_len(len))
-            .map_err(DiskError::of(DiskAction::SetLen, path))
+        let cut = || loop {
+            match nix::unistd::truncate(path, len.try_into().map_err(io::Error::other)?) {
+                Err(nix::errno::Errno::EINTR) => {}
+                done => return Ok(done?),
+            }
+        };
+        cut().map_err(DiskError::of(DiskAction::SetLen, path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {

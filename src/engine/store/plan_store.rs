@@ -140,14 +140,19 @@ impl PlanStore {
         for content in contents_of(&mut plan) {
             staging.pack.store(content)?;
         }
-        let hash = plan_hash(&plan);
+        // Each is a pass over the whole plan.
+        let mut hash = String::new();
+        let packed = std::thread::scope(|scope| {
+            scope.spawn(|| hash = plan_hash(&plan));
+            pack_plan(&plan)
+        });
         let folder = self.plans.join(&hash);
         if folder.join(PLAN).exists() {
             return self.open_again(&hash, plan);
         }
         let Staging { dir, pack } = staging;
         let path = dir.0.join(PLAN);
-        write_plan(&path, &plan)?;
+        write_plan(&path, packed)?;
         pack.sync()
             .map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
         sync_dir(&dir.0)?;
@@ -187,7 +192,7 @@ impl PlanStore {
         let path = folder.join(PLAN);
         let number = NEXT_HALF.fetch_add(1, Ordering::Relaxed);
         let half = folder.join(format!("{PLAN}.{}.{number}", std::process::id()));
-        let written = write_plan(&half, &stored.plan).map_err(|_| ());
+        let written = write_plan(&half, pack_plan(&stored.plan)).map_err(|_| ());
         let renamed = written.and_then(|()| std::fs::rename(&half, &path).map_err(|_| ()));
         // On a full state volume the plan stays as it was stored; what is seen now is shown all the same.
         if renamed.is_err() {
@@ -289,14 +294,15 @@ impl PlanStore {
     }
 }
 
-fn write_plan(path: &Path, plan: &RecoveryPlan) -> Result<(), EngineError> {
-    let pack = || -> io::Result<Vec<u8>> {
-        let frame = FrameInfo::new().block_size(BlockSize::Max64KB);
-        let mut text = io::BufWriter::new(FrameEncoder::with_frame_info(frame, Vec::new()));
-        serde_json::to_writer(&mut text, plan)?;
-        Ok(text.into_inner()?.finish()?)
-    };
-    let packed = pack().map_err(|error| EngineError::damaged(path, &error))?;
+fn pack_plan(plan: &RecoveryPlan) -> io::Result<Vec<u8>> {
+    let frame = FrameInfo::new().block_size(BlockSize::Max64KB);
+    let mut text = io::BufWriter::new(FrameEncoder::with_frame_info(frame, Vec::new()));
+    serde_json::to_writer(&mut text, plan)?;
+    Ok(text.into_inner()?.finish()?)
+}
+
+fn write_plan(path: &Path, packed: io::Result<Vec<u8>>) -> Result<(), EngineError> {
+    let packed = packed.map_err(|error| EngineError::damaged(path, &error))?;
     Ok(write_synced(path, &packed)?)
 }
 
