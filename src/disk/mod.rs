@@ -26,7 +26,7 @@ pub use log_dir::{LogDirListing, SubDir};
 pub use mounts::{Mount, mount_of, read_mounts};
 pub use needless::needless_files;
 pub use open_files::{HeldFile, Writer, held_files, users_in, writers_in};
-pub use ownership::Ownership;
+pub use ownership::{Inheritance, Ownership};
 pub use pace::Pace;
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use segment_bytes::{ReadManner, SegmentBytes, WINDOW, WindowBuffer};

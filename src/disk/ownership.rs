@@ -72,29 +72,69 @@ impl Ownership {
     }
 }
 
+/// All that a file takes over from the dir in which it is created, and keeps when it is renamed into another.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Inheritance {
+    device: u64,
+    uid: u32,
+    gid: u32,
+    mode: u32,
+    /// Default access lists and `SELinux`'s label among them.
+    attributes: Vec<(CString, Option<Vec<u8>>)>,
+}
+
+impl Inheritance {
+    /// Reads that of `dir`, following links.
+    pub fn of(dir: &Path) -> io::Result<Self> {
+        let dir = File::open(dir)?;
+        let metadata = dir.metadata()?;
+        let with_value = |name: CString| {
+            let value = attribute(&dir, &name);
+            (name, value)
+        };
+        Ok(Self {
+            device: metadata.dev(),
+            uid: metadata.uid(),
+            gid: metadata.gid(),
+            mode: metadata.mode(),
+            attributes: attribute_names(&dir).into_iter().map(with_value).collect(),
+        })
+    }
+}
+
 /// The most bytes that names or a value can have on Linux.
 const MAX_ATTRIBUTE: usize = 64 << 10;
 
-/// Reads the attributes that a rewritten file keeps; a file system without any has none.
+/// Reads the attributes that a rewritten file keeps.
 fn attributes(file: &File) -> Vec<(CString, Vec<u8>)> {
-    let mut names = vec![0_u8; MAX_ATTRIBUTE];
-    let Ok(len) = rustix::fs::flistxattr(file, names.as_mut_slice()) else {
-        return Vec::new();
-    };
-    names.truncate(len);
-    names
+    let kept = attribute_names(file)
+        .into_iter()
+        .filter(|name| is_kept(name));
+    kept.filter_map(|name| attribute(file, &name).map(|value| (name, value)))
+        .collect()
+}
+
+/// A file system without attributes has none.
+fn attribute_names(file: &File) -> Vec<CString> {
+    read_sized(|names| rustix::fs::flistxattr(file, names))
+        .unwrap_or_default()
         .split_inclusive(|byte| *byte == 0)
-        .filter_map(|name| CStr::from_bytes_with_nul(name).ok())
-        .filter(|name| is_kept(name))
-        .filter_map(|name| Some((name.to_owned(), attribute(file, name)?)))
+        .filter_map(|name| Some(CStr::from_bytes_with_nul(name).ok()?.to_owned()))
         .collect()
 }
 
 fn attribute(file: &File, name: &CStr) -> Option<Vec<u8>> {
-    let mut value = vec![0_u8; MAX_ATTRIBUTE];
-    let len = rustix::fs::fgetxattr(file, name, value.as_mut_slice()).ok()?;
-    value.truncate(len);
-    Some(value)
+    read_sized(|value| rustix::fs::fgetxattr(file, name, value))
+}
+
+/// Tries a small buffer first: the kernel allocates one of the same size at each call.
+fn read_sized(read: impl Fn(&mut [u8]) -> Result<usize, Errno>) -> Option<Vec<u8>> {
+    [256, MAX_ATTRIBUTE].into_iter().find_map(|size| {
+        let mut bytes = vec![0; size];
+        let len = read(&mut bytes).ok()?;
+        bytes.truncate(len);
+        Some(bytes)
+    })
 }
 
 /// Hashes and rights that belong to a file's bytes do not pass over to others.

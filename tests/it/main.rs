@@ -38,6 +38,7 @@ mod relocation;
 mod retention;
 mod server_log;
 mod set_aside;
+mod shelves;
 mod state_faults;
 mod support;
 mod truncation;

@@ -6,16 +6,19 @@
 //! any order; the caller syncs before the next stage, so that a power cut leaves no more than a kill does.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::log_failure::LogFailure;
 use super::log_progress::{Identity, LogSteps, Progress};
 use super::mend::place;
+use super::new_owner::new_owner_in_log;
 use super::relocation::{begin_copy, copy_out};
 use super::second_look::look_again;
+use super::shelf::Shelf;
 use super::stamps::{StampError, check_partition};
-use crate::disk::{DiskAction, DiskError, Ownership, Piece, Storage};
+use crate::disk::{DiskError, Ownership, Piece, Storage};
 use crate::engine::JobEvent;
 use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{LogAct, action_lengths};
@@ -27,7 +30,6 @@ use crate::engine::keep::quarantine::{
 use crate::engine::planning::log_target::OWN_SUFFIX;
 use crate::engine::read::file_owner::ownership;
 use crate::engine::store::plan_store::StoredPlan;
-use crate::format::file_name::{FileKind, PartitionFile};
 use crate::plan::{FileStamp, KeptFile, PartitionPlan, Quarantine, Step, StepAction, Verdict};
 
 /// What all logs of an apply share.
@@ -44,6 +46,7 @@ pub(in crate::engine) struct LogApply<'a> {
     log_dir: &'a Path,
     plan: &'a PartitionPlan,
     dir: PathBuf,
+    shelf: Option<Shelf>,
     /// Which steps an interrupted run did already.
     done: Progress,
     /// What was kept, by the number of its step.
@@ -58,10 +61,11 @@ pub(in crate::engine) struct LogApply<'a> {
 
 impl<'a> LogApply<'a> {
     /// Returns the apply of one log of `log_dir`, without the steps that are `done`.
-    pub(in crate::engine) fn new(
+    pub(super) fn new(
         log_dir: &'a Path,
         plan: &'a PartitionPlan,
         done: Progress,
+        shelf: Option<Shelf>,
     ) -> Self {
         let mut dir = log_dir.join(&plan.dir_name);
         for step in plan.steps.iter().take(done.first) {
@@ -80,6 +84,7 @@ impl<'a> LogApply<'a> {
             log_dir,
             plan,
             dir,
+            shelf,
             done,
             kept: BTreeMap::new(),
             written: BTreeSet::new(),
@@ -109,6 +114,7 @@ impl<'a> LogApply<'a> {
         shared: &ApplyShared<'_>,
     ) -> Result<(), LogFailure> {
         self.bring_dir_back(shared.storage)?;
+        self.shelf.take_if(|shelf| !shelf.suits(&self.dir));
         let copies = self
             .done
             .left(&self.plan.steps)
@@ -151,7 +157,7 @@ impl<'a> LogApply<'a> {
                     }
                     made.insert(step.file.as_str());
                     if !writes_late(self.plan) {
-                        self.write(shared, step)?;
+                        self.write(shared, step, &self.half(step))?;
                     }
                 }
                 StepAction::Rename { to } => {
@@ -161,7 +167,7 @@ impl<'a> LogApply<'a> {
                     old_names.insert(to, name);
                 }
                 StepAction::Restore { kept, .. } => {
-                    let half = with_suffix(&self.dir.join(&step.file), OWN_SUFFIX);
+                    let half = self.half(step);
                     self.written.insert(half.clone());
                     put_beside(shared.storage, kept, &half)?;
                 }
@@ -249,43 +255,40 @@ impl<'a> LogApply<'a> {
         Ok(())
     }
 
+    /// Returns where the file that a step brings waits for its rename.
+    fn half(&self, step: &Step) -> PathBuf {
+        let shelved = self.shelf.as_ref().and_then(|shelf| shelf.place(step));
+        shelved.unwrap_or_else(|| with_suffix(&self.dir.join(&step.file), OWN_SUFFIX))
+    }
+
     /// Writes the file that a step brings, under a name of krescue's own.
-    fn write(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), LogFailure> {
+    fn write(
+        &mut self,
+        shared: &ApplyShared<'_>,
+        step: &Step,
+        half: &Path,
+    ) -> Result<(), LogFailure> {
         let bytes = match &step.action {
             StepAction::Write { content, .. } => shared.stored.content(content)?,
             StepAction::CopyPart { .. } | StepAction::Allocate { .. } => Arc::default(),
             _ => return Ok(()),
         };
         let path = self.dir.join(&step.file);
-        let owner = self.owner_of(shared.storage, &path)?;
-        let half = with_suffix(&path, OWN_SUFFIX);
-        self.written.insert(half.clone());
+        let owner = new_owner_in_log(shared.storage, self.log_dir, self.plan, &path)?;
+        self.written.insert(half.to_owned());
         let storage = shared.storage;
-        storage.write_file(&half, &bytes, &owner)?;
+        storage.write_file(half, &bytes, &owner)?;
         match &step.action {
             StepAction::CopyPart {
                 source, start, len, ..
             } => {
                 let source = self.dir.join(source);
-                storage.copy_range(&source, *start, *len, &half)?;
+                storage.copy_range(&source, *start, *len, half)?;
             }
-            StepAction::Allocate { len, .. } => storage.set_len(&half, *len)?,
+            StepAction::Allocate { len, .. } => storage.set_len(half, *len)?,
             _ => {}
         }
         Ok(())
-    }
-
-    /// Returns owner and mode of a file that is about to be written; a log that lies beside lends its mode.
-    fn owner_of(&self, storage: &dyn Storage, path: &Path) -> Result<Ownership, DiskError> {
-        if let Ok(owner) = Ownership::of(path) {
-            return Ok(owner);
-        }
-        let mut owner = owner_in(self.log_dir)?;
-        let log = self.plan.stamps.iter().find(|stamp| is_log(&stamp.name));
-        if let Some(log) = log.and_then(|log| storage.stat(&self.dir.join(&log.name)).ok()) {
-            owner.mode = log.mode;
-        }
-        Ok(owner)
     }
 
     /// Does the steps of the next stage.
@@ -303,10 +306,10 @@ impl<'a> LogApply<'a> {
                 return Err(LogFailure::Stopped);
             }
             if writes_late(self.plan) && matches!(step.action, StepAction::Write { .. }) {
-                self.write(shared, step)?;
-                storage.sync_file(&with_suffix(&self.dir.join(&step.file), OWN_SUFFIX))?;
+                self.write(shared, step, &self.half(step))?;
+                storage.sync_file(&self.half(step))?;
             }
-            self.step(storage, step)?;
+            self.step(shared, step)?;
             let (action, before, after) = action_lengths(&step.action);
             let kept = self.kept.remove(&number);
             self.act.steps.push(AuditStep {
@@ -376,7 +379,8 @@ impl<'a> LogApply<'a> {
         })?)
     }
 
-    fn step(&mut self, storage: &dyn Storage, step: &Step) -> Result<(), LogFailure> {
+    fn step(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), LogFailure> {
+        let storage = shared.storage;
         let path = self.dir.join(&step.file);
         match &step.action {
             // A leftover of an earlier run whose name this run uses again.
@@ -392,11 +396,7 @@ impl<'a> LogApply<'a> {
             StepAction::Write { .. }
             | StepAction::CopyPart { .. }
             | StepAction::Allocate { .. }
-            | StepAction::Restore { .. } => {
-                let half = with_suffix(&path, OWN_SUFFIX);
-                storage.rename(&half, &path)?;
-                self.written.remove(&half);
-            }
+            | StepAction::Restore { .. } => self.put_in_place(shared, step)?,
             StepAction::Append { from, to, kept } => {
                 let piece = Piece {
                     from: 0,
@@ -433,6 +433,28 @@ impl<'a> LogApply<'a> {
         Ok(())
     }
 
+    /// Gives the file that a step brings its name.
+    fn put_in_place(&mut self, shared: &ApplyShared<'_>, step: &Step) -> Result<(), LogFailure> {
+        let (storage, path, half) = (shared.storage, self.dir.join(&step.file), self.half(step));
+        match storage.rename(&half, &path) {
+            // A bind mount or a project quota lies between shelf and log; only a rename tells.
+            Err(error)
+                if error.source.kind() == ErrorKind::CrossesDevices
+                    && !half.starts_with(&self.dir) =>
+            {
+                let beside = with_suffix(&path, OWN_SUFFIX);
+                storage.remove(&half)?;
+                self.write(shared, step, &beside)?;
+                storage.sync_file(&beside)?;
+                storage.rename(&beside, &path)?;
+                self.written.remove(&beside);
+            }
+            renamed => renamed?,
+        }
+        self.written.remove(&half);
+        Ok(())
+    }
+
     fn is_move(&self) -> bool {
         matches!(self.plan.verdict, Verdict::Move(_))
     }
@@ -457,24 +479,4 @@ fn moved(dir: PathBuf, step: &Step) -> PathBuf {
         StepAction::MoveDir { from, to } if *from == dir => to.clone(),
         _ => dir,
     }
-}
-
-/// Returns owner and mode of a file that is about to be written: those of the file that it replaces; else the log dir's
-/// owner, and a mode of 0644.
-pub(in crate::engine) fn new_owner(log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
-    Ownership::of(path).or_else(|_| owner_in(log_dir))
-}
-
-/// Returns owner and mode of a file that replaces none.
-fn owner_in(log_dir: &Path) -> Result<Ownership, DiskError> {
-    let owner = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
-    Ok(Ownership {
-        mode: 0o644,
-        ..owner
-    })
-}
-
-fn is_log(name: &str) -> bool {
-    let kind = FileKind::Log;
-    matches!(PartitionFile::parse(name), PartitionFile::Segment { kind: of, .. } if of == kind)
 }

@@ -3,8 +3,8 @@
 
 use std::path::Path;
 
-use super::apply_log::new_owner;
 use super::mend::apply_mend;
+use super::new_owner::new_owner;
 use super::preflight::is_changed;
 use crate::disk::{DiskError, LogDirListing, Storage};
 use crate::engine::EngineError;

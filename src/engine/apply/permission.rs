@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use nix::unistd::{Gid, getegid, geteuid, getgroups};
 use rustix::fs::{Access, access};
 
-use super::apply_log::new_owner;
 use super::mend::place;
+use super::new_owner::new_owner;
 use super::preflight::is_changed;
 use crate::disk::Storage;
 use crate::plan::{FileOwner, LogDirPlan, Step, StepAction};

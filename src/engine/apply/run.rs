@@ -6,6 +6,7 @@
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
+use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, PoisonError};
 
 use super::apply_log::{ApplyShared, LogApply};
@@ -14,6 +15,7 @@ use super::hand_over::{
 };
 use super::log_failure::LogFailure;
 use super::preflight::{Ready, preflight};
+use super::shelf::by_shelf;
 use crate::disk::{DiskError, Storage};
 use crate::engine::audit::job_audit::Audit;
 use crate::engine::job::context::JobContext;
@@ -27,6 +29,9 @@ use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{HandOver, LogDirPlan, PartitionPlan, Policy, RecoveryPlan, Verdict, Wish};
+
+/// How many logs are worked off before their changes are sent to the disk.
+const LOGS_PER_EARLY_SYNC: usize = 128;
 
 /// Applies a stored plan in this process; for the process of a job, and for tests.
 ///
@@ -274,7 +279,7 @@ impl<'a> ApplyJob<'a> {
         let mut slots = Vec::new();
         for (index, dir) in self.plan().log_dirs.iter().enumerate() {
             let counters = self.shared.context.dir(index);
-            for plan in &dir.partitions {
+            for (plan, shelf) in by_shelf(dir) {
                 if let Some(counters) = counters {
                     count(&counters.logs_total);
                     if let Verdict::Move(relocation) = &plan.verdict {
@@ -284,7 +289,7 @@ impl<'a> ApplyJob<'a> {
                 }
                 if plan.verdict.is_applied() && !plan.steps.is_empty() {
                     let done = ready.steps_done(&dir.path, &plan.dir_name);
-                    let log = LogApply::new(&dir.path, plan, done);
+                    let log = LogApply::new(&dir.path, plan, done, shelf);
                     slots.push((index, plan, Mutex::new(log)));
                     continue;
                 }
@@ -300,6 +305,8 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Runs `work` on every log, a volume's logs on several workers; the first failure ends it.
+    ///
+    /// This thread syncs meanwhile, so that the sync which counts finds little left.
     fn in_parallel(
         &self,
         slots: &[&LogSlot<'a>],
@@ -310,7 +317,15 @@ impl<'a> ApplyJob<'a> {
         let numbers: Vec<usize> = slots.iter().map(|(dir, _, _)| *dir).collect();
         let crew = ready.volumes.crew::<()>(&numbers);
         let failure: Mutex<Option<LogFailure>> = Mutex::new(None);
-        let work_off = || {
+        let fail = |error| {
+            crew.stop();
+            // A failure says more than that others stopped for it.
+            let mut failure = lock(&failure);
+            if matches!(*failure, None | Some(LogFailure::Stopped)) {
+                *failure = Some(error);
+            }
+        };
+        let work_off = |due: SyncSender<()>| {
             while let Some((task, _place)) = crew.next() {
                 let Work::Log(number) = task else { continue };
                 let Some((dir, plan, log)) = slots.get(number) else {
@@ -320,20 +335,25 @@ impl<'a> ApplyJob<'a> {
                     continue;
                 };
                 if let Err(error) = work(dir, &mut lock(log), plan) {
-                    crew.stop();
-                    // A failure says more than that others stopped for it.
-                    let mut failure = lock(&failure);
-                    if matches!(*failure, None | Some(LogFailure::Stopped)) {
-                        *failure = Some(error);
-                    }
+                    fail(error);
+                }
+                if (number + 1).is_multiple_of(LOGS_PER_EARLY_SYNC) {
+                    // Not taken while a sync is under way.
+                    let _ = due.try_send(());
                 }
             }
         };
         let threads = self.spec.threads.and_then(NonZeroUsize::new);
         std::thread::scope(|scope| {
-            let workers: Vec<_> = (0..threads_or_default(threads).min(slots.len()))
-                .map(|_| scope.spawn(work_off))
-                .collect();
+            let (due, dues) = sync_channel(0);
+            let workers: Vec<_> =
+                std::iter::repeat_n(due, threads_or_default(threads).min(slots.len()))
+                    .map(|due| scope.spawn(move || work_off(due)))
+                    .collect();
+            // The system tells of a lost write once: the next sync would succeed.
+            if let Err(error) = dues.iter().try_for_each(|()| self.sync(ready)) {
+                fail(error);
+            }
             for worker in workers {
                 if let Err(panic) = worker.join() {
                     let text = panic_text(panic.as_ref());

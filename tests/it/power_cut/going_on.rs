@@ -10,6 +10,7 @@ use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpe
 use krescue::plan::{HandOver, OnLoss, TruncationTarget};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
+use crate::shelves::three_logs;
 use crate::support::apply::{alone, apply, contents, copy_tree, stored};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::power_cut::{Files, Left, Recording, RecordingStorage};
@@ -241,6 +242,11 @@ fn over_a_recovery_that_cuts_and_rebuilds() {
     tree.edit(&tree.t0(2000, "timeindex"), |bytes| bytes[5] ^= 1);
     tree.write("d1/t-0/00000000000000009000.index", "orphan");
     println!("{:?}", everywhere("torn", &tree, &Host::spec));
+}
+
+#[test]
+fn over_logs_whose_new_files_wait_in_one_dir() {
+    println!("{:?}", everywhere("shelved", &three_logs(), &Host::spec));
 }
 
 #[test]

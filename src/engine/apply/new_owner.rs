@@ -1,0 +1,45 @@
+//! Whom a file belongs to that an apply writes.
+
+use std::path::Path;
+
+use crate::disk::{DiskAction, DiskError, Ownership, Storage};
+use crate::format::file_name::{FileKind, PartitionFile};
+use crate::plan::PartitionPlan;
+
+/// Returns owner and mode of a file that is about to be written; a log that lies beside lends its mode.
+pub(super) fn new_owner_in_log(
+    storage: &dyn Storage,
+    log_dir: &Path,
+    plan: &PartitionPlan,
+    path: &Path,
+) -> Result<Ownership, DiskError> {
+    if let Ok(owner) = Ownership::of(path) {
+        return Ok(owner);
+    }
+    let mut owner = owner_in(log_dir)?;
+    let log = plan.stamps.iter().find(|stamp| is_log(&stamp.name));
+    if let Some(log) = log.and_then(|log| storage.stat(&path.with_file_name(&log.name)).ok()) {
+        owner.mode = log.mode;
+    }
+    Ok(owner)
+}
+
+/// Returns owner and mode of a file that is about to be written: those of the file that it replaces; else the log dir's
+/// owner, and a mode of 0644.
+pub(in crate::engine) fn new_owner(log_dir: &Path, path: &Path) -> Result<Ownership, DiskError> {
+    Ownership::of(path).or_else(|_| owner_in(log_dir))
+}
+
+/// Returns owner and mode of a file that replaces none.
+fn owner_in(log_dir: &Path) -> Result<Ownership, DiskError> {
+    let owner = Ownership::of(log_dir).map_err(DiskError::of(DiskAction::Stat, log_dir))?;
+    Ok(Ownership {
+        mode: 0o644,
+        ..owner
+    })
+}
+
+fn is_log(name: &str) -> bool {
+    let kind = FileKind::Log;
+    matches!(PartitionFile::parse(name), PartitionFile::Segment { kind: of, .. } if of == kind)
+}
