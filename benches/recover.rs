@@ -165,6 +165,7 @@ fn main() {
             forget(&folder, &dirs, shape.cold);
             let theirs = boot(&kafka, &folder);
             if round > 0 {
+                println!("        turn {round}: broker {theirs:.2?}, krescue {ours:.2?}");
                 rounds.push((ours.as_secs_f64(), theirs.as_secs_f64()));
             }
         }
@@ -280,7 +281,9 @@ fn forget(folder: &Path, dirs: &[PathBuf], cold: bool) {
             }
         }
     }
-    // What others left to write would be charged to whoever syncs first.
+    // What others left to write would be charged to whoever syncs first. Twice: without a journal ext4 flushes the disk's
+    // cache before it writes its dirs and inodes.
+    nix::unistd::sync();
     nix::unistd::sync();
     if cold {
         fs::write("/proc/sys/vm/drop_caches", "3").unwrap();
