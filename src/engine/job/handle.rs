@@ -11,7 +11,6 @@ use std::time::{Duration, SystemTime};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
 use super::job_dir::{JobDir, jobs_dir};
 use super::job_spec::{JobId, JobSpec};
@@ -75,6 +74,9 @@ pub struct Tail<E = JobEvent> {
     pub state: JobState,
 }
 
+/// Reads one line of the events file.
+type Decode<E> = fn(&[u8]) -> serde_json::Result<E>;
+
 /// A view of a job, from whichever process.
 #[derive(Debug)]
 pub struct JobHandle {
@@ -109,12 +111,20 @@ impl JobHandle {
 
     /// Returns what was said since the last call; never waits.
     pub fn tail(&mut self) -> Result<Tail, EngineError> {
-        self.tail_of()
+        self.tail_of(|line| serde_json::from_slice(line))
     }
 
-    /// Returns what [`Self::tail`] does, but of each event only what [`ToldEvent`] has: many times faster.
+    /// Returns what [`Self::tail`] does, but of each event only what [`ToldEvent`] has, and of a step only its tag.
     pub fn brief_tail(&mut self) -> Result<Tail<ToldEvent>, EngineError> {
-        self.tail_of()
+        self.tail_of(|line| {
+            // Most lines, and the longest.
+            let is_step = line.starts_with(br#"{"event":"step","#);
+            serde_json::from_slice(if is_step {
+                br#"{"event":"step"}"#
+            } else {
+                line
+            })
+        })
     }
 
     /// Waits until the job's process ends, `patience` at the longest; where another process started it, always so long.
@@ -149,10 +159,10 @@ impl JobHandle {
         }
     }
 
-    fn tail_of<E: DeserializeOwned>(&mut self) -> Result<Tail<E>, EngineError> {
+    fn tail_of<E>(&mut self, decode: Decode<E>) -> Result<Tail<E>, EngineError> {
         // The state first: what an ended job said last is then in the events.
         let state = self.state();
-        let events = match self.new_events() {
+        let events = match self.new_events(decode) {
             // A job that changes files is watched to its end; what it said is read at the next look.
             Err(_) if state == JobState::Running => Vec::new(),
             events => events?,
@@ -164,7 +174,7 @@ impl JobHandle {
         })
     }
 
-    fn new_events<E: DeserializeOwned>(&mut self) -> Result<Vec<E>, EngineError> {
+    fn new_events<E>(&mut self, decode: Decode<E>) -> Result<Vec<E>, EngineError> {
         let path = self.dir.file("events.jsonl");
         let mut file = match File::open(&path) {
             Ok(file) => file,
@@ -184,9 +194,7 @@ impl JobHandle {
             .unwrap_or_default()
             .split(|byte| *byte == b'\n')
             .filter(|line| !line.is_empty())
-            .map(|line| {
-                serde_json::from_slice(line).map_err(|error| EngineError::damaged(&path, &error))
-            })
+            .map(|line| decode(line).map_err(|error| EngineError::damaged(&path, &error)))
             .collect::<Result<_, _>>()?;
         self.told += whole as u64;
         Ok(events)
@@ -426,11 +434,6 @@ mod tests {
             state: None,
             text: None,
         };
-        let of_log = |event| ToldEvent {
-            log_dir: Some(log_dir.clone()),
-            dir_name: Some(dir_name.clone()),
-            ..told(event)
-        };
         let expected = [
             ToldEvent {
                 text: Some("a \"line\"".to_owned()),
@@ -438,9 +441,11 @@ mod tests {
             },
             ToldEvent {
                 state: Some(LogState::Done),
-                ..of_log("log")
+                log_dir: Some(log_dir),
+                dir_name: Some(dir_name),
+                ..told("log")
             },
-            of_log("step"),
+            told("step"),
             told("ended"),
         ];
         assert_eq!(handle.brief_tail().unwrap().events, expected);
