@@ -55,7 +55,6 @@ impl<'a> Program<'a> {
             String::from_utf8_lossy(&output),
         );
         assert!(status.success(), "{what} failed with {status}\n{output}");
-        eprintln!("{what}: its JVM could not stay");
         output.into_owned()
     }
 }
