@@ -72,7 +72,7 @@ impl Ownership {
     }
 }
 
-/// All that a file takes over from the dir in which it is created, and keeps when it is renamed into another.
+/// The owner, rights and labels that a file takes over from the dir in which it is created, and keeps when it is renamed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inheritance {
     device: u64,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::disk::{DiskAction, DiskError, Ownership, Storage};
-use crate::format::file_name::{FileKind, PartitionFile};
+use crate::format::file_name::PartitionFile;
 use crate::plan::PartitionPlan;
 
 /// Returns owner and mode of a file that is about to be written; a log that lies beside lends its mode.
@@ -17,7 +17,10 @@ pub(super) fn new_owner_in_log(
         return Ok(owner);
     }
     let mut owner = owner_in(log_dir)?;
-    let log = plan.stamps.iter().find(|stamp| is_log(&stamp.name));
+    let log = plan
+        .stamps
+        .iter()
+        .find(|stamp| PartitionFile::parse(&stamp.name).is_log());
     if let Some(log) = log.and_then(|log| storage.stat(&path.with_file_name(&log.name)).ok()) {
         owner.mode = log.mode;
     }
@@ -37,9 +40,4 @@ fn owner_in(log_dir: &Path) -> Result<Ownership, DiskError> {
         mode: 0o644,
         ..owner
     })
-}
-
-fn is_log(name: &str) -> bool {
-    let kind = FileKind::Log;
-    matches!(PartitionFile::parse(name), PartitionFile::Segment { kind: of, .. } if of == kind)
 }
