@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Instant;
 
 use crate::loading::work_folder;
 use crate::support::compare::{differences, order};
-use crate::support::damage::{Kind, common, extended, spoil, tally};
+use crate::support::damage::{Kind, chosen, common, extended, spoil, tally};
 use crate::support::krescue::{Answer, Target};
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::multiply::{Damaged, Plan, multiply};
@@ -104,6 +105,15 @@ pub(crate) fn number(name: &str, default: u64) -> u64 {
     })
 }
 
+/// Runs a round for each seed. One that fails does not end the others: a long search tells all that it finds.
+pub(crate) fn each_seed(round: impl Fn(u64)) {
+    let first = number("KRESCUE_SEED", 1);
+    let failed: Vec<u64> = (first..first + number("KRESCUE_ROUNDS", 1))
+        .filter(|seed| catch_unwind(AssertUnwindSafe(|| round(*seed))).is_err())
+        .collect();
+    assert!(failed.is_empty(), "the rounds of seeds {failed:?} failed");
+}
+
 /// Rounds that between them damage each checkpoint in each way.
 const SPOILED: usize = 7;
 
@@ -135,9 +145,8 @@ fn spoiled(test: &str, version: &str) {
 }
 
 fn rounds(test: &str, version: &str, kinds: &[Kind]) {
-    let source = Source::shared(version);
-    let first = number("KRESCUE_SEED", 1);
-    for seed in first..first + number("KRESCUE_ROUNDS", 1) {
+    let (source, kinds) = (Source::shared(version), &chosen(kinds));
+    each_seed(|seed| {
         let folder = work_folder(&format!("{test}-{seed}"));
         let plan = Plan {
             seed,
@@ -177,7 +186,7 @@ fn rounds(test: &str, version: &str, kinds: &[Kind]) {
         if std::env::var_os("KRESCUE_KEEP").is_none() {
             fs::remove_dir_all(&folder).unwrap();
         }
-    }
+    });
 }
 
 /// The same logs three times: as they were, after Kafka, after krescue.

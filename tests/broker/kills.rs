@@ -11,6 +11,7 @@ use krescue::engine::{
 use krescue::plan::HandOver;
 use krescue::terms::Timestamp;
 
+use crate::fidelity::number;
 use crate::loading::work_folder;
 use crate::prefixes::Trees;
 use crate::stopping_storage::StoppingStorage;
@@ -36,7 +37,7 @@ const LOGS: usize = 10;
 fn kill_everywhere(version: &str) {
     let source = Source::shared(version);
     let folder = work_folder(&format!("kills-{version}"));
-    let trees = Trees::make(&source, &folder);
+    let trees = Trees::make(&source, &folder, number("KRESCUE_SEED", 1));
     let chosen: Vec<_> = trees
         .damaged
         .iter()

@@ -8,12 +8,12 @@ use std::time::Instant;
 use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, Step, StepAction, StopState, Verdict};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
 
-use crate::fidelity::number;
+use crate::fidelity::each_seed;
 use crate::loading::work_folder;
 use crate::memory_dir::MemoryDir;
 use crate::support::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
 use crate::support::compare::{counts, differences, order};
-use crate::support::damage::{common, extended};
+use crate::support::damage::{chosen, common, extended};
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::multiply::{Damaged, Plan, multiply};
 use crate::support::source::Source;
@@ -21,18 +21,18 @@ use crate::support::tree::{self, Content, Tree};
 
 #[test]
 fn a_boot_after_any_part_of_a_plan_ends_where_the_plan_ends_3_9_1() {
-    every_prefix("3.9.1");
+    each_seed(|seed| every_prefix("3.9.1", seed));
 }
 
 #[test]
 fn a_boot_after_any_part_of_a_plan_ends_where_the_plan_ends_4_4_0() {
-    every_prefix("4.4.0");
+    each_seed(|seed| every_prefix("4.4.0", seed));
 }
 
-fn every_prefix(version: &str) {
+fn every_prefix(version: &str, seed: u64) {
     let source = Source::shared(version);
-    let folder = work_folder(&format!("prefixes-{version}"));
-    let trees = Trees::make(&source, &folder);
+    let folder = work_folder(&format!("prefixes-{version}-{seed}"));
+    let trees = Trees::make(&source, &folder, seed);
     let mut half = HalfDone::make(&source, folder.join("half"));
     let (mut planned, mut wrong) = (0, Vec::new());
     let begin = Instant::now();
@@ -45,9 +45,9 @@ fn every_prefix(version: &str) {
             Verdict::Refused { .. } if refused => continue,
             Verdict::Nothing | Verdict::Recover | Verdict::Ask(_) if !refused => planned += 1,
             verdict => {
-                let kafka = &trees.outcome[partition];
+                let (kafka, damage) = (&trees.outcome[partition], &trees.damaged[partition]);
                 wrong.push(format!(
-                    "{partition}: Kafka {kafka:?}, the plan says {verdict:?}"
+                    "{partition}: Kafka {kafka:?}, the plan says {verdict:?}; damage {damage:?}"
                 ));
                 continue;
             }
@@ -70,7 +70,12 @@ fn every_prefix(version: &str) {
     for (path, loaded) in boot(&source, &half.folder) {
         let (partition, what) = &half.expected[&path];
         match loaded {
-            Loaded::Refused(cause) => wrong.push(format!("{partition}, {what}: refused, {cause}")),
+            Loaded::Refused(cause) => {
+                let damage = &trees.damaged[partition];
+                wrong.push(format!(
+                    "{partition}, {what}: refused, {cause}; damage {damage:?}"
+                ));
+            }
             Loaded::Yes => {
                 let found = tree::read(&half.folder.join(&path), counts);
                 wrong.extend(trees.compare_booted(version, partition, &found, what));
@@ -84,7 +89,7 @@ fn every_prefix(version: &str) {
     );
     assert!(
         wrong.is_empty(),
-        "{} of {} wrong; trees in {}\n{}",
+        "{} of {} wrong with KRESCUE_SEED={seed}; trees in {}\n{}",
         wrong.len(),
         planned + halves,
         folder.display(),
@@ -106,12 +111,12 @@ pub(crate) struct Trees {
 }
 
 impl Trees {
-    pub(crate) fn make(source: &Source, folder: &Path) -> Self {
+    pub(crate) fn make(source: &Source, folder: &Path, seed: u64) -> Self {
         let [before, kafka, again] = ["before", "kafka", "again"].map(|side| folder.join(side));
         let plan = Plan {
-            seed: number("KRESCUE_SEED", 1),
+            seed,
             copies: 2,
-            kinds: &[common(), extended()].concat(),
+            kinds: &chosen(&[common(), extended()].concat()),
         };
         let damaged = multiply(source, &before, plan);
         tree::copy(&before, &kafka);

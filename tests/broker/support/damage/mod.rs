@@ -66,6 +66,13 @@ pub(crate) fn extended() -> Vec<Kind> {
     .concat()
 }
 
+/// Returns those of `kinds` whose names contain a word of `KRESCUE_DAMAGE`; all of them where that is not set.
+pub(crate) fn chosen(kinds: &[Kind]) -> Vec<Kind> {
+    let words = std::env::var("KRESCUE_DAMAGE").unwrap_or_default();
+    let is_named = |(name, _): &Kind| words.split(',').any(|word| name.contains(word));
+    kinds.iter().copied().filter(is_named).collect()
+}
+
 impl Victim {
     /// Returns the segments' base offsets as they stand in their names, ascending.
     pub(crate) fn segments(&self) -> Vec<String> {
