@@ -6,7 +6,7 @@ use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::terms::{Offset, Position};
 
-/// What a walk to a segment's end says.
+/// What a [`NextOffsetWalk`] says.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Walked {
     /// The offset behind the last batch; `None` if there is none, or if the offset looked for is not found.
@@ -149,21 +149,32 @@ pub(super) fn last_offset(frame: &Frame, header: Option<&BatchHeader>) -> Offset
     header.map_or(frame.offset, BatchHeader::last_offset)
 }
 
-/// Finds the offset behind a segment's last batch (`LogSegment.readNextOffset`).
+/// How far a [`NextOffsetWalk`] goes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum WalkUntil {
+    /// Until the offset that it looks for is found (`LogSegment.translateOffset`).
+    Found,
+    /// On to the segment's last batch (`LogSegment.readNextOffset`).
+    End,
+}
+
+/// Looks for an offset in a segment, and finds the offset behind the last batch on its way.
 #[derive(Debug)]
 pub struct NextOffsetWalk {
     place: Place,
     finder: OffsetFinder,
+    until: WalkUntil,
     found: bool,
     walked: Walked,
 }
 
 impl NextOffsetWalk {
-    /// Returns a walk over a file of `len` bytes that looks for an offset first, then for the last batch.
-    pub fn new(lookup: Lookup, len: u64, search: OffsetSearch) -> Self {
+    /// Returns a walk over a file of `len` bytes.
+    pub fn new(lookup: Lookup, len: u64, search: OffsetSearch, until: WalkUntil) -> Self {
         Self {
             place: Place::new(lookup.position.0, len),
             finder: OffsetFinder::new(search, lookup.offset),
+            until,
             found: false,
             walked: Walked {
                 next_offset: None,
@@ -206,6 +217,10 @@ impl HeaderWalk for NextOffsetWalk {
         self.walked.next_offset = Some(last.plus(1));
         self.walked.end = Position(position + frame.size);
         Ok(())
+    }
+
+    fn is_done(&self) -> bool {
+        self.found && self.until == WalkUntil::Found
     }
 
     fn on_fatal(&mut self, cause: String) {

@@ -26,7 +26,7 @@ mod whole_batches;
 
 pub use cut_search::{CutFound, CutSearch};
 pub use finding::{Finding, FindingCode, Severity};
-pub use header_walk::{NextOffsetWalk, Walked};
+pub use header_walk::{NextOffsetWalk, WalkUntil, Walked};
 pub use index_check::IndexFault;
 pub use index_search::{OffsetIndexSearch, TimeIndexSearch, txn_index_cut};
 pub use leader_epochs::LeaderEpochs;

@@ -88,14 +88,4 @@ impl ProducerEvent {
             Self::Emptied(producer_id) => *producer_id,
         }
     }
-
-    /// Says whether it ends a transaction.
-    pub fn is_marker(&self) -> bool {
-        matches!(self, Self::Marker(_))
-    }
-
-    /// Says whether it is data inside a transaction.
-    pub fn is_transactional(&self) -> bool {
-        matches!(self, Self::Data(run) if run.transactional)
-    }
 }

@@ -76,6 +76,8 @@ struct CompletedTxn {
 pub struct ProducerState {
     producers: JavaMap<ProducerEntry>,
     open_txns: BTreeMap<Offset, ProducerId>,
+    /// The first offset of the oldest transaction that was seen to end.
+    first_completed: Option<Offset>,
 }
 
 impl Default for ProducerState {
@@ -83,6 +85,7 @@ impl Default for ProducerState {
         Self {
             producers: JavaMap::new(Insertion::Put),
             open_txns: BTreeMap::new(),
+            first_completed: None,
         }
     }
 }
@@ -93,6 +96,7 @@ impl ProducerState {
     pub fn clear(&mut self) {
         self.producers.clear();
         self.open_txns.clear();
+        self.first_completed = None;
     }
 
     /// Adds a snapshot's entries in their order (`ProducerStateManager.loadFromSnapshot`). Entries without an open
@@ -156,9 +160,11 @@ impl ProducerState {
         self.len() == 0
     }
 
-    /// Returns how many transactions are open.
-    pub fn open_transactions(&self) -> usize {
-        self.open_txns.len()
+    /// Returns the first offset of the oldest transaction that is open or was seen to end: at a boot no high watermark has
+    /// confirmed an end yet (`ProducerStateManager.firstUnstableOffset`).
+    pub fn first_unstable_offset(&self) -> Option<Offset> {
+        let open = self.first_undecided_offset();
+        open.into_iter().chain(self.first_completed).min()
     }
 
     /// Returns the first offset of the oldest open transaction.
@@ -246,6 +252,8 @@ impl ProducerState {
     }
 
     fn complete(&mut self, completed: &CompletedTxn) -> Result<(), String> {
+        let first = self.first_completed.unwrap_or(completed.first_offset);
+        self.first_completed = Some(first.min(completed.first_offset));
         self.open_txns.remove(&completed.first_offset).map(drop).ok_or_else(|| {
             format!(
                 "the marker at offset {} ends a transaction of producer {} from offset {} that is not open",

@@ -122,14 +122,19 @@ impl LogReader<'_> {
         Ok(replay.finish())
     }
 
-    /// Walks a segment's headers to its end.
+    /// Walks a segment's headers.
     pub(in crate::engine) fn walk(
         &self,
         source: Source<'_>,
         request: &WalkRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<Walked, ReadFailure> {
-        let mut walk = NextOffsetWalk::new(request.lookup, request.log.len, request.search);
+        let mut walk = NextOffsetWalk::new(
+            request.lookup,
+            request.log.len,
+            request.search,
+            request.until,
+        );
         self.feed(source, &request.log, &mut walk, buffer)?;
         Ok(walk.finish())
     }

@@ -9,7 +9,7 @@ use super::truncate::Ends;
 use super::words;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT};
 use crate::format::offset_index;
-use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, Severity};
+use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, Severity, WalkUntil};
 use crate::plan::virtual_dir::VirtualFile;
 use crate::plan::{AskReason, Content};
 use crate::terms::{Offset, Position};
@@ -43,19 +43,59 @@ impl Recovery {
         let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
         producers.remove_stray(state)?;
         producers.rebuild(state, log_start, log_end, self.inputs.is_clean())?;
-        if self.inputs.checkpoint_io_error
-            && (producers.state.first_undecided_offset().is_some() || producers.completed_in_scan)
-        {
-            return Err(refused(
-                "a checkpoint of the log dir is malformed and this log has an open transaction: a boot dies of it; \
-                 mend the checkpoint first",
-            ));
+        if let Some(first) = producers.state.first_unstable_offset() {
+            self.find_first_unstable(state, first.max(log_start), log_end)?;
         }
         state.log_start_offset = Some(log_start);
         state.log_end_offset = Some(log_end);
         self.truncate(state, &mut producers, Ends { log_start, log_end })?;
         self.check_high_watermark(state, log_end);
         state.phase = Phase::Compare;
+        Ok(())
+    }
+
+    /// Looks for the batch of the first unstable offset, as a boot does below the recovery point too
+    /// (`UnifiedLog.maybeIncrementFirstUnstableOffset`).
+    fn find_first_unstable(
+        &self,
+        state: &State,
+        first: Offset,
+        log_end: Offset,
+    ) -> Result<(), Interrupt> {
+        if self.inputs.checkpoint_io_error {
+            return Err(refused(
+                "a checkpoint of the log dir is malformed and this log has an open transaction: a boot dies of it; \
+                 mend the checkpoint first",
+            ));
+        }
+        if first >= log_end {
+            return Ok(());
+        }
+        for base in state.segments_from(first) {
+            // A segment whose scan is trusted has nothing that a search dies of.
+            let is_found = if let Some(end) =
+                state.segments.get(&base).and_then(|it| it.next_offset)
+            {
+                end > first.max(base)
+            } else {
+                let walked = self.facts.walk(WalkRequest {
+                    log: state.log_part(base),
+                    lookup: state.look_up(&self.facts, base, first)?,
+                    search: OffsetSearch::of(self.inputs.version),
+                    until: WalkUntil::Found,
+                })?;
+                if let Some(cause) = &walked.fatal {
+                    return Err(refused(format!(
+                        "{}: {cause}: a boot dies of it when it looks for offset {first}, where a transaction is open",
+                        name_of(base, FileKind::Log)
+                    )));
+                }
+                walked.next_offset.is_some()
+            };
+            if is_found {
+                break;
+            }
+        }
         Ok(())
     }
 
@@ -139,6 +179,7 @@ impl Recovery {
                 position: from,
             },
             search: OffsetSearch::of(self.inputs.version),
+            until: WalkUntil::End,
         };
         let walked = self.facts.walk(request)?;
         if let Some(cause) = &walked.fatal {
@@ -149,8 +190,13 @@ impl Recovery {
             state
                 .findings
                 .extend(words::zeros_under_marker(scan, &file));
+            let marker = if self.inputs.is_clean() {
+                " although the marker says clean"
+            } else {
+                ""
+            };
             return Err(refused(format!(
-                "{file}: {cause}: a boot dies of it although the marker says clean"
+                "{file}: {cause}: a boot dies of it{marker}"
             )));
         }
         if walked.end.0 < segment.len {

@@ -1,6 +1,6 @@
 //! What the recovery machine asks of whoever can read.
 
-use crate::log::{Lookup, OffsetSearch, SegmentLimits, SplitIndexing};
+use crate::log::{Lookup, OffsetSearch, SegmentLimits, SplitIndexing, WalkUntil};
 use crate::terms::{Offset, Position};
 
 /// Where a segment's bytes lie: a whole `.log`, or the part of one that a split makes a segment of its own.
@@ -42,7 +42,7 @@ pub struct ReplayRequest {
     pub search: OffsetSearch,
 }
 
-/// The last segment's end, by its headers from `from` on (`NextOffsetWalk`, Kafka's `readNextOffset`).
+/// A walk over a segment's headers, from an index entry on (`NextOffsetWalk`).
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct WalkRequest {
     /// Its bytes.
@@ -51,6 +51,8 @@ pub struct WalkRequest {
     pub lookup: Lookup,
     /// How it is looked for.
     pub search: OffsetSearch,
+    /// How far it goes.
+    pub until: WalkUntil,
 }
 
 /// Where a truncation cuts a segment (`CutSearch`).

@@ -7,7 +7,7 @@ use super::need::ReplayRequest;
 use super::state::{State, name_of};
 use crate::format::file_name::FileKind;
 use crate::format::producer_snapshot;
-use crate::log::{Finding, FindingCode, OffsetSearch, ProducerEvent, ProducerState, Severity};
+use crate::log::{Finding, FindingCode, OffsetSearch, ProducerState, Severity};
 use crate::plan::virtual_dir::{VirtualDir, VirtualFile};
 use crate::plan::{Content, RecoveryInputs};
 use crate::terms::Offset;
@@ -23,8 +23,6 @@ pub(super) struct Producers<'a> {
     snapshot_end: Offset,
     /// Where the log's last load of the state began: at a snapshot, or at the log's start.
     pub(super) loaded_from: Offset,
-    /// Whether a scan completed a transaction that no high watermark has confirmed.
-    pub(super) completed_in_scan: bool,
 }
 
 /// Returns the offsets of the snapshot files that lie in a dir.
@@ -57,7 +55,6 @@ impl<'a> Producers<'a> {
             map_end: Offset(0),
             snapshot_end: Offset(0),
             loaded_from: Offset(0),
-            completed_in_scan: false,
         })
     }
 
@@ -144,13 +141,9 @@ impl<'a> Producers<'a> {
         if let Some(cause) = &replayed.fatal {
             return Err(refused(format!("{file}: {cause}")));
         }
-        let open_before = self.state.open_transactions();
         self.state
             .apply_group(&replayed.events)
-            .map_err(|cause| refused(format!("{file}: {cause}")))?;
-        self.completed_in_scan |= replayed.events.iter().any(ProducerEvent::is_marker)
-            && (open_before > 0 || replayed.events.iter().any(ProducerEvent::is_transactional));
-        Ok(())
+            .map_err(|cause| refused(format!("{file}: {cause}")))
     }
 
     fn truncate_and_reload(

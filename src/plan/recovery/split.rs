@@ -9,7 +9,9 @@ use super::need::{LogPart, SplitRequest, WalkRequest};
 use super::state::{Phase, Segment, State, name_of};
 use super::words;
 use crate::format::file_name::FileKind;
-use crate::log::{Lookup, OffsetSearch, Piece, RebuiltIndex, SegmentScan, SplitIndexing};
+use crate::log::{
+    Lookup, OffsetSearch, Piece, RebuiltIndex, SegmentScan, SplitIndexing, WalkUntil,
+};
 use crate::plan::virtual_dir::VirtualFile;
 use crate::plan::{AskReason, Content, SegmentSummary};
 use crate::terms::Offset;
@@ -99,6 +101,7 @@ impl Recovery {
                 position,
             },
             search: OffsetSearch::of(self.inputs.version),
+            until: WalkUntil::End,
         };
         let walked = self.facts.walk(request)?;
         let end = walked.next_offset.unwrap_or(base);

@@ -9,7 +9,7 @@ use crate::format::file_name::{
     FileKind, PartitionFile, SWAP_SUFFIX, leading_offset, segment_file_name,
 };
 use crate::format::offset_index;
-use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity};
+use crate::log::{Finding, FindingCode, Lookup, OffsetSearch, ScanStop, Severity, WalkUntil};
 use crate::plan::AskReason;
 use crate::plan::virtual_dir::VirtualFile;
 use crate::terms::{Offset, Position};
@@ -102,6 +102,7 @@ impl Recovery {
                 position: from,
             },
             search: OffsetSearch::of(self.inputs.version),
+            until: WalkUntil::End,
         };
         let walked = self.facts.walk(request)?;
         match &walked.fatal {

@@ -7,7 +7,9 @@ use krescue::terms::{KafkaVersion, Offset};
 
 use crate::support::fixture::{BATCH, BatchSpec, indexes, segment};
 use crate::support::memory_dir::MemoryDir;
-use crate::support::memory_t4::{bytes_of, codes, inputs, log_name, run, t4, wrong_prefixes};
+use crate::support::memory_t4::{
+    bytes_of, codes, inputs, log_name, open_transaction, run, t4, wrong_prefixes,
+};
 
 fn name(base: i64, kind: FileKind) -> String {
     segment_file_name(Offset(base), kind)
@@ -23,6 +25,24 @@ fn a_wrong_index_below_the_recovery_point_stays_as_it_is() {
         let plan = dir.plan(&inputs(3000));
         let after = run(&dir, &plan);
         assert_eq!(after.files[&name(1000, FileKind::Index)], Some(bytes));
+    }
+}
+
+/// Not in the spec, but so do real brokers: they look for the batch at which the oldest open transaction begins.
+#[test]
+fn flushed_damage_on_the_way_to_an_open_transaction_keeps_the_log_from_loading() {
+    // The third batch has no length; the index's first entry points behind it.
+    for (first, loads) in [(0, true), (30, false), (60, true)] {
+        let mut dir = t4();
+        bytes_of(&mut dir, &log_name(0))[2 * BATCH + 8..][..4].fill(0);
+        let snapshot = name(3000, FileKind::Snapshot);
+        dir.files.insert(snapshot, Some(open_transaction(first)));
+        match dir.plan(&inputs(3000)).verdict {
+            Verdict::Refused { cause } => {
+                assert!(!loads && cause.contains("offset 30"), "{first}: {cause}");
+            }
+            verdict => assert!(loads && verdict.is_applied(), "{first}: {verdict:?}"),
+        }
     }
 }
 

@@ -59,8 +59,12 @@ impl MemoryDir {
                     recovery.supply_replay(&request, replay.finish());
                 }
                 Need::Walk(request) => {
-                    let mut walk =
-                        NextOffsetWalk::new(request.lookup, request.log.len, request.search);
+                    let mut walk = NextOffsetWalk::new(
+                        request.lookup,
+                        request.log.len,
+                        request.search,
+                        request.until,
+                    );
                     feed(&mut walk, self.part(&request.log));
                     recovery.supply_walk(&request, walk.finish());
                 }

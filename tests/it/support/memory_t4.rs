@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use krescue::format::file_name::{FileKind, segment_file_name};
+use krescue::format::producer_snapshot::{self, SnapshotEntry};
 use krescue::log::FindingCode;
 use krescue::plan::{LogConfig, OnLoss, PartitionPlan, RecoveryInputs, StopState};
-use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
+use krescue::terms::{KafkaVersion, Offset, ProducerEpoch, ProducerId, Timestamp, TopicPartition};
 
 use super::fixture::{TOPIC_ID, indexes, segment};
 use super::memory_dir::MemoryDir;
@@ -60,6 +61,20 @@ pub(crate) fn inputs(recovery_point: i64) -> RecoveryInputs {
         replicas: None,
         quarantine: Some("quarantine".into()),
     }
+}
+
+/// Returns a snapshot of one producer whose transaction has been open since the offset `first`.
+pub(crate) fn open_transaction(first: i64) -> Vec<u8> {
+    producer_snapshot::encode(&[SnapshotEntry {
+        producer_id: ProducerId(7),
+        producer_epoch: ProducerEpoch(0),
+        last_sequence: 0,
+        last_offset: Offset(first),
+        offset_delta: 0,
+        timestamp: Timestamp(1_700_000_000_000),
+        coordinator_epoch: -1,
+        current_txn_first_offset: Some(Offset(first)),
+    }])
 }
 
 pub(crate) fn bytes_of<'a>(dir: &'a mut MemoryDir, name: &str) -> &'a mut Vec<u8> {

@@ -29,6 +29,7 @@ pub(crate) const KINDS: &[Kind] = &[
 pub(crate) const FORGED: &[Kind] = &[
     ("epochs-malformed", epochs_malformed),
     ("epochs-high", epochs_high),
+    ("hanging-transaction", hanging_transaction),
 ];
 
 fn any_snapshot(victim: &Victim, random: &mut Random) -> Option<String> {
@@ -77,11 +78,46 @@ fn snapshot_cut(victim: &mut Victim, random: &mut Random) -> Option<String> {
 
 fn snapshot_extra(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let base = any_snapshot(victim, random)?;
-    let end = usize::try_from(victim.log_end()).unwrap();
+    let end = usize::try_from(victim.log_end()).ok()?;
     let offset = i64::try_from(random.between(0, end + 20)).unwrap();
     let bytes = fs::read(victim.file(&base, "snapshot")).unwrap();
     fs::write(victim.file(&name(offset), "snapshot"), bytes).unwrap();
     Some(format!("{base} again at {offset}"))
+}
+
+/// A transaction has been open since the first segment, which has no batch length near its beginning any more.
+fn hanging_transaction(victim: &mut Victim, random: &mut Random) -> Option<String> {
+    let base = victim.segments().swap_remove(0);
+    let (mut log, batches) = victim.log(&base);
+    let place = random.below(batches.len().max(1));
+    let first = batches.get(place)?.base_offset;
+    let near = batches.get(random.between(place.saturating_sub(2), place + 1))?;
+    let snapshot = victim.last_segment();
+    if snapshot == base {
+        return None;
+    }
+    // One producer; all but its id and its transaction's first offset is zero.
+    let entries = [
+        &1_i32.to_be_bytes()[..],
+        &777_777_i64.to_be_bytes(),
+        &[0; 30],
+        &first.to_be_bytes(),
+    ]
+    .concat();
+    let bytes = [
+        &[0, 1][..],
+        &crc32c::crc32c(&entries).to_be_bytes(),
+        &entries,
+    ]
+    .concat();
+    fs::write(victim.file(&snapshot, "snapshot"), bytes).unwrap();
+    log[near.position + 8..near.position + 12].fill(0);
+    fs::write(victim.file(&base, "log"), log).unwrap();
+    victim.recovery_point = Some(number(&snapshot));
+    Some(format!(
+        "from {first} on; {base}.log has length 0 at {}",
+        near.position
+    ))
 }
 
 fn epochs(victim: &Victim) -> Vec<(i32, i64)> {
@@ -137,7 +173,7 @@ fn epochs_beyond_end(victim: &mut Victim, random: &mut Random) -> Option<String>
 /// An epoch from the future inside the log hides those of its batches.
 fn epochs_high(victim: &mut Victim, random: &mut Random) -> Option<String> {
     let mut epochs = epochs(victim);
-    let end = usize::try_from(victim.log_end()).unwrap();
+    let end = usize::try_from(victim.log_end()).ok()?;
     epochs.push((40, i64::try_from(random.between(0, end)).unwrap()));
     Some(write_epochs(victim, &epochs))
 }
