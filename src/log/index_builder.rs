@@ -122,7 +122,12 @@ impl IndexBuilder {
     /// Appends the final time entry; returns offset index and time index, both trimmed.
     pub(crate) fn finish(mut self) -> Result<(Vec<u8>, Vec<u8>), IndexError> {
         self.append_time()?;
-        Ok((self.offset_entries, self.time_entries))
+        Ok(self.into_entries())
+    }
+
+    /// Returns the entries of offset index and time index so far, without a final time entry.
+    pub(crate) fn into_entries(self) -> (Vec<u8>, Vec<u8>) {
+        (self.offset_entries, self.time_entries)
     }
 
     fn append_offset(&mut self, position: u64, last_offset: Offset) -> Result<(), IndexError> {

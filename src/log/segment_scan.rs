@@ -148,7 +148,7 @@ pub struct SegmentScan {
     pub largest_timestamp: Option<(Timestamp, Offset)>,
     /// The rebuilt offset index, trimmed.
     pub offset_index: RebuiltIndex,
-    /// The rebuilt time index, trimmed, with its final entry.
+    /// The rebuilt time index, trimmed, with its final entry unless the stop is an overflow or fatal.
     pub time_index: RebuiltIndex,
     /// The first entry that cannot be right of an index that was held against the batches.
     pub index_fault: Option<IndexFault>,

@@ -101,24 +101,18 @@ impl SegmentScanner {
     pub fn finish(mut self) -> SegmentScan {
         let index_fault = self.index.take_fault();
         let largest_timestamp = self.index.largest();
-        let (stop, indexes) = match self.index.finish() {
-            Ok(indexes) => (self.stop, indexes),
-            // The final time entry can fail too; a stop that is worse stays.
-            Err(_)
-                if matches!(
-                    self.stop,
-                    ScanStop::Fatal { .. } | ScanStop::OffsetOverflow { .. }
-                ) =>
-            {
-                (self.stop, (Vec::new(), Vec::new()))
+        let (stop, indexes) = match self.stop {
+            // Kafka leaves the segment by an exception, before the final time entry.
+            ScanStop::Fatal { .. } | ScanStop::OffsetOverflow { .. } => {
+                (self.stop, self.index.into_entries())
             }
-            Err(_) => {
-                let last_offset = self.next_offset.plus(-1);
-                (
-                    ScanStop::OffsetsGoBack { last_offset },
-                    (Vec::new(), Vec::new()),
-                )
-            }
+            stop => self.index.finish().map_or_else(
+                |_| {
+                    let last_offset = self.next_offset.plus(-1);
+                    (ScanStop::OffsetsGoBack { last_offset }, Default::default())
+                },
+                |indexes| (stop, indexes),
+            ),
         };
         SegmentScan {
             base_offset: self.base_offset,

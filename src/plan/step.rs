@@ -128,6 +128,18 @@ fn yes() -> bool {
     true
 }
 
+impl StepAction {
+    /// Says whether it makes a file under a name that is free before.
+    pub(super) fn is_new_file(&self) -> bool {
+        matches!(
+            self,
+            Self::Write { replaces: None, .. }
+                | Self::CopyPart { replaces: None, .. }
+                | Self::Allocate { replaces: None, .. }
+        )
+    }
+}
+
 impl Step {
     /// Returns how many bytes the step takes away.
     pub fn removed_bytes(&self) -> u64 {

@@ -106,7 +106,7 @@ fn kill_everywhere(version: &str) {
                             || trees.has(&copy.partition, name)
                     });
                 }
-                wrong.extend(trees.compare_booted(version, &copy.partition, &found, &copy.what));
+                wrong.extend(trees.compare_booted(&source, &copy.partition, &found, &copy.what));
             }
         }
     }

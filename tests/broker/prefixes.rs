@@ -12,7 +12,7 @@ use crate::fidelity::each_seed;
 use crate::loading::work_folder;
 use crate::memory_dir::MemoryDir;
 use crate::support::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
-use crate::support::compare::{counts, differences, order};
+use crate::support::compare::{EXPIRATION_MS, counts, differences, differences_after_break, order};
 use crate::support::damage::{chosen, common, extended};
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::multiply::{Damaged, Plan, multiply};
@@ -78,7 +78,7 @@ fn every_prefix(version: &str, seed: u64) {
             }
             Loaded::Yes => {
                 let found = tree::read(&half.folder.join(&path), counts);
-                wrong.extend(trees.compare_booted(version, partition, &found, what));
+                wrong.extend(trees.compare_booted(&source, partition, &found, what));
             }
         }
     }
@@ -149,7 +149,7 @@ impl Trees {
             topic_partition: TopicPartition::new(topic, number.parse().unwrap()),
             version: source.kafka.version.parse().unwrap(),
             now: Timestamp(source.now),
-            producer_id_expiration_ms: 86_400_000,
+            producer_id_expiration_ms: EXPIRATION_MS,
             stop: StopState::Unclean,
             recovery_point: offset(RECOVERY_POINT),
             log_start_offset: offset(LOG_START),
@@ -191,14 +191,17 @@ impl Trees {
     /// Does the same for what a boot left of a half-done log: what a second boot of Kafka's makes of its own end is right too.
     pub(crate) fn compare_booted(
         &self,
-        version: &str,
+        source: &Source,
         partition: &str,
         found: &Tree,
         what: &str,
     ) -> Option<String> {
-        let again = tree::read(&self.again.join(partition), counts);
-        let wrong = self.compare(version, partition, found, what)?;
-        (!differences(order(version), &again, found).is_empty()).then_some(wrong)
+        let wrong = self.compare(&source.kafka.version, partition, found, what)?;
+        let differs = |end: &PathBuf| {
+            let end = tree::read(&end.join(partition), counts);
+            !differences_after_break(&end, found, source.now).is_empty()
+        };
+        (differs(&self.kafka) && differs(&self.again)).then_some(wrong)
     }
 }
 

@@ -73,7 +73,7 @@ impl LogReader<'_> {
         let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
         self.feed(source, &request.log, &mut scanner, buffer)?;
         let mut scan = scanner.finish();
-        // Of a segment that is split only where its last entry points to is wanted.
+        // The entries of a segment that is split are looked into.
         if matches!(scan.stop, ScanStop::OffsetOverflow { .. }) {
             return Ok(scan);
         }

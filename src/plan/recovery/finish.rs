@@ -131,6 +131,7 @@ impl Recovery {
                 .push(words::log_start_beyond_end(end, checkpointed_start, bytes));
             state.loss.add(AskReason::LogStartBeyondEnd, bytes, None);
             state.loss.segments += state.segments.len() as u64;
+            state.deleted_last = Some(base);
             let bases: Vec<Offset> = state.segments.keys().copied().collect();
             let mut producers = Producers::open(&self.inputs, &self.facts, &state.dir)?;
             for base in bases {
@@ -258,7 +259,10 @@ impl Recovery {
             }
             None => false,
         };
-        if same {
+        let has_to_go = |base: &Offset| {
+            state.is_split_below_point(*base) && name == name_of(*base, FileKind::Index)
+        };
+        if same && !state.split_bases.iter().any(has_to_go) {
             state.dir.restore(&name, content.len);
         }
         state.compared = Some(name);

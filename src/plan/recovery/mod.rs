@@ -9,6 +9,7 @@ mod facts;
 mod finish;
 mod load;
 mod need;
+mod order;
 mod producers;
 mod recover;
 mod set_aside;
@@ -28,10 +29,9 @@ use std::borrow::Cow;
 use decide::KafkasWay;
 use facts::{Facts, Interrupt};
 use state::{Phase, State};
-use steps::EpochTurn;
 
 use super::virtual_dir::{DirEntry, VirtualDir, VirtualFile};
-use super::{AskReason, OnLoss, PartitionPlan, RecoveryInputs, Verdict};
+use super::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
 use crate::format::file_name::DirName;
 use crate::log::{CutFound, Finding, FindingCode, Replayed, SegmentScan, Severity, Split, Walked};
 use crate::terms::Position;
@@ -196,40 +196,7 @@ impl Recovery {
         } else if set_aside {
             self.set_aside_steps()
         } else {
-            let first_unflushed = self.state.first_read;
-            steps::steps(
-                &self.listing,
-                &self.state.dir,
-                &steps::Order {
-                    repaired: &self.state.repaired,
-                    invalid_swaps: &self.state.invalid_swaps,
-                    swap_range: self.state.swap_range,
-                    split_bases: &self.state.split_bases,
-                    pieces: &self.state.pieces,
-                    first_read: self
-                        .state
-                        .repaired
-                        .first()
-                        .copied()
-                        .into_iter()
-                        .chain(first_unflushed)
-                        .min(),
-                    loaded_snapshots: &self.state.loaded_snapshots,
-                    empty_snapshots: &self.state.empty_snapshots,
-                    cuts_from_last: self.inputs.on_loss == OnLoss::CutHere,
-                    truncated: self.state.truncation.as_ref().map(|cut| cut.active_base),
-                    epochs: match self
-                        .state
-                        .loss
-                        .reasons
-                        .contains(&AskReason::LogStartBeyondEnd)
-                    {
-                        true => EpochTurn::First,
-                        false if self.state.adds_epochs => EpochTurn::BeforeNewIndexes,
-                        false => EpochTurn::Last,
-                    },
-                },
-            )
+            steps::steps(&self.listing, &self.state, self.inputs.on_loss)
         };
         let mut findings = self.state.findings;
         findings.extend(more);

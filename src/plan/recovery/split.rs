@@ -9,6 +9,7 @@ use super::need::{LogPart, SplitRequest, WalkRequest};
 use super::state::{Phase, Segment, State, name_of};
 use super::words;
 use crate::format::file_name::FileKind;
+use crate::format::{offset_index, time_index};
 use crate::log::{
     Lookup, OffsetSearch, Piece, RebuiltIndex, SegmentScan, SplitIndexing, WalkUntil,
 };
@@ -48,20 +49,15 @@ impl Recovery {
             )));
         }
         let was_loaded = state.segments.contains_key(&base);
-        if !was_loaded && !bases.contains(&base) {
-            return Err(refused(format!(
-                "{file}: its offsets span more than 2^31, its first batch does not begin at {base}, and its offset index \
-                 is missing or its transaction index corrupt: a boot would split it and keep the whole beside the pieces"
-            )));
-        }
         state.findings.push(words::split(&file, &split.pieces));
         note_replaced(state, base, &split.pieces);
         // Kafka marks for deletion what the log has, with its snapshot where no piece begins at its base. What the log
-        // does not have yet is only replaced.
-        if was_loaded && !bases.contains(&base) {
-            state.remove_segment(base);
-        } else if was_loaded {
-            state.dir.remove(&name_of(base, FileKind::TxnIndex));
+        // does not have yet is only replaced, or not even that.
+        match (was_loaded, bases.contains(&base)) {
+            (true, false) => state.remove_segment(base),
+            (true, true) => drop(state.dir.remove(&name_of(base, FileKind::TxnIndex))),
+            (false, false) => self.keep_whole(state, scan)?,
+            (false, true) => {}
         }
         state.summaries.remove(base);
         for piece in &split.pieces {
@@ -82,6 +78,26 @@ impl Recovery {
         Ok(())
     }
 
+    /// Leaves a segment beside its pieces, with the indexes that its recovery had begun: at full size, the new entries
+    /// over the old bytes (`AbstractIndex.reset`).
+    fn keep_whole(&self, state: &mut State, scan: &SegmentScan) -> Result<(), Interrupt> {
+        let size = usize::try_from(self.inputs.config.segment_index_bytes).unwrap_or(0);
+        for (kind, entry_len, begun) in [
+            (FileKind::Index, offset_index::ENTRY_LEN, &scan.offset_index),
+            (FileKind::TimeIndex, time_index::ENTRY_LEN, &scan.time_index),
+        ] {
+            let name = name_of(scan.base_offset, kind);
+            let mut bytes = entries(begun).to_vec();
+            let old = self.bytes(state, &name)?;
+            bytes.extend_from_slice(old.get(bytes.len()..).unwrap_or_default());
+            bytes.resize(size / entry_len * entry_len, 0);
+            state.dir.write(&name, Content::new(bytes))?;
+        }
+        let file = name_of(scan.base_offset, FileKind::Log);
+        state.findings.push(words::kept_whole(&file));
+        Ok(())
+    }
+
     /// Kafka splits only where the last batch does not fit either; otherwise the boot dies.
     fn check_overflow(
         &self,
@@ -90,10 +106,7 @@ impl Recovery {
         last_offset: Offset,
     ) -> Result<(), Interrupt> {
         let base = scan.base_offset;
-        let (position, target) = match &scan.offset_index {
-            RebuiltIndex::Bytes(bytes) => last_entry(bytes, base),
-            _ => last_entry(&[], base),
-        };
+        let (position, target) = last_entry(entries(&scan.offset_index), base);
         let request = WalkRequest {
             log: source.clone(),
             lookup: Lookup {
@@ -118,6 +131,14 @@ impl Recovery {
             name_of(base, FileKind::Log),
             scan.valid_up_to
         )))
+    }
+}
+
+/// Returns the entries of a scan that met an overflow: whoever reads leaves those in memory.
+fn entries(index: &RebuiltIndex) -> &[u8] {
+    match index {
+        RebuiltIndex::Bytes(bytes) => bytes,
+        RebuiltIndex::OnDisk { .. } | RebuiltIndex::Stored { .. } => &[],
     }
 }
 

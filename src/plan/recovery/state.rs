@@ -85,6 +85,8 @@ pub(super) struct State {
     pub(super) truncation: Option<Truncation>,
     /// The first unflushed segment, where there is one to read.
     pub(super) first_read: Option<Offset>,
+    /// The last segment of a log that is deleted whole, since it ends below its start.
+    pub(super) deleted_last: Option<Offset>,
     /// Swaps that belong to an incomplete set.
     pub(super) invalid_swaps: BTreeSet<String>,
     /// The offsets, from inclusive to exclusive, whose files a completed swap replaces.
@@ -118,6 +120,7 @@ pub(super) struct Mark {
     scan_bytes: u64,
     truncation: Option<Truncation>,
     first_read: Option<Offset>,
+    deleted_last: Option<Offset>,
     invalid_swaps: BTreeSet<String>,
     swap_range: Option<(Offset, Offset)>,
     repaired: BTreeSet<Offset>,
@@ -146,6 +149,7 @@ impl State {
             scan_bytes: 0,
             truncation: None,
             first_read: None,
+            deleted_last: None,
             invalid_swaps: BTreeSet::new(),
             swap_range: None,
             repaired: BTreeSet::new(),
@@ -186,6 +190,7 @@ impl State {
             scan_bytes,
             truncation,
             first_read,
+            deleted_last,
             invalid_swaps,
             swap_range,
             repaired,
@@ -213,6 +218,7 @@ impl State {
             scan_bytes: *scan_bytes,
             truncation: truncation.clone(),
             first_read: *first_read,
+            deleted_last: *deleted_last,
             invalid_swaps: invalid_swaps.clone(),
             swap_range: *swap_range,
             repaired: repaired.clone(),
@@ -241,6 +247,7 @@ impl State {
         self.scan_bytes = mark.scan_bytes;
         self.truncation = mark.truncation;
         self.first_read = mark.first_read;
+        self.deleted_last = mark.deleted_last;
         self.invalid_swaps = mark.invalid_swaps;
         self.swap_range = mark.swap_range;
         self.repaired = mark.repaired;
@@ -292,6 +299,21 @@ impl State {
             Arc::make_mut(&mut self.listed_snapshots).remove(&base);
             self.dir.remove(&name_of(base, FileKind::Snapshot));
         }
+    }
+
+    /// Says whether a segment that was split is still part of the log, and not as its own first piece.
+    pub(super) fn keeps_whole(&self) -> bool {
+        let mut replaced_by_none = self.split_bases.difference(&self.pieces);
+        replaced_by_none.any(|base| self.segments.contains_key(base))
+    }
+
+    /// Says whether the segment at `base` stays as its own first piece while a later piece holds the recovery point. Once
+    /// that piece is there, only a missing index brings a boot back to this segment.
+    pub(super) fn is_split_below_point(&self, base: Offset) -> bool {
+        let is_later_piece = |first| first > base && self.pieces.contains(&first);
+        self.split_bases.contains(&base)
+            && self.pieces.contains(&base)
+            && self.first_read.is_some_and(is_later_piece)
     }
 
     /// Returns the name on disk of a file of the virtual dir.

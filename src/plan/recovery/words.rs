@@ -211,6 +211,17 @@ pub(super) fn split(file: &str, pieces: &[Piece]) -> Finding {
     .file(file)
 }
 
+/// Returns the finding for a segment that is split while it is opened, and that no piece replaces.
+pub(super) fn kept_whole(file: &str) -> Finding {
+    Finding::new(
+        FindingCode::OffsetOverflow,
+        Severity::Warning,
+        "no piece begins at its base, so below the recovery point a boot keeps it beside them, with half-made indexes",
+    )
+    .file(file)
+    .next("look whether its records are there twice; if so, let the replica be fetched again")
+}
+
 /// Returns the finding for a segment whose place a piece takes.
 pub(super) fn replaced_by_piece(file: &str, base: Offset, len: u64) -> Finding {
     Finding::new(

@@ -5,6 +5,9 @@ use std::fmt::Write as _;
 
 use super::tree::{Content, Tree};
 
+/// Kafka's default of `producer.id.expiration.ms`.
+pub(crate) const EXPIRATION_MS: i64 = 86_400_000;
+
 /// Whether the order of a producer snapshot's entries counts: from 4.0 on it is a Java map's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SnapshotOrder {
@@ -69,22 +72,52 @@ pub(crate) fn differences(order: SnapshotOrder, kafka: &Tree, found: &Tree) -> V
     lines
 }
 
+/// Does what [`differences`] does for a boot on a half-done log, which reads other snapshots than one on the whole did.
+///
+/// So it may have forgotten producers that are expired at `now`, know the rest in another order, and have taken one more
+/// snapshot where a segment begins; Kafka does the same where it is killed itself.
+pub(crate) fn differences_after_break(kafka: &Tree, found: &Tree, now: i64) -> Vec<String> {
+    let [kafka, mut found] = [kafka, found].map(|tree| {
+        let file = |(name, content): (&String, &Content)| {
+            let living = name.ends_with(".snapshot").then(|| living(content, now));
+            (
+                name.clone(),
+                living.flatten().unwrap_or_else(|| content.clone()),
+            )
+        };
+        tree.iter().map(file).collect::<Tree>()
+    });
+    let newest = kafka.keys().rfind(|name| name.ends_with(".snapshot"));
+    found.retain(|name, _| {
+        let is_at_base = |base| kafka.contains_key(&format!("{base}.log"));
+        kafka.contains_key(name)
+            || Some(name) > newest
+            || !name.strip_suffix(".snapshot").is_some_and(is_at_base)
+    });
+    differences(SnapshotOrder::Counts, &kafka, &found)
+}
+
+/// Returns a snapshot with only the producers that a load keeps, sorted, behind a head of zeros; `None` for a damaged one.
+fn living(snapshot: &Content, now: i64) -> Option<Content> {
+    let long = |entry: &[u8], at: usize| i64::from_be_bytes(entry[at..at + 8].try_into().unwrap());
+    let mut entries = entries(snapshot)?;
+    entries
+        .retain(|entry| long(entry, 38) >= 0 || now.wrapping_sub(long(entry, 26)) < EXPIRATION_MS);
+    Some(Content::of(&[vec![0; 10], entries.concat()].concat()))
+}
+
 /// Says whether two snapshots hold the same producers in any order, each with a right checksum.
 fn same_entries(left: &Content, right: &Content) -> bool {
-    let [left, right] = [left, right].map(|content| {
-        let bytes = content.whole();
-        let right_sum =
-            bytes.len() >= 10 && bytes[2..6] == crc32c::crc32c(&bytes[6..]).to_be_bytes();
-        let mut entries: Vec<_> = bytes
-            .get(10..)
-            .unwrap_or_default()
-            .chunks(46)
-            .map(<[u8]>::to_vec)
-            .collect();
-        entries.sort();
-        (right_sum, bytes.get(..2).map(<[u8]>::to_vec), entries)
-    });
-    left.0 && left == right
+    entries(left).is_some_and(|left| Some(left) == entries(right))
+}
+
+/// Returns a snapshot's entries, sorted; `None` unless its version and its checksum are right.
+fn entries(snapshot: &Content) -> Option<Vec<Vec<u8>>> {
+    let bytes = snapshot.whole();
+    let sum = crc32c::crc32c(bytes.get(6..)?).to_be_bytes();
+    let mut entries: Vec<_> = bytes.get(10..)?.chunks(46).map(<[u8]>::to_vec).collect();
+    entries.sort();
+    (bytes[..2] == [0, 1] && bytes[2..6] == sum).then_some(entries)
 }
 
 /// Describes where two files part, in the words of the file's own format.

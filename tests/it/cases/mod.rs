@@ -4,6 +4,7 @@ mod decisions;
 mod dirs;
 mod files;
 mod on_disk;
+mod order;
 mod overflow;
 mod preallocation;
 mod swaps;

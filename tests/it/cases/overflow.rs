@@ -156,15 +156,29 @@ fn a_batch_that_does_not_belong_is_no_overflow_and_the_boot_dies() {
 fn what_cannot_be_split_is_refused_with_its_cause() {
     let mut torn = one_segment(0, &[0, FAR]);
     bytes_of(&mut torn, &log_name(0)).extend([0; 10]);
-    let mut gap = one_segment(1000, &[1020, 1020 + FAR]);
-    gap.files.remove(&index_name(1000));
-    for (dir, recovery_point, word) in [(torn, 0, "10 bytes"), (gap, FAR, "beside the pieces")] {
-        let plan = dir.plan(&inputs(recovery_point));
-        assert!(
-            matches!(&plan.verdict, Verdict::Refused { cause } if cause.contains(word)),
-            "{:?}",
-            plan.verdict
-        );
+    let verdict = torn.plan(&inputs(0)).verdict;
+    assert!(
+        matches!(&verdict, Verdict::Refused { cause } if cause.contains("10 bytes")),
+        "{verdict:?}"
+    );
+}
+
+/// As 3.9.1, 4.0.2 and 4.4.0 do it, against the spec: a segment that is split while it is opened is not marked for deletion.
+#[test]
+fn a_flushed_segment_that_no_piece_replaces_stays_beside_them() {
+    let mut dir = one_segment(1000, &[1020, 1020 + FAR]);
+    dir.files.remove(&index_name(1000));
+    for (recovery_point, stays) in [(1020 + FAR, true), (1000, false)] {
+        let inputs = inputs(recovery_point);
+        let plan = dir.plan(&inputs);
+        let after = run(&dir, &plan);
+        assert_eq!(after.files[&log_name(1020)], Some(batch(1020)));
+        assert_eq!(after.files[&log_name(1020 + FAR)], Some(batch(1020 + FAR)));
+        let whole = dir.files.get(&log_name(1000)).filter(|_| stays);
+        assert_eq!(after.files.get(&log_name(1000)), whole);
+        let index = stays.then(|| Some(vec![0; 10 << 20]));
+        assert!(after.files.get(&index_name(1000)) == index.as_ref());
+        assert_eq!(wrong_prefixes(&dir, &inputs, &plan), [""; 0]);
     }
 }
 

@@ -122,12 +122,10 @@ fn indexes_that_any_boot_rebuilds_are_trimmed_without_a_sync_between() {
         bytes_of(&mut dir, &format!("{:020}.{suffix}", 3000)).resize(2400, 0);
     }
     let plan = dir.plan(&inputs(3000));
-    let first = plan
-        .steps
-        .chunk_by(|_, next| !next.after_sync)
-        .next()
-        .unwrap();
-    let names: Vec<_> = first
+    let mut stages = plan.steps.chunk_by(|_, next| !next.after_sync);
+    let names: Vec<_> = stages
+        .next_back()
+        .unwrap()
         .iter()
         .map(|step| step.file.trim_start_matches('0'))
         .collect();

@@ -29,6 +29,7 @@ pub(crate) const FORGED: &[Kind] = &[
     ("forged-control-record", forged_control),
     ("forged-count", forged_count),
     ("offset-overflow", overflow),
+    ("overflow-without-index", overflow_without_index),
 ];
 
 /// Changes one batch of a segment by `change` and writes the segment back.
@@ -288,4 +289,19 @@ fn overflow(victim: &mut Victim, random: &mut Random) -> Option<String> {
         batches[from].position,
         changed.len()
     ))
+}
+
+/// A boot meets it while it opens the segments; where the first batch lies too far already, no piece replaces the whole.
+fn overflow_without_index(victim: &mut Victim, random: &mut Random) -> Option<String> {
+    let base = random.pick(&victim.segments()).clone();
+    let (mut bytes, batches) = victim.log(&base);
+    let from = random.below(2) * random.below(batches.len().max(1));
+    let position = batches.get(from)?.position;
+    for batch in &batches[from..] {
+        let value = batch.base_offset + (1 << 32);
+        bytes[batch.position..batch.position + 8].copy_from_slice(&value.to_be_bytes());
+    }
+    fs::remove_file(victim.file(&base, "index")).ok()?;
+    fs::write(victim.file(&base, "log"), bytes).unwrap();
+    Some(format!("{base}.log: 2^32 higher from {position} on"))
 }

@@ -1,0 +1,133 @@
+//! Logs whose steps have one right order: after any part of them a boot ends where the plan ends.
+
+use krescue::format::producer_snapshot;
+use krescue::plan::{OnLoss, RecoveryInputs};
+use krescue::terms::Offset;
+
+use crate::support::fixture::{BATCH, BatchSpec, file_name};
+use crate::support::memory_dir::MemoryDir;
+use crate::support::memory_t4::{
+    bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes,
+};
+
+/// Too far for any segment of T4.
+const FAR: i64 = 1 << 32;
+
+fn like_kafka(recovery_point: i64) -> RecoveryInputs {
+    RecoveryInputs {
+        on_loss: OnLoss::LikeKafka,
+        ..inputs(recovery_point)
+    }
+}
+
+/// Returns the end, once every prefix has led there.
+#[track_caller]
+fn end_of(dir: &MemoryDir, inputs: &RecoveryInputs) -> MemoryDir {
+    let plan = dir.plan(inputs);
+    assert!(plan.verdict.is_applied(), "{:?}", plan.verdict);
+    assert_eq!(wrong_prefixes(dir, inputs, &plan), [""; 0]);
+    run(dir, &plan)
+}
+
+fn tear(dir: &mut MemoryDir, base: i64) {
+    bytes_of(dir, &log_name(base)).truncate(50 * BATCH + 100);
+}
+
+fn batches(bases: &[i64]) -> Vec<u8> {
+    let batch = |base: &i64| BatchSpec::new(*base).encode();
+    bases.iter().flat_map(batch).collect()
+}
+
+#[test]
+fn the_snapshot_that_a_boot_starts_from_is_there_before_later_segments_go() {
+    let mut dir = t4();
+    tear(&mut dir, 2000);
+    let end = end_of(&dir, &like_kafka(2000));
+    assert!(!end.files.contains_key(&file_name(1000, "snapshot")));
+}
+
+#[test]
+fn a_snapshot_that_a_swap_replaces_goes_before_the_rename() {
+    let mut dir = t4();
+    let swap = bytes_of(&mut dir, &log_name(3000)).clone();
+    dir.files.insert(log_name(3000) + ".swap", Some(swap));
+    let snapshot = file_name(3000, "snapshot");
+    dir.files
+        .insert(snapshot.clone(), Some(open_transaction(5)));
+    let end = end_of(&dir, &like_kafka(3000));
+    assert_eq!(end.files[&snapshot], Some(producer_snapshot::encode(&[])));
+}
+
+#[test]
+fn an_empty_swap_has_its_index_before_the_rename() {
+    let mut dir = t4();
+    dir.files.insert(log_name(0) + ".swap", Some(Vec::new()));
+    end_of(&dir, &like_kafka(3000));
+}
+
+#[test]
+fn a_swap_behind_a_cut_goes_before_the_cut() {
+    let mut dir = t4();
+    let swap = bytes_of(&mut dir, &log_name(3000)).clone();
+    dir.files.insert(log_name(3000) + ".swap", Some(swap));
+    tear(&mut dir, 2000);
+    let end = end_of(&dir, &like_kafka(2000));
+    assert!(!end.files.contains_key(&log_name(3000)));
+}
+
+#[test]
+fn a_log_that_is_deleted_whole_never_shows_a_boot_its_flushed_damage() {
+    let mut dir = t4();
+    bytes_of(&mut dir, &log_name(1000))[..8].copy_from_slice(&5_i64.to_be_bytes());
+    let inputs = RecoveryInputs {
+        log_start_offset: Some(Offset(5000)),
+        ..like_kafka(2000)
+    };
+    assert!(end_of(&dir, &inputs).files.contains_key(&log_name(5000)));
+}
+
+#[test]
+fn epochs_that_only_an_emptied_segment_told_are_written_before_it_is_emptied() {
+    let mut dir = t4();
+    dir.files.retain(|name, _| !name.starts_with("0000"));
+    dir.files.insert(log_name(0), Some(batches(&[0; 12])));
+    for suffix in ["index", "timeindex"] {
+        dir.files.insert(file_name(0, suffix), Some(Vec::new()));
+    }
+    bytes_of(&mut dir, "leader-epoch-checkpoint").clear();
+    let end = end_of(&dir, &like_kafka(0));
+    assert_eq!(end.files["leader-epoch-checkpoint"], Some(b"0\n0\n".into()));
+}
+
+#[test]
+fn a_segment_that_is_split_for_its_missing_index_gets_it_after_the_cut() {
+    let mut dir = t4();
+    bytes_of(&mut dir, &log_name(3000)).extend(batches(&[FAR]));
+    dir.files.remove(&file_name(3000, "index"));
+    end_of(&dir, &like_kafka(FAR));
+}
+
+#[test]
+fn a_piece_that_holds_the_recovery_point_does_not_hide_the_segment_that_it_is_from() {
+    let mut dir = t4();
+    bytes_of(&mut dir, &log_name(3000)).extend(batches(&[FAR]));
+    end_of(&dir, &like_kafka(FAR));
+}
+
+#[test]
+fn pieces_whose_offsets_go_back_are_all_copies() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(3000)) = batches(&[FAR, 2 * FAR, FAR + 10]);
+    let end = end_of(&dir, &like_kafka(3000));
+    assert_eq!(end.files[&log_name(FAR)], Some(batches(&[FAR])));
+}
+
+#[test]
+fn a_cut_that_drops_the_pieces_of_a_segment_which_stays_comes_after_that_one_s_index() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(1000)) = batches(&[FAR]);
+    dir.files.remove(&file_name(1000, "index"));
+    tear(&mut dir, 3000);
+    let end = end_of(&dir, &like_kafka(3000));
+    assert!(end.files.contains_key(&log_name(1000)) && !end.files.contains_key(&log_name(FAR)));
+}
