@@ -27,7 +27,10 @@ pub struct KeptFile {
     pub path: Option<PathBuf>,
     /// How many.
     pub len: u64,
-    /// Their SHA-256 in lower-case hex; `None` for zeros and for a large file that was linked.
+    /// How many of them are the hole at the end of a preallocated index, which is neither copied nor hashed.
+    #[serde(default)]
+    pub hole: u64,
+    /// The SHA-256 of the others in lower-case hex; `None` for zeros and for a large file that was linked.
     pub sha256: Option<String>,
     /// The file's modification time before, in ns since 1970.
     pub mtime_ns: i64,

@@ -20,6 +20,7 @@ use crate::support::damage::{apply_damage, damage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
 use crate::support::golden_archive::unpack;
 use crate::support::memory_t4::t4;
+use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::storage::StoppingStorage;
 use crate::support::volumes::{fast_tempdir, on_another_volume};
 
@@ -180,6 +181,26 @@ fn a_quarantine_on_another_volume_gives_back_modes_and_times_too() {
     assert_eq!(apply(&RealStorage, &state, &undo), JobOutcome::Done);
     let told = differences(&before, &everything(&tree.path("d1")));
     assert!(told.is_empty(), "{told:#?}");
+}
+
+#[test]
+fn a_preallocated_index_takes_the_room_of_its_entries_on_another_volume_and_comes_back_whole() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4_unflushed();
+    tree.edit(&tree.t0(3000, "timeindex"), |bytes| bytes.truncate(24));
+    let index = tree.t0(3000, "timeindex");
+    RealStorage.set_len(&index, 10_485_756).unwrap();
+    mount_tmpfs(&tree.path("quarantine"), "size=1m");
+    let (state, before) = (tree.path("state"), everything(&tree.path("d1")));
+    let plan = stored(&state, spec(&tree.path("."), HandOver::Verify));
+    assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
+    let undo = undo_of(&state, &plan.hash);
+    assert_eq!(apply(&RealStorage, &state, &undo), JobOutcome::Done);
+    let told = differences(&before, &everything(&tree.path("d1")));
+    assert!(told.is_empty(), "{told:#?}");
+    assert!(RealStorage.stat(&index).unwrap().allocated < 1 << 20);
 }
 
 #[test]

@@ -100,7 +100,15 @@ fn needs_of(
             if let Some((root, root_device)) = &kept_on {
                 let same = *root_device == device;
                 // A whole file is linked on its own file system; that it cannot be is seen only then.
-                let copied = kept(log).map(|(len, whole)| if whole && same { 0 } else { len });
+                let copied = kept(log).map(|(step, len, whole)| match step.quarantine {
+                    _ if whole && same => 0,
+                    // The hole in a preallocated index stays one.
+                    Quarantine::Regenerable => {
+                        let file = dir.path.join(&log.dir_name).join(&step.file);
+                        std::fs::metadata(file).map_or(len, |file| len.min(file.blocks() * 512))
+                    }
+                    Quarantine::Keep => len,
+                });
                 needs.entry(*root_device).or_default().keep(root, copied);
             }
         }
@@ -226,17 +234,17 @@ fn kept_of_dir(dir: &LogDirPlan, is_same: bool, own: &[(String, Content)]) -> Ve
     marker.into_iter().chain(replaced).collect()
 }
 
-/// Returns what is kept of a log: bytes, and whether it is a whole file.
-fn kept(plan: &PartitionPlan) -> impl Iterator<Item = (u64, bool)> {
+/// Returns what is kept of a log: for which step, how many bytes, and whether it is a whole file.
+fn kept(plan: &PartitionPlan) -> impl Iterator<Item = (&Step, u64, bool)> {
     plan.steps.iter().filter_map(|step| match &step.action {
         StepAction::Remove { .. } if matches!(plan.verdict, Verdict::Move(_)) => None,
-        StepAction::Remove { len } => Some((*len, true)),
+        StepAction::Remove { len } => Some((step, *len, true)),
         // The end of a preallocated index: zeros, which take no space.
         StepAction::SetLen { .. } if step.quarantine == Quarantine::Regenerable => None,
-        StepAction::SetLen { from, to } => Some((from.saturating_sub(*to), false)),
+        StepAction::SetLen { from, to } => Some((step, from.saturating_sub(*to), false)),
         StepAction::Write { replaces, .. }
         | StepAction::CopyPart { replaces, .. }
-        | StepAction::Allocate { replaces, .. } => replaces.map(|len| (len, true)),
+        | StepAction::Allocate { replaces, .. } => replaces.map(|len| (step, len, true)),
         StepAction::RemoveDir
         | StepAction::Rename { .. }
         | StepAction::Restore { .. }

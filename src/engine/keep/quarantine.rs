@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::disk::{DiskAction, DiskError, Ownership, Storage};
 use crate::engine::EngineError;
 use crate::engine::planning::log_target::OWN_SUFFIX;
-use crate::engine::read::file_bytes::{hash_range, is_zeros};
+use crate::engine::read::file_bytes::{hash_range, hole_at_end, is_zeros};
 use crate::engine::read::file_owner::{file_owner, ownership};
 use crate::plan::{FileStamp, KeptFile, Quarantine};
 
@@ -46,7 +46,8 @@ pub(in crate::engine) struct Kept {
     pub(in crate::engine) file: Option<KeptFile>,
     /// Where they are; `None` without a quarantine, and for zeros that can be made again.
     pub(in crate::engine) place: Option<PathBuf>,
-    /// Their SHA-256 in lower-case hex; `None` where `place` is, and for a large file that was linked.
+    /// Their SHA-256 in lower-case hex; `None` where `place` is, for a large file that was linked, and for an index that ends
+    /// in a hole.
     pub(in crate::engine) sha256: Option<String>,
 }
 
@@ -61,7 +62,14 @@ pub(in crate::engine) struct QuarantineDir<'a> {
 impl QuarantineDir<'_> {
     /// Keeps what goes; durable only after the quarantine's volume was synced.
     pub(in crate::engine) fn keep(&self, cut: Cut<'_>) -> Result<Kept, DiskError> {
-        let hash = || hash_range(self.storage, cut.path, cut.from, cut.until);
+        // The active segment's indexes have 10 MiB each, and a few entries.
+        let hole = match cut.quarantine {
+            Quarantine::Regenerable if cut.is_whole() => {
+                hole_at_end(self.storage, cut.path, cut.until)?
+            }
+            _ => 0,
+        };
+        let hash = || hash_range(self.storage, cut.path, cut.from, cut.until - hole);
         let Some(root) = self.root else {
             return Ok(Kept {
                 file: None,
@@ -73,10 +81,10 @@ impl QuarantineDir<'_> {
         let len = cut.until.saturating_sub(cut.from);
         let there = self.storage.stat(&target);
         let taken = match there {
-            Ok(stat) if stat.len != len => self.take(cut, len, &target)?,
+            Ok(stat) if stat.len != len => self.take(cut, (len, hole), &target)?,
             Ok(stat) if stat.inode == cut.stamp.inode && !cut.in_place => Taken::Linked,
             Ok(_) => Taken::Copied,
-            Err(_) => self.take(cut, len, &target)?,
+            Err(_) => self.take(cut, (len, hole), &target)?,
         };
         let sha256 = match taken {
             Taken::Nothing => None,
@@ -84,7 +92,7 @@ impl QuarantineDir<'_> {
             Taken::Linked | Taken::Hole => Some(hash()?),
             Taken::Copied => {
                 let hash = hash()?;
-                if hash_range(self.storage, &target, 0, len)? != hash {
+                if hash_range(self.storage, &target, 0, len - hole)? != hash {
                     let text = "the disk returned other bytes at a second read";
                     let error = std::io::Error::other(text);
                     return Err(DiskError::new(DiskAction::Copy, cut.path, error).at(cut.from));
@@ -98,17 +106,23 @@ impl QuarantineDir<'_> {
             file: Some(KeptFile {
                 path: (!is_zeros).then(|| target.clone()),
                 len,
+                hole,
                 sha256: sha256.clone().filter(|_| !is_zeros),
                 mtime_ns: cut.stamp.mtime_ns,
                 owner: file_owner(&owner),
             }),
             place: (taken != Taken::Nothing).then_some(target),
-            sha256,
+            sha256: sha256.filter(|_| hole == 0),
         })
     }
 
     /// Links a whole file, or copies; zeros take no space.
-    fn take(&self, cut: Cut<'_>, len: u64, target: &Path) -> Result<Taken, DiskError> {
+    fn take(
+        &self,
+        cut: Cut<'_>,
+        (len, hole): (u64, u64),
+        target: &Path,
+    ) -> Result<Taken, DiskError> {
         let links = !cut.in_place && cut.is_whole();
         let zeros = !links && is_zeros(self.storage, cut.path, cut.from, cut.until)?;
         if zeros && cut.quarantine == Quarantine::Regenerable {
@@ -122,19 +136,17 @@ impl QuarantineDir<'_> {
             return Ok(Taken::Linked);
         }
         let half = with_suffix(target, OWN_SUFFIX);
-        let taken = if zeros {
-            self.storage.copy_range(cut.path, cut.from, 0, &half)?;
-            self.storage.set_len(&half, len)?;
-            Taken::Hole
+        let (taken, hole) = if zeros {
+            (Taken::Hole, len)
         } else {
-            let copied = self.storage.copy_range(cut.path, cut.from, len, &half);
-            if copied.is_err() {
-                // On a full volume nothing of ours may stay in the way.
-                let _ = self.storage.remove(&half);
-            }
-            copied?;
-            Taken::Copied
+            (Taken::Copied, hole)
         };
+        let copied = copy(self.storage, (cut.path, cut.from), (len, hole), &half);
+        if copied.is_err() {
+            // On a full volume nothing of ours may stay in the way.
+            let _ = self.storage.remove(&half);
+        }
+        copied?;
         self.storage.sync_file(&half)?;
         self.storage.rename(&half, target)?;
         Ok(taken)
@@ -151,6 +163,20 @@ enum Taken {
     Hole,
     /// Zeros at the end of a preallocated index: their number is enough.
     Nothing,
+}
+
+/// Makes the file `to` of `len` bytes of another from a position on, the last `hole` of them as a hole.
+fn copy(
+    storage: &dyn Storage,
+    (from, position): (&Path, u64),
+    (len, hole): (u64, u64),
+    to: &Path,
+) -> Result<(), DiskError> {
+    storage.copy_range(from, position, len.saturating_sub(hole), to)?;
+    if hole > 0 {
+        storage.set_len(to, len)?;
+    }
+    Ok(())
 }
 
 /// Returns where a plan keeps what it takes away.
@@ -182,7 +208,7 @@ pub(in crate::engine) fn put_beside(
     if is_itself && storage.link(source, half).is_ok() {
         return Ok(());
     }
-    storage.copy_range(source, 0, kept.len, half)?;
+    copy(storage, (source, 0), (kept.len, kept.hole), half)?;
     storage.set_owner(half, &owner)?;
     Ok(storage.set_mtime(half, kept.mtime_ns)?)
 }
@@ -200,8 +226,10 @@ pub(in crate::engine) fn check_kept(
         let cause = format!("it has {len} bytes, not {}", kept.len);
         return Err(EngineError::damaged(path, &cause));
     }
+    let hashed = len.saturating_sub(kept.hole);
     if let Some(sha256) = &kept.sha256
-        && hash_range(storage, path, 0, len)? != *sha256
+        && (hash_range(storage, path, 0, hashed)? != *sha256
+            || kept.hole > 0 && !is_zeros(storage, path, hashed, len)?)
     {
         return Err(EngineError::damaged(
             path,
@@ -335,6 +363,8 @@ mod tests {
         assert_eq!((found.len, found.allocated), ((1 << 20) - 64, 0));
         for in_place in [false, true] {
             let mut kept = quarantine.keep(cut(0, in_place)).unwrap().file.unwrap();
+            let place = RealStorage.stat(kept.path.as_ref().unwrap()).unwrap();
+            assert!(kept.hole > 1 << 19 && place.allocated < 1 << 19);
             if in_place {
                 // A copy on another file system.
                 let copy = dir.path().join("copy");
@@ -348,9 +378,14 @@ mod tests {
             assert_eq!((found.mode, found.mtime_ns), (0o640, stat.mtime_ns));
             assert_eq!(found.inode == stat.inode, !in_place);
             if in_place {
-                std::fs::write(kept.path.as_ref().unwrap(), vec![8; 1 << 20]).unwrap();
-                let error = put_beside(&RealStorage, &kept, &back).unwrap_err();
-                assert!(error.to_string().contains("do not fit their hash"));
+                // Among the entries, and in the hole.
+                for at in [0, 1 << 19] {
+                    let mut bytes = std::fs::read(&path).unwrap();
+                    bytes[at] = 8;
+                    std::fs::write(kept.path.as_ref().unwrap(), bytes).unwrap();
+                    let error = put_beside(&RealStorage, &kept, &back).unwrap_err();
+                    assert!(error.to_string().contains("do not fit their hash"));
+                }
             }
         }
     }

@@ -62,6 +62,24 @@ pub(in crate::engine) fn is_zeros(
     }
 }
 
+/// Returns how many of a file's `len` bytes lie in a hole at its end; 0 where the system tells no holes apart.
+pub(in crate::engine) fn hole_at_end(
+    storage: &dyn Storage,
+    path: &Path,
+    len: u64,
+) -> Result<u64, DiskError> {
+    let file = storage.open(path)?;
+    let mut end = 0;
+    while end < len {
+        let failed = |error| DiskError::new(DiskAction::Read, path, error).at(end);
+        let Some(data) = file.next_data(end).map_err(failed)? else {
+            break;
+        };
+        end = file.data_end(data).map_err(failed)?.max(data + 1);
+    }
+    Ok(len.saturating_sub(end))
+}
+
 /// Says whether `len` bytes of two files, each from its own position on, are there and equal.
 pub(in crate::engine) fn same_bytes(
     storage: &dyn Storage,

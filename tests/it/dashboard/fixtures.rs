@@ -510,6 +510,7 @@ pub(super) fn plan_of_undo() -> RecoveryPlan {
         let kept = KeptFile {
             path: Some(PathBuf::from("/var/lib/krescue/quarantine/cut")),
             len: 1128,
+            hole: 0,
             sha256: None,
             mtime_ns: 0,
             owner: FileOwner {
