@@ -1,4 +1,5 @@
-//! Scanning with the CRC of every batch, against plain reads of 1 MiB over the same files, in turns.
+//! Scanning with the CRC of every batch, against plain reads of 1 MiB over the same files, in turns; then one log of
+//! 1,000 segments by one worker and by two.
 //!
 //! `cargo bench --bench scan [-- BYTES..]`, with the sizes of batches; the folder is `KRESCUE_BENCH_DIR`, else the system's temporary one. Prints the median of
 //! the ratios; nothing is asserted, since a shared machine may be at anything else.
@@ -11,15 +12,18 @@
 
 use std::fs::File;
 use std::io::Write as _;
+use std::num::NonZeroUsize;
+use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
 use krescue::disk::{Pace, ReadManner, RealStorage, SegmentBytes, Storage as _, WindowBuffer};
+use krescue::engine::{PlanSpec, start_plan};
 use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
 use krescue::log::{Feed, SegmentLimits, SegmentParser as _, SegmentScanner};
-use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+use krescue::terms::{KafkaVersion, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const SEGMENT: usize = 1 << 30;
 const ROUNDS: usize = 9;
@@ -43,7 +47,7 @@ fn main() {
     for batch in sizes.into_iter().filter(is_wanted) {
         let files = [0, 1].map(|n| {
             let path = folder.path().join(format!("{n}.log"));
-            write_segment(&path, batch);
+            write_segment(&path, batch, 0..i64::try_from(SEGMENT / batch).unwrap());
             path
         });
         read_plain(&files);
@@ -78,6 +82,29 @@ fn main() {
             ratio(2)
         );
     }
+    one_long_log(&folder.path().join("data"));
+}
+
+fn one_long_log(dir: &Path) {
+    let partition = dir.join("long-0");
+    std::fs::create_dir_all(&partition).unwrap();
+    for base in (0..1000).map(|segment| segment * 256) {
+        let path = partition.join(format!("{base:020}.log"));
+        write_segment(&path, 4 << 10, base..base + 256);
+        File::create(path.with_extension("index")).unwrap();
+    }
+    let [one, two] = [1, 2].map(|threads| {
+        median((0..ROUNDS).map(|_| {
+            let mut spec = PlanSpec::new(
+                vec![dir.to_owned()],
+                KafkaVersion::NEWEST_KNOWN,
+                Timestamp(0),
+            );
+            spec.threads = NonZeroUsize::new(threads);
+            timed(|| drop(start_plan(spec).unwrap().join().unwrap())).as_secs_f64()
+        }))
+    });
+    println!("one log of 1,000 segments of 1 MiB: 1 thread {one:.3} s, 2 threads {two:.3} s");
 }
 
 fn timed(work: impl FnOnce()) -> Duration {
@@ -92,12 +119,12 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// Writes idempotent batches of `size` bytes that nothing can compress.
-fn write_segment(path: &Path, size: usize) {
+/// Writes idempotent batches of `size` bytes that nothing can compress, one for each offset.
+fn write_segment(path: &Path, size: usize, offsets: Range<i64>) {
     let mut file = std::io::BufWriter::with_capacity(4 << 20, File::create(path).unwrap());
     let mut noise: u64 = 0x9e37_79b9_7f4a_7c15;
     let mut records = vec![0; size - 61];
-    for base in 0..i64::try_from(SEGMENT / size).unwrap() {
+    for base in offsets {
         for chunk in records.chunks_mut(8) {
             noise ^= noise << 13;
             noise ^= noise >> 7;

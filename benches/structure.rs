@@ -1,4 +1,5 @@
-//! A look at names, sizes and checkpoints of 10,000 partitions with 100,000 files, against a plain walk with `stat`, in turns.
+//! A look at names, sizes and checkpoints of 10,000 partitions with 100,000 files, against a plain walk with `stat`, in turns;
+//! before that the memory of a scan of 64 GiB.
 //!
 //! `cargo bench --bench structure`; the folder is `KRESCUE_BENCH_DIR`, else the system's temporary one. Prints the medians and the
 //! largest resident size; nothing is asserted, since a shared machine may be at anything else.
@@ -20,11 +21,13 @@ use krescue::terms::{KafkaVersion, Timestamp};
 const PARTITIONS: usize = 10_000;
 const DIRS: usize = 2;
 const ROUNDS: usize = 7;
+const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
 fn main() {
     let parent =
         std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     let folder = tempfile::tempdir_in(parent).unwrap();
+    scan_sparse(&folder.path().join("sparse"));
     let dirs: Vec<PathBuf> = (0..DIRS)
         .map(|n| folder.path().join(format!("d{n}")))
         .collect();
@@ -48,6 +51,25 @@ fn main() {
     println!(
         "plain walk {plain:.1?}; structure {look:.1?}; x {:.2}; largest resident size {} MiB",
         look.as_secs_f64() / plain.as_secs_f64(),
+        largest_resident_kib() / 1024
+    );
+}
+
+/// Reads one log of 64 segments that are holes of 1 GiB.
+fn scan_sparse(dir: &Path) {
+    let partition = dir.join("sparse-0");
+    std::fs::create_dir_all(&partition).unwrap();
+    for number in 0..64 {
+        let file = |suffix| {
+            std::fs::File::create(partition.join(format!("{:020}.{suffix}", number * 1000)))
+        };
+        file("index").unwrap();
+        file("log").unwrap().set_len(1 << 30).unwrap();
+    }
+    let spec = PlanSpec::new(vec![dir.to_owned()], KafkaVersion::NEWEST_KNOWN, NOW);
+    let took = timed(|| start_plan(spec).unwrap().join().unwrap());
+    println!(
+        "scan of 64 GiB {took:.1?}; largest resident size {} MiB",
         largest_resident_kib() / 1024
     );
 }
@@ -90,8 +112,7 @@ fn walk(dir: &Path) -> u64 {
 }
 
 fn look(dirs: &[PathBuf]) -> usize {
-    let now = Timestamp(1_700_000_000_000);
-    let mut spec = PlanSpec::new(dirs.to_vec(), KafkaVersion::NEWEST_KNOWN, now);
+    let mut spec = PlanSpec::new(dirs.to_vec(), KafkaVersion::NEWEST_KNOWN, NOW);
     spec.reading = Reading::Structure;
     let made = start_plan(spec).unwrap().join().unwrap();
     assert_eq!(made.plan.partitions().count(), PARTITIONS);
