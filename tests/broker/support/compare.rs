@@ -75,7 +75,7 @@ pub(crate) fn differences(order: SnapshotOrder, kafka: &Tree, found: &Tree) -> V
 /// Does what [`differences`] does for a boot on a half-done log, which reads other snapshots than one on the whole did.
 ///
 /// So it may have forgotten producers that are expired at `now`, know the rest in another order, and have taken one more
-/// snapshot where a segment begins; Kafka does the same where it is killed itself.
+/// snapshot where a segment begins.
 pub(crate) fn differences_after_break(kafka: &Tree, found: &Tree, now: i64) -> Vec<String> {
     let [kafka, mut found] = [kafka, found].map(|tree| {
         let file = |(name, content): (&String, &Content)| {

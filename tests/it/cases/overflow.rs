@@ -163,7 +163,7 @@ fn what_cannot_be_split_is_refused_with_its_cause() {
     );
 }
 
-/// As 3.9.1, 4.0.2 and 4.4.0 do it, against the spec: a segment that is split while it is opened is not marked for deletion.
+/// As 3.9.1 and 4.4.0 do it, against the spec: a segment that is split while it is opened is not marked for deletion.
 #[test]
 fn a_flushed_segment_that_no_piece_replaces_stays_beside_them() {
     let mut dir = one_segment(1000, &[1020, 1020 + FAR]);
