@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 use std::num::NonZeroUsize;
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
+use std::sync::mpsc;
+use std::time::Duration;
 
 use krescue::engine::{Beside, EngineError, MadePlan, PlanSpec, Reading, start_plan};
 use krescue::log::FindingCode;
@@ -326,15 +328,31 @@ fn beside_a_live_broker_a_last_partial_batch_is_no_finding_and_nothing_is_planne
 }
 
 #[test]
-fn a_cancelled_plan_says_so() {
+fn a_plan_that_is_cancelled_at_any_moment_ends_and_says_so() {
+    // Empty segments: their scans end before they can see the wish, and workers hand them to each other all the time.
     let tree = Tree::t4_unflushed();
-    let handle = start_plan(spec(&tree, &["d1"])).unwrap();
-    handle.cancel();
-    match handle.join() {
-        // It may have been made before the wish was seen.
-        Err(EngineError::Cancelled) | Ok(_) => {}
-        Err(error) => panic!("{error}"),
+    for base in 4000..4040 {
+        for suffix in ["log", "index", "timeindex"] {
+            std::fs::write(tree.t0(base, suffix), "").unwrap();
+        }
     }
+    let mut cancelled = 0;
+    for round in 0..400 {
+        let handle = start_plan(spec(&tree, &["d1"])).unwrap();
+        while handle.progress().bytes().0 < round % 5 * SEGMENT as u64 && !handle.is_finished() {
+            std::hint::spin_loop();
+        }
+        (0..round * 40).for_each(|_| std::hint::spin_loop());
+        handle.cancel();
+        let (tell, told) = mpsc::channel();
+        std::thread::spawn(move || tell.send(handle.join().map(drop)));
+        match told.recv_timeout(Duration::from_secs(60)).expect("it ends") {
+            Err(EngineError::Cancelled) => cancelled += 1,
+            // It may have been made before the wish was seen.
+            made => made.unwrap(),
+        }
+    }
+    assert!(cancelled > 0);
 }
 
 #[test]

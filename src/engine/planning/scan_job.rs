@@ -207,15 +207,13 @@ impl ScanJob<'_> {
         let planned = Mutex::new(Vec::with_capacity(targets.len()));
         self.with_workers(|buffer| {
             while let Some((work, place)) = crew.next() {
-                if self.context.is_cancelled() {
-                    crew.stop();
-                    continue;
-                }
                 match work {
+                    // Of a job that is cancelled too: it ends at once then, and its log's driver may be waiting for it.
                     Work::Scan(task) => {
                         task.run(&reader, buffer);
                         crew.tell();
                     }
+                    Work::Log(_) if self.context.is_cancelled() => crew.stop(),
                     Work::Log(number) => {
                         let Some(target) = targets.get(number) else {
                             continue;
