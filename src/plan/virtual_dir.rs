@@ -5,7 +5,7 @@ use std::ops::Bound;
 
 use super::undo_map::UndoMap;
 use super::{Content, FileStamp};
-use crate::format::file_name::{FileKind, PartitionFile};
+use crate::format::file_name::{FileKind, PartitionFile, leading_offset};
 use crate::terms::Offset;
 
 const SNAPSHOT_SUFFIX: &str = ".snapshot";
@@ -206,6 +206,22 @@ impl VirtualDir {
             VirtualFile::OnDisk { source, .. } => Some(source),
             VirtualFile::New(_) | VirtualFile::Zeros(_) => None,
         }
+    }
+
+    /// Says whether the file `source` may take the name of its first part. Not if it stays, nor if its offsets go back so far
+    /// that its last part would fit that name: a boot would die of the whole under it.
+    pub(super) fn can_rename(&self, source: &str) -> bool {
+        let parts = self.iter().filter_map(|(name, file)| match file {
+            VirtualFile::OnDisk {
+                source: of, start, ..
+            } if of == source => Some((*start, leading_offset(name)?.0)),
+            _ => None,
+        });
+        let parts: Vec<(u64, i64)> = parts.collect();
+        let ends = parts.iter().min().zip(parts.iter().max());
+        let overflows =
+            ends.is_some_and(|(first, last)| last.1.saturating_sub(first.1) > i32::MAX.into());
+        self.source(source) != Some(source) && (parts.is_sorted() || overflows)
     }
 
     /// Gives a file another name; what had that name is gone.

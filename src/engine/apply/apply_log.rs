@@ -156,8 +156,18 @@ impl<'a> LogApply<'a> {
                         self.keep(shared, number, name, (0, *len))?;
                     }
                     made.insert(step.file.as_str());
+                    let half = self.half(step);
                     if !writes_late(self.plan) {
-                        self.write(shared, step, &self.half(step))?;
+                        self.write(shared, step, &half)?;
+                    }
+                    if let StepAction::CopyPart {
+                        source, start, len, ..
+                    } = &step.action
+                    {
+                        let source = old_names.get(source.as_str()).copied().unwrap_or(source);
+                        shared
+                            .storage
+                            .copy_range(&self.dir.join(source), *start, *len, &half)?;
                     }
                 }
                 StepAction::Rename { to } => {
@@ -261,7 +271,7 @@ impl<'a> LogApply<'a> {
         shelved.unwrap_or_else(|| with_suffix(&self.dir.join(&step.file), OWN_SUFFIX))
     }
 
-    /// Writes the file that a step brings, under a name of krescue's own.
+    /// Writes the file that a step brings, under a name of krescue's own; one for a part of another file is left empty.
     fn write(
         &mut self,
         shared: &ApplyShared<'_>,
@@ -278,15 +288,8 @@ impl<'a> LogApply<'a> {
         self.written.insert(half.to_owned());
         let storage = shared.storage;
         storage.write_file(half, &bytes, &owner)?;
-        match &step.action {
-            StepAction::CopyPart {
-                source, start, len, ..
-            } => {
-                let source = self.dir.join(source);
-                storage.copy_range(&source, *start, *len, half)?;
-            }
-            StepAction::Allocate { len, .. } => storage.set_len(half, *len)?,
-            _ => {}
+        if let StepAction::Allocate { len, .. } = step.action {
+            storage.set_len(half, len)?;
         }
         Ok(())
     }

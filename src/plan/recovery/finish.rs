@@ -262,7 +262,7 @@ impl Recovery {
         let has_to_go = |base: &Offset| {
             state.is_split_below_point(*base) && name == name_of(*base, FileKind::Index)
         };
-        if same && !state.split_bases.iter().any(has_to_go) {
+        if same && !state.pieces.iter().any(has_to_go) {
             state.dir.restore(&name, content.len);
         }
         state.compared = Some(name);

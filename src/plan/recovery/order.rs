@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use super::state::{State, name_of};
-use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX};
+use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX, leading_offset};
 use crate::plan::{Step, StepAction};
 use crate::terms::Offset;
 
@@ -22,6 +22,9 @@ enum Turn {
     Segments,
     /// What Kafka makes for a swap without an index.
     SwapIndexes,
+    /// A split segment that takes the name of its first piece before a later piece hides it: under its own, a boot would
+    /// keep it whole.
+    FirstPiece,
     Pieces,
     /// Swaps, and the end of a segment that pieces replace.
     Renames,
@@ -46,6 +49,9 @@ enum Turn {
 
 /// What sorts a step: its turn, its class in that turn, its offset, its place among the files of that offset.
 type Key = (Turn, u8, i64, u8);
+
+/// The `.log` of a piece comes behind its indexes: without them it would be read as soon as it is opened.
+const PIECE_RANK: u8 = 10;
 
 /// What decides the order beside the steps themselves.
 pub(super) struct Order<'a> {
@@ -91,7 +97,7 @@ impl<'a> Order<'a> {
             })
             .collect();
         let key = |step: &Step| self.key(step, &renamed_to);
-        let key_or_later = |step: &Step| match self.successor(step, &steps).map(key) {
+        let key_or_later = |step: &Step| match self.forerunner(step, &steps).map(key) {
             Some((turn, class, offset, rank)) => key(step).max((turn, class + 1, offset, rank)),
             None => key(step),
         };
@@ -113,14 +119,20 @@ impl<'a> Order<'a> {
         keyed.into_iter().map(|(_, step)| step).collect()
     }
 
-    /// Returns the step that writes the index whose `.swap` this step removes. A boot renames that swap and then rebuilds
-    /// it; so the swap stays until what comes of it is there.
-    fn successor<'s>(&self, step: &Step, steps: &'s [Step]) -> Option<&'s Step> {
+    /// Returns the step that this one comes behind, whatever their turns: the one that frees the name it gives, or the one that
+    /// writes the index whose `.swap` it removes. A boot renames that swap and then rebuilds it; so the swap stays until what
+    /// comes of it is there.
+    fn forerunner<'s>(&self, step: &Step, steps: &'s [Step]) -> Option<&'s Step> {
+        if let StepAction::Rename { to } = &step.action {
+            return steps.iter().find(|it| it.file == *to && removes(it));
+        }
         let name = step.file.strip_suffix(SWAP_SUFFIX)?;
         let is_valid_index =
             !self.state.invalid_swaps.contains(&step.file) && !PartitionFile::parse(name).is_log();
         let writer = steps.iter().find(|it| it.file == name && !removes(it));
-        writer.filter(|_| removes(step) && is_valid_index)
+        writer.filter(|_| {
+            removes(step) && is_valid_index && !self.is_of_hidden(name, FileKind::Index)
+        })
     }
 
     /// Says whether a power cut that leaves the later step without the earlier one would mislead a boot.
@@ -130,6 +142,7 @@ impl<'a> Order<'a> {
             turn if turn != later.0 => true,
             // A boot removes all those behind the first segment that it reads.
             Turn::OldSnapshots | Turn::NewerSnapshots => unread(earlier) || unread(later),
+            Turn::Pieces if later.1 == PIECE_RANK => true,
             Turn::FlushedSnapshots
             | Turn::Cuts
             | Turn::LateCuts
@@ -141,6 +154,13 @@ impl<'a> Order<'a> {
 
     /// Returns the key that sorts the steps; `renamed_to` are the names that files get by a rename.
     fn key(&self, step: &Step, renamed_to: &BTreeSet<&str>) -> Key {
+        if let StepAction::Rename { to } = &step.action
+            && self.is_of_hidden(to, FileKind::Log)
+            && (step.file.ends_with(SWAP_SUFFIX)
+                || !leading_offset(to).is_some_and(|to| self.is_swapped(to)))
+        {
+            return (Turn::FirstPiece, 0, 0, 0);
+        }
         let PartitionFile::Segment { offset, kind } = PartitionFile::parse(&step.file) else {
             return self.key_of_other(step);
         };
@@ -154,8 +174,7 @@ impl<'a> Order<'a> {
         };
         // Even numbers: behind each kind there is a class for its swaps.
         let rank = match kind {
-            // A piece whose indexes are missing would be read as soon as it is opened.
-            FileKind::Log if turn == Turn::Pieces => 10,
+            FileKind::Log if turn == Turn::Pieces => PIECE_RANK,
             FileKind::Log => 0,
             FileKind::TimeIndex => 2,
             FileKind::TxnIndex => 4,
@@ -166,6 +185,10 @@ impl<'a> Order<'a> {
         match turn {
             Turn::Segments => (turn, self.class_of_removed(offset, kind), falling, rank),
             Turn::Cuts | Turn::LateCuts if self.cuts_from_last => (turn, rank, falling, 0),
+            // Behind the swaps: a boot that completes one removes the pieces in its range, and makes them again from the whole.
+            Turn::Renames => (turn, 2, offset.0, 0),
+            // The last first: where one hides the whole from a boot, the log's end is there already.
+            Turn::Pieces if kind == FileKind::Log => (turn, rank, falling, 0),
             // The newest first: a boot that finds an older one alone rebuilds the producers from there.
             Turn::OlderSnapshots if self.state.empty_snapshots.contains(&offset) => {
                 (turn, 0, falling, 0)
@@ -176,9 +199,11 @@ impl<'a> Order<'a> {
     }
 
     fn turn_of_log(&self, step: &Step, base: Offset) -> Turn {
-        let has_pieces =
-            self.state.split_bases.contains(&base) && self.state.deleted_last.is_none();
-        match step.action {
+        let is_split = self.state.split_bases.contains(&base);
+        let has_pieces = is_split && self.state.deleted_last.is_none() && !self.is_swapped(base);
+        match &step.action {
+            // The other pieces are copied from the file that this one replaces.
+            StepAction::CopyPart { .. } if is_split => Turn::Cuts,
             StepAction::CopyPart { .. } => Turn::Pieces,
             StepAction::Remove { .. } if has_pieces => Turn::Renames,
             StepAction::Remove { .. } => Turn::Segments,
@@ -196,10 +221,11 @@ impl<'a> Order<'a> {
         renamed_to: &BTreeSet<&str>,
     ) -> Turn {
         let (state, is_new) = (self.state, step.action.is_new_file());
-        let is_split = state.split_bases.contains(&base);
+        let is_hidden = state.is_split_below_point(base);
+        let is_split = is_hidden || state.split_bases.contains(&base);
         // Without this index a boot reads the segment, wherever the recovery point lies.
-        let is_trigger = kind == FileKind::Index
-            && (is_new && state.repaired.contains(&base) || state.is_split_below_point(base));
+        let is_trigger =
+            kind == FileKind::Index && (is_new && state.repaired.contains(&base) || is_hidden);
         // Once the log is renamed no boot removes or makes the original's indexes any more; an empty swap has no range.
         let replaces_original = || {
             (self.is_swapped(base) || renamed_to.contains(name_of(base, FileKind::Log).as_str()))
@@ -209,7 +235,7 @@ impl<'a> Order<'a> {
             true if is_split && !is_trigger => Turn::Indexes,
             true => Turn::Segments,
             false if is_new && !is_split && state.pieces.contains(&base) => Turn::Pieces,
-            false if replaces_original() => Turn::SwapIndexes,
+            false if replaces_original() && !is_hidden => Turn::SwapIndexes,
             false if is_trigger => Turn::NewIndexes,
             false => Turn::Indexes,
         }
@@ -265,6 +291,14 @@ impl<'a> Order<'a> {
             PartitionFile::Swap { .. } if state.invalid_swaps.contains(&step.file) => {
                 (Turn::Leftovers, 0, 0, 0)
             }
+            // A boot would give it the name of an index that has to be missing.
+            PartitionFile::Swap { offset, .. }
+                if let Some(name) = step.file.strip_suffix(SWAP_SUFFIX)
+                    && self.is_of_hidden(name, FileKind::Index) =>
+            {
+                let class = self.class_of_removed(offset, FileKind::Index);
+                (Turn::Segments, class, offset.0.wrapping_neg(), 1)
+            }
             // One that is dropped goes as its segment would, behind the original.
             PartitionFile::Swap {
                 offset,
@@ -288,6 +322,14 @@ impl<'a> Order<'a> {
         }
     }
 
+    /// Says whether a name is that of a split segment's file of this kind, and a later piece hides the segment from a boot.
+    fn is_of_hidden(&self, name: &str, wanted: FileKind) -> bool {
+        matches!(
+            PartitionFile::parse(name),
+            PartitionFile::Segment { offset, kind } if kind == wanted && self.state.is_split_below_point(offset)
+        )
+    }
+
     /// Says whether a boot reads the segment at `base` for its recovery point alone, whichever steps are done.
     fn is_read_by_any_boot(&self, base: Offset) -> bool {
         self.state.repaired.is_empty()
@@ -299,12 +341,18 @@ impl<'a> Order<'a> {
 
     /// Says whether a swap or a split takes the snapshot of this offset away.
     fn is_stale(&self, offset: Offset) -> bool {
-        // One that is read while it is opened needs its own: the segments before it are not cut yet.
-        let loses_own = |base: &Offset| {
-            !self.state.pieces.contains(base) && !self.state.repaired.contains(base)
+        let state = self.state;
+        // One that is read while it is opened needs its own as long as segments lie before it: they are not cut yet.
+        let is_needed = |base: &Offset| {
+            let is_first = state
+                .log_files
+                .first()
+                .is_some_and(|(first, _)| first == base);
+            state.repaired.contains(base) && (!is_first || state.segments.contains_key(base))
         };
+        let loses_own = |base: &Offset| !state.pieces.contains(base) && !is_needed(base);
         let is_gone = |base: &Offset| offset > *base || offset == *base && loses_own(base);
-        self.is_swapped(offset) || self.state.split_bases.first().is_some_and(is_gone)
+        self.is_swapped(offset) || state.split_bases.first().is_some_and(is_gone)
     }
 
     fn is_swapped(&self, offset: Offset) -> bool {

@@ -307,13 +307,16 @@ impl State {
         replaced_by_none.any(|base| self.segments.contains_key(base))
     }
 
-    /// Says whether the segment at `base` stays as its own first piece while a later piece holds the recovery point. Once
-    /// that piece is there, only a missing index brings a boot back to this segment.
+    /// Says whether the file of a split segment is cut to the piece at `base` while a later one holds the recovery point.
+    /// Once the pieces are there, only a missing index brings a boot back to this file.
     pub(super) fn is_split_below_point(&self, base: Offset) -> bool {
-        let is_later_piece = |first| first > base && self.pieces.contains(&first);
-        self.split_bases.contains(&base)
-            && self.pieces.contains(&base)
-            && self.first_read.is_some_and(is_later_piece)
+        let is_renamed = || {
+            let LogPart { file, start, .. } = self.log_part(base);
+            start == 0 && self.dir.can_rename(&file)
+        };
+        self.pieces.contains(&base)
+            && self.first_read.is_some_and(|first| first > base)
+            && (self.split_bases.contains(&base) || is_renamed())
     }
 
     /// Returns the name on disk of a file of the virtual dir.

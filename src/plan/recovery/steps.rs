@@ -24,7 +24,7 @@ pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec
                 source,
                 start: 0,
                 len,
-            } if source != name && can_rename(dir, source) => Some((source.as_str(), (name, *len))),
+            } if source != name && dir.can_rename(source) => Some((source.as_str(), (name, *len))),
             _ => None,
         })
         .collect();
@@ -88,6 +88,7 @@ pub(super) fn steps(listing: &[DirEntry], state: &State, on_loss: OnLoss) -> Vec
         Some(step(name, action))
     }));
     let mut steps = order.sort(steps);
+    follow_renames(&mut steps);
     if let Some(truncation) = &state.truncation {
         tear_first(&mut steps, truncation.active_base);
     }
@@ -109,29 +110,33 @@ fn made_anew(file: &VirtualFile) -> Option<StepAction> {
     }
 }
 
-/// Says whether the file `source` may take the name of its first part. Not if it stays, nor if the offsets of its pieces go
-/// back: a boot would die of the whole under that name.
-fn can_rename(dir: &VirtualDir, source: &str) -> bool {
-    let starts = dir.iter().filter_map(|(_, file)| match file {
-        VirtualFile::OnDisk {
-            source: of, start, ..
-        } if of == source => Some(*start),
-        _ => None,
-    });
-    dir.source(source) != Some(source) && starts.is_sorted()
-}
-
 /// Returns the step that makes `name` of a part of another file, where neither a cut nor a rename does.
 fn copied(dir: &VirtualDir, name: &str, replaces: Option<u64>) -> Option<StepAction> {
     let VirtualFile::OnDisk { source, start, len } = dir.get(name)? else {
         return None;
     };
-    (*start > 0 || source != name && !can_rename(dir, source)).then(|| StepAction::CopyPart {
+    (*start > 0 || source != name && !dir.can_rename(source)).then(|| StepAction::CopyPart {
         source: source.clone(),
         start: *start,
         len: *len,
         replaces,
     })
+}
+
+/// Lets a part be copied from the name that its file has by then.
+fn follow_renames(steps: &mut [Step]) {
+    let mut new_names: BTreeMap<&str, &str> = BTreeMap::new();
+    for Step { file, action, .. } in steps {
+        match action {
+            StepAction::Rename { to } => drop(new_names.insert(file, to)),
+            StepAction::CopyPart { source, .. } => {
+                if let Some(name) = new_names.get(source.as_str()) {
+                    *source = (*name).to_owned();
+                }
+            }
+            _ => {}
+        }
+    }
 }
 
 /// Lets a truncation that drops segments begin with a torn batch in the segment that it cuts. From then on each boot cuts

@@ -115,6 +115,82 @@ fn a_piece_that_holds_the_recovery_point_does_not_hide_the_segment_that_it_is_fr
 }
 
 #[test]
+fn a_hidden_segment_has_the_name_of_its_first_piece_before_the_others_are_there() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(3000)) = batches(&[3500, FAR]);
+    let end = end_of(&dir, &like_kafka(FAR));
+    assert!(!end.files.contains_key(&log_name(3000)));
+    assert_eq!(end.files[&log_name(3500)], Some(batches(&[3500])));
+}
+
+#[test]
+fn no_swap_brings_the_index_of_a_hidden_segment_back() {
+    let mut dir = t4();
+    dir.files
+        .insert(log_name(3000) + ".swap", Some(batches(&[3000, FAR])));
+    dir.files
+        .insert(file_name(3000, "index.swap"), Some(Vec::new()));
+    let inputs = like_kafka(FAR);
+    let plan = dir.plan(&inputs);
+    // A boot that reads the segment for its missing index takes other snapshots.
+    let booted = |dir: &MemoryDir| {
+        let mut files = run(dir, &dir.plan(&inputs)).files;
+        files.retain(|name, _| !name.ends_with(".snapshot"));
+        files
+    };
+    let end = booted(&dir);
+    assert_eq!(end[&log_name(3000)], Some(batches(&[3000])));
+    for step in &plan.steps {
+        dir.apply(step);
+        assert!(booted(&dir) == end, "after {step:?}");
+    }
+}
+
+#[test]
+fn the_piece_that_takes_the_name_of_the_whole_is_the_last_copy() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(3000)) = batches(&[3010, 3000, FAR]);
+    let end = end_of(&dir, &like_kafka(3000));
+    for base in [3000, 3010, FAR] {
+        assert_eq!(end.files[&log_name(base)], Some(batches(&[base])));
+    }
+}
+
+#[test]
+fn the_snapshot_of_a_first_segment_that_is_split_goes_before_it() {
+    let mut dir = t4();
+    dir.files.retain(|name, _| !name.starts_with("0000"));
+    dir.files.insert(log_name(1000), Some(batches(&[FAR])));
+    dir.files
+        .insert(file_name(1000, "snapshot"), Some(open_transaction(5)));
+    end_of(&dir, &like_kafka(0));
+}
+
+#[test]
+fn a_swap_whose_range_holds_a_piece_is_completed_while_the_whole_is_there() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(2000)) = batches(&[FAR]);
+    dir.files
+        .insert(log_name(3000) + ".swap", Some(batches(&[3000, 2 * FAR])));
+    let inputs = like_kafka(2000);
+    for step in &dir.plan(&inputs).steps {
+        dir.apply(step);
+        let booted = run(&dir, &dir.plan(&inputs));
+        assert!(booted.files.contains_key(&log_name(FAR)), "after {step:?}");
+    }
+}
+
+#[test]
+fn a_split_segment_has_gone_before_the_piece_of_a_swap_takes_its_name() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(3000)) = batches(&[3000, FAR]);
+    dir.files
+        .insert(log_name(3001) + ".swap", Some(batches(&[3000, FAR])));
+    let end = run(&dir, &dir.plan(&like_kafka(0)));
+    assert_eq!(end.files[&log_name(3000)], Some(batches(&[3000])));
+}
+
+#[test]
 fn pieces_whose_offsets_go_back_are_all_copies() {
     let mut dir = t4();
     *bytes_of(&mut dir, &log_name(3000)) = batches(&[FAR, 2 * FAR, FAR + 10]);

@@ -12,7 +12,7 @@ use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 use crate::shelves::three_logs;
 use crate::support::apply::{alone, apply, contents, copy_tree, stored};
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
+use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
 use crate::support::power_cut::{Files, Left, Recording, RecordingStorage};
 use crate::support::storage::StoppingStorage;
 use crate::support::volumes::fast_tempdir;
@@ -254,6 +254,20 @@ fn over_a_recovery_that_drops_segments() {
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[BATCH * 50 + 300] ^= 1);
     println!("{:?}", everywhere("flipped", &tree, &Host::spec));
+}
+
+/// The whole is renamed to its first piece before the others are copied from it, or replaced by a later one behind them.
+#[test]
+fn over_a_split() {
+    let far = 1 << 32;
+    for (bases, point) in [([3500, 3510, far], far), ([3010, 3000, far], 3000)] {
+        let tree = Tree::t4();
+        let batches = bases.map(|base| BatchSpec::new(base).encode());
+        tree.edit(&tree.t0(3000, "log"), |bytes| *bytes = batches.concat());
+        let points = format!("0\n1\nt 0 {point}\n");
+        tree.write("d1/recovery-point-offset-checkpoint", points);
+        println!("{:?}", everywhere("split", &tree, &Host::spec));
+    }
 }
 
 #[test]

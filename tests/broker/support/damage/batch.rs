@@ -30,7 +30,12 @@ pub(crate) const FORGED: &[Kind] = &[
     ("forged-count", forged_count),
     ("offset-overflow", overflow),
     ("overflow-without-index", overflow_without_index),
+    (ALONE, overflow_flushed),
 ];
+
+/// The kind that comes with no other: beside more damage a boot on its half-done split may take other snapshots, or keep the
+/// whole beside its pieces, as the README says.
+pub(super) const ALONE: &str = "overflow-flushed";
 
 /// Changes one batch of a segment by `change` and writes the segment back.
 fn edit(
@@ -279,10 +284,11 @@ fn overflow(victim: &mut Victim, random: &mut Random) -> Option<String> {
     } else {
         &batches[from..=from]
     };
-    for batch in changed {
-        let value = far + (batch.base_offset - batches[from].base_offset);
-        bytes[batch.position..batch.position + 8].copy_from_slice(&value.to_be_bytes());
-    }
+    shift(
+        &mut bytes,
+        changed,
+        far.wrapping_sub(batches[from].base_offset),
+    );
     fs::write(victim.file(&base, "log"), bytes).unwrap();
     Some(format!(
         "{base}.log: offset {far} at {}, {} batches",
@@ -297,11 +303,34 @@ fn overflow_without_index(victim: &mut Victim, random: &mut Random) -> Option<St
     let (mut bytes, batches) = victim.log(&base);
     let from = random.below(2) * random.below(batches.len().max(1));
     let position = batches.get(from)?.position;
-    for batch in &batches[from..] {
-        let value = batch.base_offset + (1 << 32);
-        bytes[batch.position..batch.position + 8].copy_from_slice(&value.to_be_bytes());
-    }
+    shift(&mut bytes, &batches[from..], 1 << 32);
     fs::remove_file(victim.file(&base, "index")).ok()?;
     fs::write(victim.file(&base, "log"), bytes).unwrap();
     Some(format!("{base}.log: 2^32 higher from {position} on"))
+}
+
+/// The last segment as an old cleaner left it, without its first batch, and the recovery point in the piece that overflows.
+fn overflow_flushed(victim: &mut Victim, random: &mut Random) -> Option<String> {
+    let base = victim.last_segment();
+    let (mut bytes, batches) = victim.log(&base);
+    // Kafka's split loses the first piece's aborted transactions; a boot on a half-done one finds them again.
+    if batches.len() < 3 || victim.file(&base, "txnindex").exists() {
+        return None;
+    }
+    let from = random.between(2, batches.len() - 1);
+    shift(&mut bytes, &batches[from..], 1 << 32);
+    fs::write(victim.file(&base, "log"), &bytes[batches[1].position..]).unwrap();
+    let point = batches[from].base_offset + (1 << 32);
+    victim.recovery_point = Some(point);
+    Some(format!(
+        "{base}.log: from its second batch, flushed up to {point}"
+    ))
+}
+
+/// Adds to the offsets of batches; no checksum covers them.
+fn shift(bytes: &mut [u8], batches: &[Batch], by: i64) {
+    for batch in batches {
+        let offset = batch.base_offset.wrapping_add(by);
+        bytes[batch.position..batch.position + 8].copy_from_slice(&offset.to_be_bytes());
+    }
 }

@@ -183,8 +183,14 @@ pub(crate) fn damage(
             break;
         }
         let (name, apply) = kinds[next % kinds.len()];
-        if let Some(what) = apply(victim, random) {
+        let is_alone = name == batch::ALONE;
+        if (!is_alone || done.is_empty())
+            && let Some(what) = apply(victim, random)
+        {
             done.push(format!("{name}: {what}"));
+            if is_alone {
+                break;
+            }
         }
         next = random.below(kinds.len());
     }
