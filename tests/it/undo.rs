@@ -332,7 +332,10 @@ fn an_apply_killed_at_any_change_is_taken_back() {
         let undo = undo_of(&state, &plan.hash);
         let outcome = apply(&StoppingStorage::never(), &state, &undo);
         assert_eq!(outcome, JobOutcome::Done, "{stop}");
-        let told = differences(&before, &without_halves(everything(&log_dir)));
+        let mut now = everything(&log_dir);
+        // Beside the logs the next hand-over uses such a name again.
+        now.retain(|name, _| name.parent() != Some(Path::new("")) || before.contains_key(name));
+        let told = differences(&before, &now);
         assert!(told.is_empty(), "{stop}: {told:#?}");
     }
 }

@@ -1,10 +1,10 @@
 //! What a log's plan gets beside what the recovery machine decides.
 
-use super::log_target::LogTarget;
+use super::log_target::{LogTarget, remove_half};
 use super::plan_spec::{Beside, PlanSpec};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, OffsetGap, Severity};
-use crate::plan::{EntryKind, PartitionPlan, Quarantine, Step, StepAction, Verdict};
+use crate::plan::{EntryKind, PartitionPlan, Verdict};
 
 /// Completes a log's plan.
 pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
@@ -109,13 +109,7 @@ fn remove_own_leftovers(target: &LogTarget, plan: &mut PartitionPlan) {
     if !may_change {
         return;
     }
-    let removals = target.own_leftovers.iter().map(|leftover| Step {
-        file: leftover.name.clone(),
-        action: StepAction::Remove { len: leftover.len },
-        quarantine: Quarantine::Regenerable,
-        after_sync: false,
-        reason: "left half-written by a stopped krescue".to_owned(),
-    });
+    let removals = target.own_leftovers.iter().map(remove_half);
     plan.steps.splice(0..0, removals);
     if plan.verdict == Verdict::Nothing {
         plan.verdict = Verdict::Recover;

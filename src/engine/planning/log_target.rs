@@ -6,11 +6,24 @@ use crate::disk::{EntryKind, FileStat, Listed};
 use crate::engine::read::boot_risk::BrokerUser;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::plan::recovery::{LogPart, ScanRequest};
-use crate::plan::{DirEntry, FileStamp, PartitionPlan, RecoveryInputs, Verdict};
+use crate::plan::{
+    DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict,
+};
 use crate::terms::{Offset, TopicPartition};
 
 /// What krescue's own half-written files end in; Kafka ignores them.
 pub(in crate::engine) const OWN_SUFFIX: &str = ".krescue.tmp";
+
+/// Returns the step that removes such a file.
+pub(super) fn remove_half(half: &FileStamp) -> Step {
+    Step {
+        file: half.name.clone(),
+        action: StepAction::Remove { len: half.len },
+        quarantine: Quarantine::Regenerable,
+        after_sync: false,
+        reason: "left half-written by a stopped krescue".to_owned(),
+    }
+}
 
 /// A partition dir, its listing, and what decides its recovery.
 #[derive(Debug)]

@@ -7,6 +7,7 @@
 
 use std::path::Path;
 
+use super::log_target::{OWN_SUFFIX, remove_half};
 use crate::disk::{LogDirListing, RealStorage, Storage};
 use crate::engine::EngineError;
 use crate::engine::apply::dir_progress::{is_content, is_same};
@@ -283,6 +284,8 @@ impl Undo<'_> {
                 after_sync = step.after_sync;
             }
             now = self.stamps_now(&place)?;
+            let halves = now.iter().filter(|stamp| stamp.name.ends_with(OWN_SUFFIX));
+            steps.splice(0..0, halves.map(remove_half));
         }
         Ok(PartitionPlan {
             verdict: match &log.verdict {
@@ -323,7 +326,7 @@ impl Undo<'_> {
             kept.ok_or_else(|| self.refused(format!("nothing was kept of {}", step.file)))
         };
         let action = match &step.action {
-            StepAction::Remove { .. } if step.file.ends_with(super::log_target::OWN_SUFFIX) => {
+            StepAction::Remove { .. } if step.file.ends_with(OWN_SUFFIX) => {
                 return Ok(None);
             }
             StepAction::Remove { .. } => StepAction::Restore {
