@@ -134,7 +134,7 @@ pub(in crate::engine) fn preflight(
         Ok::<(), String>(())
     })?;
     let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
-    check_space(plan, quarantine.as_deref(), &devices)?;
+    check_space(storage, plan, quarantine.as_deref(), &devices)?;
     let sync_paths = sync_paths(storage, (plan, &devices), &volumes, quarantine.as_deref())?;
     let quarantine = quarantine.map(|root| plan_folder(&root, &stored.hash));
     Ok(Ready {

@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use super::apply_log::writes_late;
 use super::hand_over::own_checkpoints;
 use super::preflight::Devices;
-use crate::disk::VolumeSpace;
+use crate::disk::{Storage, VolumeSpace};
 use crate::engine::keep::quarantine::with_suffix;
 use crate::engine::planning::log_target::OWN_SUFFIX;
+use crate::engine::read::file_bytes::hole_at_end;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, LOG_START_CHECKPOINT};
 use crate::plan::{
     Content, HandOver, LogDirPlan, Mend, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction,
@@ -41,17 +42,19 @@ impl Needs {
 
 /// Checks space and inodes on every volume; an error is a sentence that says what to do.
 pub(in crate::engine) fn check_space(
+    storage: &dyn Storage,
     plan: &RecoveryPlan,
     quarantine: Option<&Path>,
     devices: &Devices<'_>,
 ) -> Result<(), String> {
-    needs_of(plan, quarantine, devices)?
+    needs_of(storage, plan, quarantine, devices)?
         .values()
         .try_for_each(check)
 }
 
 /// Returns what is needed, by the volumes' devices.
 fn needs_of(
+    storage: &dyn Storage,
     plan: &RecoveryPlan,
     quarantine: Option<&Path>,
     devices: &Devices<'_>,
@@ -102,10 +105,10 @@ fn needs_of(
                 // A whole file is linked on its own file system; that it cannot be is seen only then.
                 let copied = kept(log).map(|(step, len, whole)| match step.quarantine {
                     _ if whole && same => 0,
-                    // The hole in a preallocated index stays one.
+                    // The hole at the end of a preallocated index is not copied.
                     Quarantine::Regenerable => {
                         let file = dir.path.join(&log.dir_name).join(&step.file);
-                        std::fs::metadata(file).map_or(len, |file| len.min(file.blocks() * 512))
+                        len - hole_at_end(storage, &file, len).unwrap_or(0)
                     }
                     Quarantine::Keep => len,
                 });
@@ -270,6 +273,7 @@ fn existing_ancestor(path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::disk::RealStorage;
     use crate::engine::planning::dir_plan::bare_dir_plan;
     use crate::plan::{CheckpointEntry, PlanAct, StopState};
     use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
@@ -326,7 +330,7 @@ mod tests {
             ..log_dir(home.path())
         });
         let of = |quarantine: Option<&Path>| {
-            let needs = needs_of(&plan, quarantine, &Devices::new()).unwrap();
+            let needs = needs_of(&RealStorage, &plan, quarantine, &Devices::new()).unwrap();
             assert_eq!(needs.len(), 1);
             let needs = needs.into_values().next().unwrap();
             (needs.files, needs.names, needs.for_quarantine)

@@ -10,6 +10,7 @@ use crate::format::zeros::are_zeros;
 use crate::plan::hex;
 
 const WINDOW: usize = 256 << 10;
+const BLOCK: usize = 4096;
 
 /// Returns the SHA-256, in lower-case hex, of the bytes from `from` up to `until`, or to the file's end before it.
 pub(in crate::engine) fn hash_range(
@@ -42,7 +43,7 @@ pub(in crate::engine) fn is_zeros(
 ) -> Result<bool, DiskError> {
     let file = storage.open(path)?;
     // A block that holds the last entries is small: what is no hole mostly ends the search at once.
-    let mut buffer = vec![0; 4096];
+    let mut buffer = vec![0; BLOCK];
     let mut position = from;
     loop {
         let next = file
@@ -62,12 +63,16 @@ pub(in crate::engine) fn is_zeros(
     }
 }
 
-/// Returns how many of a file's `len` bytes lie in a hole at its end; 0 where the system tells no holes apart.
+/// Returns how many of a file's `len` bytes lie in a hole at its end; 0 where the system tells no holes apart, and for a
+/// file of one block.
 pub(in crate::engine) fn hole_at_end(
     storage: &dyn Storage,
     path: &Path,
     len: u64,
 ) -> Result<u64, DiskError> {
+    if len <= BLOCK as u64 {
+        return Ok(0);
+    }
     let file = storage.open(path)?;
     let mut end = 0;
     while end < len {
