@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
+use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 /// Bytes a step writes: named by their hash, held here or in the plan's folder.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,10 +22,15 @@ impl Content {
     pub fn new(bytes: Vec<u8>) -> Self {
         Self {
             len: bytes.len() as u64,
-            sha256: hex(&Sha256::digest(&bytes)),
+            sha256: sha256(&bytes),
             bytes: Some(bytes.into()),
         }
     }
+}
+
+/// Returns the SHA-256 of `bytes` in lower-case hex.
+pub(crate) fn sha256(bytes: &[u8]) -> String {
+    hex(digest(&SHA256, bytes).as_ref())
 }
 
 /// Returns `bytes` in lower-case hex.

@@ -4,12 +4,11 @@
 //! that does.
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::live_groups::GroupPositions;
 use super::live_mirrors::LiveMirrors;
 use super::live_wish::RecordsTo;
-use super::{Class, hex};
+use super::{Class, sha256};
 use crate::terms::{Offset, TopicPartition};
 
 /// Below this a topic's time of retention is taken for a slip, in ms.
@@ -151,7 +150,7 @@ impl LivePlan {
     pub fn hash(&self) -> String {
         // Only strings and numbers are inside: nothing of it fails to serialize.
         let bytes = serde_json::to_vec(self).unwrap_or_default();
-        hex(&Sha256::digest(bytes))
+        sha256(&bytes)
     }
 
     /// Returns how it must be confirmed.

@@ -29,7 +29,7 @@ mod whole_cluster;
 
 pub use crate::format::quantity::{parse_rate, parse_size, size_text};
 pub use content::Content;
-pub(crate) use content::hex;
+pub(crate) use content::{hex, sha256};
 pub use follower::{
     CutCause, FollowerLog, LeaderAnswer, LeaderLog, TruncationForecast, TruncationSearch,
 };

@@ -267,11 +267,9 @@ pub(in crate::engine) fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
 
 #[cfg(test)]
 mod tests {
-    use sha2::{Digest, Sha256};
-
     use super::*;
     use crate::disk::RealStorage;
-    use crate::plan::hex;
+    use crate::plan::sha256;
 
     #[test]
     fn a_tail_is_copied_a_whole_file_is_linked_and_a_rerun_changes_nothing() {
@@ -301,12 +299,12 @@ mod tests {
         let path_of = |kept: &Kept| kept.file.as_ref().unwrap().path.clone().unwrap();
         let tail = quarantine.keep(cut(5)).unwrap();
         assert_eq!(std::fs::read(path_of(&tail)).unwrap(), b"and bad");
-        assert_eq!(tail.sha256, Some(hex(&Sha256::digest(b"and bad"))));
+        assert_eq!(tail.sha256, Some(sha256(b"and bad")));
         assert_eq!(quarantine.keep(cut(5)).unwrap(), tail);
         let middle = Cut { until: 8, ..cut(5) };
         let middle = quarantine.keep(middle).unwrap();
         assert_eq!(std::fs::read(path_of(&middle)).unwrap(), b"and");
-        assert_eq!(middle.sha256, Some(hex(&Sha256::digest(b"and"))));
+        assert_eq!(middle.sha256, Some(sha256(b"and")));
         let whole = quarantine.keep(cut(0)).unwrap();
         let kept = RealStorage.stat(&path_of(&whole)).unwrap();
         assert_eq!(kept.inode, stat.inode);

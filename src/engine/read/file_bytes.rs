@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::path::Path;
 
-use sha2::{Digest, Sha256};
+use ring::digest::{Context, SHA256};
 
 use crate::disk::{DiskAction, DiskError, ReadAt, Storage};
 use crate::format::zeros::are_zeros;
@@ -20,7 +20,7 @@ pub(in crate::engine) fn hash_range(
     until: u64,
 ) -> Result<String, DiskError> {
     let file = storage.open(path)?;
-    let mut hash = Sha256::new();
+    let mut hash = Context::new(&SHA256);
     let mut buffer = vec![0; WINDOW];
     let mut position = from;
     while position < until {
@@ -31,7 +31,7 @@ pub(in crate::engine) fn hash_range(
         hash.update(read);
         position += read.len() as u64;
     }
-    Ok(hex(&hash.finalize()))
+    Ok(hex(hash.finish().as_ref()))
 }
 
 /// Says whether all bytes from `from` up to `until` are zeros; holes are not read.
@@ -156,6 +156,6 @@ mod tests {
         assert!(!same(101, 999_000));
         assert!(!same(100, 999_901), "one of them ends before");
         let hash = hash_range(&RealStorage, &b, 10, 4900).unwrap();
-        assert_eq!(hash, hex(&Sha256::digest([7; 4890])));
+        assert_eq!(hash, crate::plan::sha256(&[7; 4890]));
     }
 }

@@ -14,11 +14,11 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use sha2::{Digest, Sha256};
+use ring::digest::{SHA256, digest};
 
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
-use crate::plan::{Content, hex};
+use crate::plan::{Content, hex, sha256};
 
 const MAGIC: &[u8; 8] = b"KRCONT01";
 const HASH_LEN: usize = 32;
@@ -111,7 +111,7 @@ impl ContentPack {
             return Ok(());
         }
         let mut entry = Vec::with_capacity(ENTRY_HEADER_LEN + bytes.len());
-        entry.extend_from_slice(&Sha256::digest(&bytes));
+        entry.extend_from_slice(digest(&SHA256, &bytes).as_ref());
         entry.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         entry.extend_from_slice(&bytes);
         self.file
@@ -143,7 +143,7 @@ impl ContentPack {
         self.file
             .read_exact_at(&mut bytes, start)
             .map_err(|error| DiskError::new(DiskAction::Read, &self.path, error).at(start))?;
-        if hex(&Sha256::digest(&bytes)) != content.sha256 {
+        if sha256(&bytes) != content.sha256 {
             return Err(damaged("its bytes do not fit its hash"));
         }
         Ok(bytes.into())

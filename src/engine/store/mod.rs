@@ -3,6 +3,9 @@
 pub(in crate::engine) mod content_pack;
 pub(in crate::engine) mod contents;
 pub(in crate::engine) mod live_store;
+mod log_row;
+mod plan_file;
 pub(in crate::engine) mod plan_hash;
 pub(in crate::engine) mod plan_store;
+mod side_by_side;
 pub(in crate::engine) mod verify_store;

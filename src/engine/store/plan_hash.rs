@@ -1,21 +1,19 @@
 //! The hash that names a plan: what is confirmed is what is done.
 
-use std::io::{self, BufWriter, Write};
+use std::fmt::Debug;
 
 use serde::Serialize;
-use sha2::{Digest, Sha256};
 
+use super::log_row::{stamp_rows, step_rows};
+use super::side_by_side::{LOGS_PER_PIECE, side_by_side};
 use crate::plan::{
-    CheckpointEntry, DirUndo, FileStamp, HandOver, LoweredCheckpoints, Mend, RecoveryPlan, Step,
-    hex,
+    CheckpointEntry, DirUndo, FileStamp, HandOver, LoweredCheckpoints, Mend, PartitionPlan,
+    RecoveryPlan, sha256,
 };
-use crate::terms::KafkaVersion;
-
-/// Bytes that are hashed at once.
-const PIECE: usize = 64 << 10;
+use crate::terms::{KafkaVersion, Offset, TopicPartition};
 
 /// What the hash covers, in this order: a change of any of it is another plan.
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct Hashed<'a> {
     schema: u32,
     kafka_version: KafkaVersion,
@@ -28,35 +26,28 @@ struct Hashed<'a> {
     log_dirs: Vec<HashedDir<'a>>,
 }
 
-#[derive(Serialize)]
+#[derive(Debug, Serialize)]
 struct HashedDir<'a> {
     path: &'a std::path::Path,
     hand_over: HandOver,
-    recovery_points: Option<&'a [CheckpointEntry]>,
+    recovery_points: Option<Vec<(&'a str, i32, Offset)>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     lowered: Option<&'a LoweredCheckpoints>,
     #[serde(skip_serializing_if = "Option::is_none")]
     log_starts: Option<&'a [CheckpointEntry]>,
     removes_marker: bool,
     stamps: &'a [FileStamp],
-    partitions: Vec<HashedPartition<'a>>,
+    /// The hashes of its logs, piece by piece.
+    partitions: Vec<String>,
     #[serde(skip_serializing_if = "<[Mend]>::is_empty")]
     mends: &'a [Mend],
     #[serde(skip_serializing_if = "Option::is_none")]
     undo: Option<&'a DirUndo>,
 }
 
-#[derive(Serialize)]
-struct HashedPartition<'a> {
-    dir_name: &'a str,
-    applied: bool,
-    steps: &'a [Step],
-    stamps: &'a [FileStamp],
-}
-
 /// Returns the SHA-256, in lower-case hex, of ordered steps, stamps, contents, version, hand-over and quarantine.
 pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
-    let hashed = Hashed {
+    hash_of(&Hashed {
         schema: plan.schema,
         kafka_version: plan.kafka_version,
         hand_over: plan.hand_over,
@@ -64,53 +55,42 @@ pub(in crate::engine) fn plan_hash(plan: &RecoveryPlan) -> String {
         undoes: plan.undoes.as_deref(),
         beside_broker: plan.beside_broker,
         log_dirs: plan.log_dirs.iter().map(hashed_dir).collect(),
-    };
-    // A plan is written in pieces of a few bytes each.
-    let mut sink = BufWriter::with_capacity(PIECE, HashSink(Sha256::new()));
-    let is_whole = serde_json::to_writer(&mut sink, &hashed).is_ok() && sink.flush().is_ok();
-    let (HashSink(mut hash), rest) = sink.into_parts();
-    if !is_whole {
-        hash.update(rest.unwrap_or_default());
-        // Only a path that is not UTF-8 fails to serialize; its debug form is as unique.
-        hash.update(format!("{:?}", plan.log_dirs).as_bytes());
-    }
-    hex(&hash.finalize())
+    })
 }
 
 fn hashed_dir(dir: &crate::plan::LogDirPlan) -> HashedDir<'_> {
-    let partitions = dir
-        .partitions
-        .iter()
-        .map(|partition| HashedPartition {
-            dir_name: &partition.dir_name,
-            applied: partition.verdict.is_applied(),
-            steps: &partition.steps,
-            stamps: &partition.stamps,
-        })
-        .collect();
+    let pieces: Vec<_> = dir.partitions.chunks(LOGS_PER_PIECE).collect();
     HashedDir {
         path: &dir.path,
         hand_over: dir.hand_over,
-        recovery_points: dir.recovery_points.as_deref(),
+        recovery_points: dir.recovery_points.as_deref().map(entry_rows),
         lowered: dir.lowered.as_ref(),
         log_starts: dir.log_starts.as_deref(),
         removes_marker: dir.removes_marker,
         stamps: &dir.stamps,
-        partitions,
+        partitions: side_by_side(&pieces, |logs| hash_of_logs(logs)),
         mends: &dir.mends,
         undo: dir.undo.as_ref(),
     }
 }
 
-struct HashSink(Sha256);
+fn entry_rows(entries: &[CheckpointEntry]) -> Vec<(&str, i32, Offset)> {
+    let rows = entries.iter().map(|entry| {
+        let TopicPartition { topic, partition } = &entry.topic_partition;
+        (topic.as_str(), *partition, entry.offset)
+    });
+    rows.collect()
+}
 
-impl Write for HashSink {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.update(bytes);
-        Ok(bytes.len())
-    }
+fn hash_of_logs(logs: &[PartitionPlan]) -> String {
+    let hashed = logs.iter().map(|log| {
+        let (steps, stamps) = (step_rows(&log.steps), stamp_rows(&log.stamps));
+        (&log.dir_name, log.verdict.is_applied(), steps, stamps)
+    });
+    hash_of(&hashed.collect::<Vec<_>>())
+}
 
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
+fn hash_of(value: &(impl Serialize + Debug)) -> String {
+    // Only a path that is not UTF-8 fails to serialize; its debug form is as unique.
+    sha256(&serde_json::to_vec(value).unwrap_or_else(|_| format!("{value:?}").into_bytes()))
 }

@@ -1,25 +1,23 @@
-//! Plans that were shown, kept until they are applied: `STATE/plans/HASH/{plan.json.lz4, contents}`.
+//! Plans that were shown, kept until they are applied: `STATE/plans/HASH/{plan.jsonl.lz4, contents}`.
 //!
 //! A plan's folder appears whole or not at all: it is filled under another name and renamed.
 
 use std::fs::File;
-use std::io::{self, Read as _, Write as _};
+use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
-
 use super::content_pack::ContentPack;
+use super::plan_file;
 use super::plan_hash::plan_hash;
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
 use crate::plan::{Content, PlanAct, RecoveryPlan, StepAction};
 
-/// Packed to a tenth: the state dir may be nearly full, and an apply waits until the plan is on its disk.
-const PLAN: &str = "plan.json.lz4";
+const PLAN: &str = "plan.jsonl.lz4";
 const CONTENTS: &str = "contents";
 const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
@@ -140,19 +138,14 @@ impl PlanStore {
         for content in contents_of(&mut plan) {
             staging.pack.store(content)?;
         }
-        // Each is a pass over the whole plan.
-        let mut hash = String::new();
-        let packed = std::thread::scope(|scope| {
-            scope.spawn(|| hash = plan_hash(&plan));
-            pack_plan(&plan)
-        });
+        let hash = plan_hash(&plan);
         let folder = self.plans.join(&hash);
         if folder.join(PLAN).exists() {
             return self.open_again(&hash, plan);
         }
         let Staging { dir, pack } = staging;
         let path = dir.0.join(PLAN);
-        write_plan(&path, packed)?;
+        write_plan(&path, &mut plan)?;
         pack.sync()
             .map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
         sync_dir(&dir.0)?;
@@ -192,7 +185,7 @@ impl PlanStore {
         let path = folder.join(PLAN);
         let number = NEXT_HALF.fetch_add(1, Ordering::Relaxed);
         let half = folder.join(format!("{PLAN}.{}.{number}", std::process::id()));
-        let written = write_plan(&half, pack_plan(&stored.plan)).map_err(|_| ());
+        let written = write_plan(&half, &mut stored.plan).map_err(|_| ());
         let renamed = written.and_then(|()| std::fs::rename(&half, &path).map_err(|_| ()));
         // On a full state volume the plan stays as it was stored; what is seen now is shown all the same.
         if renamed.is_err() {
@@ -294,25 +287,14 @@ impl PlanStore {
     }
 }
 
-fn pack_plan(plan: &RecoveryPlan) -> io::Result<Vec<u8>> {
-    let frame = FrameInfo::new().block_size(BlockSize::Max64KB);
-    let mut text = io::BufWriter::new(FrameEncoder::with_frame_info(frame, Vec::new()));
-    serde_json::to_writer(&mut text, plan)?;
-    Ok(text.into_inner()?.finish()?)
-}
-
-fn write_plan(path: &Path, packed: io::Result<Vec<u8>>) -> Result<(), EngineError> {
-    let packed = packed.map_err(|error| EngineError::damaged(path, &error))?;
+fn write_plan(path: &Path, plan: &mut RecoveryPlan) -> Result<(), EngineError> {
+    let packed = plan_file::pack(plan).map_err(|error| EngineError::damaged(path, &error))?;
     Ok(write_synced(path, &packed)?)
 }
 
 fn read_plan(path: &Path) -> Result<RecoveryPlan, EngineError> {
     let packed = std::fs::read(path).map_err(DiskError::of(DiskAction::Read, path))?;
-    let mut text = String::new();
-    FrameDecoder::new(packed.as_slice())
-        .read_to_string(&mut text)
-        .map_err(|error| EngineError::damaged(path, &error))?;
-    serde_json::from_str(&text).map_err(|error| EngineError::damaged(path, &error))
+    plan_file::unpack(&packed).map_err(|error| EngineError::damaged(path, &error))
 }
 
 /// Returns every content that the plan's steps write.

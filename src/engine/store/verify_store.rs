@@ -7,13 +7,12 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 use super::plan_store::create_dirs;
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
 use crate::log::Finding;
-use crate::plan::{FileStamp, hex};
+use crate::plan::{FileStamp, sha256};
 
 /// What was found in one log.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -44,12 +43,12 @@ impl VerifyStore {
     /// Opens the results over `log_dirs`; without `resume` they begin anew. Lines that do not parse are passed over: a run
     /// that was killed leaves half of one.
     pub fn open(state_dir: &Path, log_dirs: &[PathBuf], resume: bool) -> Result<Self, EngineError> {
-        let mut hash = Sha256::new();
+        let mut paths = Vec::new();
         for dir in log_dirs {
-            hash.update(dir.as_os_str().as_encoded_bytes());
-            hash.update([0]);
+            paths.extend(dir.as_os_str().as_encoded_bytes());
+            paths.push(0);
         }
-        let name = hex(&hash.finalize());
+        let name = sha256(&paths);
         let folder = state_dir.join("verify");
         create_dirs(&folder)?;
         let path = folder.join(format!("{}.jsonl", name.get(..16).unwrap_or(&name)));
@@ -99,12 +98,11 @@ impl VerifyStore {
 pub fn verify_stamp(stamps: &[FileStamp]) -> String {
     let mut sorted: Vec<&FileStamp> = stamps.iter().collect();
     sorted.sort_by(|a, b| a.name.cmp(&b.name));
-    let mut hash = Sha256::new();
-    for stamp in sorted {
-        hash.update(format!(
+    let lines = sorted.into_iter().map(|stamp| {
+        format!(
             "{}\0{}\0{}\0{}\n",
             stamp.name, stamp.inode, stamp.len, stamp.mtime_ns
-        ));
-    }
-    hex(&hash.finalize())
+        )
+    });
+    sha256(lines.collect::<String>().as_bytes())
 }

@@ -1,0 +1,154 @@
+//! A plan as bytes: lines of JSON, each in an LZ4 frame of its own.
+//!
+//! ```text
+//! {..}                          the plan, its log dirs without their logs
+//! [LOG DIR'S NUMBER, [ROW, ..]] its logs in their order, a piece a line
+//! ```
+//!
+//! Packed to a tenth, since the state dir may be nearly full; in pieces, so that all cores write and read them.
+
+use std::io::{self, Read as _, Write as _};
+
+use lz4_flex::frame::{BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
+use serde::Serialize;
+
+use super::log_row::{LogRow, log_row};
+use super::side_by_side::{LOGS_PER_PIECE, side_by_side};
+use crate::plan::{PartitionPlan, RecoveryPlan};
+
+/// Returns the bytes of a plan, which is afterwards as it was; a path that is not UTF-8 is an error.
+pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
+    let dirs = plan.log_dirs.iter_mut();
+    let logs: Vec<_> = dirs
+        .map(|dir| std::mem::take(&mut dir.partitions))
+        .collect();
+    let head = packed_line(plan);
+    let mut pieces = Vec::new();
+    for (number, logs) in logs.iter().enumerate() {
+        pieces.extend(logs.chunks(LOGS_PER_PIECE).map(|logs| (number, logs)));
+    }
+    let lines = side_by_side(&pieces, |(number, logs)| {
+        packed_line(&(number, logs.iter().map(log_row).collect::<Vec<_>>()))
+    });
+    for (dir, logs) in plan.log_dirs.iter_mut().zip(logs) {
+        dir.partitions = logs;
+    }
+    let lines: io::Result<Vec<_>> = std::iter::once(head).chain(lines).collect();
+    Ok(lines?.concat())
+}
+
+/// Returns the plan that [`pack`] made bytes of. Whether pieces are missing, only its hash tells.
+pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
+    let mut lines = Vec::new();
+    while !packed.is_empty() {
+        let mut line = String::new();
+        FrameDecoder::new(&mut packed).read_to_string(&mut line)?;
+        lines.push(line);
+    }
+    let (head, pieces) = lines.split_first().ok_or(io::ErrorKind::UnexpectedEof)?;
+    let mut plan: RecoveryPlan = serde_json::from_str(head)?;
+    for piece in side_by_side(pieces, |line| read_piece(line)) {
+        let (number, logs) = piece?;
+        let unknown = || io::Error::other(format!("it has no log dir of the number {number}"));
+        let dir = plan.log_dirs.get_mut(number).ok_or_else(unknown)?;
+        dir.partitions.extend(logs);
+    }
+    Ok(plan)
+}
+
+fn read_piece(line: &str) -> serde_json::Result<(usize, Vec<PartitionPlan>)> {
+    let (number, rows): (usize, Vec<LogRow>) = serde_json::from_str(line)?;
+    Ok((number, rows.into_iter().map(PartitionPlan::from).collect()))
+}
+
+fn packed_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
+    let mut line = serde_json::to_vec(value)?;
+    line.push(b'\n');
+    let frame = FrameInfo::new().block_size(BlockSize::Max64KB);
+    let mut packed = FrameEncoder::with_frame_info(frame, Vec::new());
+    packed.write_all(&line)?;
+    Ok(packed.finish()?)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::plan_hash::plan_hash;
+    use super::*;
+    use crate::engine::planning::dir_plan::bare_dir_plan;
+    use crate::plan::{
+        FileStamp, HandOver, LogDirPlan, PlanAct, Quarantine, Step, StepAction, Verdict,
+    };
+    use crate::terms::{KafkaVersion, Offset, Timestamp};
+
+    /// Returns a plan over log dirs of so many logs each.
+    fn plan_of(counts: &[usize]) -> RecoveryPlan {
+        let log = |number| PartitionPlan {
+            steps: vec![Step {
+                file: "file".to_owned(),
+                action: StepAction::SetLen { from: 2, to: 1 },
+                quarantine: Quarantine::Keep,
+                after_sync: true,
+                reason: "reason".to_owned(),
+            }],
+            log_start_offset: Some(Offset(3)),
+            log_end_offset: Some(Offset(4)),
+            recovery_point: Some(Offset(5)),
+            scan_bytes: 6,
+            stamps: vec![FileStamp {
+                name: "file".to_owned(),
+                inode: 7,
+                len: 8,
+                mtime_ns: -9,
+            }],
+            ..PartitionPlan::of(format!("t-{number}"), None, Verdict::Recover)
+        };
+        let dir = |(number, count): (usize, &usize)| LogDirPlan {
+            partitions: (0..*count).map(log).collect(),
+            ..bare_dir_plan(format!("/data{number}").into())
+        };
+        RecoveryPlan {
+            schema: 1,
+            act: PlanAct::Recover,
+            kafka_version: KafkaVersion::NEWEST_KNOWN,
+            version_source: String::new(),
+            now: Timestamp(0),
+            hand_over: HandOver::Verify,
+            quarantine: None,
+            undoes: None,
+            beside_broker: false,
+            log_dirs: counts.iter().enumerate().map(dir).collect(),
+        }
+    }
+
+    #[test]
+    fn logs_come_back_in_their_log_dirs_and_their_order() {
+        let counts = [3 * LOGS_PER_PIECE + 1, 0, LOGS_PER_PIECE, 1];
+        let mut plan = plan_of(&counts);
+        let packed = pack(&mut plan).unwrap();
+        assert_eq!(plan, plan_of(&counts));
+        assert_eq!(unpack(&packed).unwrap(), plan);
+    }
+
+    #[test]
+    fn bytes_that_end_early_never_pass_for_the_plan() {
+        let mut plan = plan_of(&[LOGS_PER_PIECE + 1, 1]);
+        let (packed, hash) = (pack(&mut plan).unwrap(), plan_hash(&plan));
+        for len in (0..packed.len()).rev().take(400) {
+            if let Ok(read) = unpack(&packed[..len]) {
+                assert_eq!(plan_hash(&read) == hash, read == plan, "{len} bytes");
+            }
+        }
+    }
+
+    #[test]
+    fn every_log_counts_for_the_hash() {
+        let plan = plan_of(&[2 * LOGS_PER_PIECE + 1]);
+        for number in [0, LOGS_PER_PIECE - 1, LOGS_PER_PIECE, 2 * LOGS_PER_PIECE] {
+            let mut other = plan.clone();
+            other.log_dirs[0].partitions[number].verdict = Verdict::Refused {
+                cause: String::new(),
+            };
+            assert_ne!(plan_hash(&other), plan_hash(&plan), "log {number}");
+        }
+    }
+}
