@@ -11,7 +11,10 @@ use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
 pub struct LogDirListing {
     /// The log dir, as the operator named it.
     pub path: PathBuf,
+    /// All but the dirs whose names end as those of partitions do: of thousands of them no more is asked than that they are dirs.
     entries: Vec<Listed>,
+    /// The name of each dir, sorted, and whether it is UTF-8.
+    sub_dirs: Vec<(String, bool)>,
     has_marker: bool,
 }
 
@@ -29,7 +32,14 @@ pub struct SubDir {
 impl LogDirListing {
     /// Lists a log dir.
     pub fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
-        let entries = storage.list(path)?;
+        let is_numbered = |name: &str| name.ends_with(|last: char| last.is_ascii_digit());
+        let (entries, spared) = storage.list_sparing(path, is_numbered)?;
+        let dirs = entries
+            .iter()
+            .filter(|entry| entry.stat.kind == EntryKind::Dir);
+        let mut names: Vec<_> = dirs.map(|dir| (dir.name.clone(), dir.is_utf8)).collect();
+        names.extend(spared.into_iter().map(|name| (name, true)));
+        names.sort_unstable();
         // Java does not see a link to nowhere.
         let marker = entries
             .iter()
@@ -41,6 +51,7 @@ impl LogDirListing {
         Ok(Self {
             path: path.to_owned(),
             entries,
+            sub_dirs: names,
             has_marker,
         })
     }
@@ -58,10 +69,10 @@ impl LogDirListing {
 
     /// Says whether nothing lies there.
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.entries.is_empty() && self.sub_dirs.is_empty()
     }
 
-    /// Returns the state of what has this name.
+    /// Returns the state of what has this name, which is not that of a partition.
     pub fn entry(&self, name: &str) -> Option<&FileStat> {
         let first = self
             .entries
@@ -80,14 +91,11 @@ impl LogDirListing {
 
     /// Returns the dirs, sorted by name; links to dirs count, as in Java.
     pub fn sub_dirs(&self) -> impl Iterator<Item = SubDir> {
-        self.entries
-            .iter()
-            .filter(|entry| entry.stat.kind == EntryKind::Dir)
-            .map(|entry| SubDir {
-                name: entry.name.clone(),
-                is_utf8: entry.is_utf8,
-                parsed: DirName::parse(&entry.name),
-            })
+        self.sub_dirs.iter().map(|(name, is_utf8)| SubDir {
+            name: name.clone(),
+            is_utf8: *is_utf8,
+            parsed: DirName::parse(name),
+        })
     }
 }
 

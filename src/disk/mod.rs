@@ -2,6 +2,7 @@
 
 mod error;
 mod io_priority;
+mod listing;
 mod lock;
 mod log_dir;
 mod mounts;

@@ -32,10 +32,10 @@ impl Ownership {
         } else {
             metadata.mode() & 0o7777
         };
-        let file = metadata.is_file().then(|| File::open(path));
-        let attributes = match file {
-            Some(Ok(file)) => attributes(&file),
-            _ => Vec::new(),
+        let attributes = if metadata.is_file() {
+            attributes(path)
+        } else {
+            Vec::new()
         };
         Ok(Self {
             uid: metadata.uid(),
@@ -57,7 +57,8 @@ impl Ownership {
             retry_on_intr(|| rustix::fs::fchmod(file.as_fd(), mode))?;
         }
         for (name, value) in &self.attributes {
-            if attribute(file, name).as_ref() == Some(value) {
+            let now = read_sized(|value| rustix::fs::fgetxattr(file, name.as_c_str(), value));
+            if now.as_ref() == Some(value) {
                 continue;
             }
             let set = || rustix::fs::fsetxattr(file, name.as_c_str(), value, XattrFlags::empty());
@@ -86,10 +87,9 @@ pub struct Inheritance {
 impl Inheritance {
     /// Reads that of `dir`, following links.
     pub fn of(dir: &Path) -> io::Result<Self> {
-        let dir = File::open(dir)?;
-        let metadata = dir.metadata()?;
+        let metadata = std::fs::metadata(dir)?;
         let with_value = |name: CString| {
-            let value = attribute(&dir, &name);
+            let value = attribute(dir, &name);
             (name, value)
         };
         Ok(Self {
@@ -97,7 +97,7 @@ impl Inheritance {
             uid: metadata.uid(),
             gid: metadata.gid(),
             mode: metadata.mode(),
-            attributes: attribute_names(&dir).into_iter().map(with_value).collect(),
+            attributes: attribute_names(dir).into_iter().map(with_value).collect(),
         })
     }
 }
@@ -106,25 +106,25 @@ impl Inheritance {
 const MAX_ATTRIBUTE: usize = 64 << 10;
 
 /// Reads the attributes that a rewritten file keeps.
-fn attributes(file: &File) -> Vec<(CString, Vec<u8>)> {
-    let kept = attribute_names(file)
+fn attributes(path: &Path) -> Vec<(CString, Vec<u8>)> {
+    let kept = attribute_names(path)
         .into_iter()
         .filter(|name| is_kept(name));
-    kept.filter_map(|name| attribute(file, &name).map(|value| (name, value)))
+    kept.filter_map(|name| attribute(path, &name).map(|value| (name, value)))
         .collect()
 }
 
 /// A file system without attributes has none.
-fn attribute_names(file: &File) -> Vec<CString> {
-    read_sized(|names| rustix::fs::flistxattr(file, names))
+fn attribute_names(path: &Path) -> Vec<CString> {
+    read_sized(|names| rustix::fs::listxattr(path, names))
         .unwrap_or_default()
         .split_inclusive(|byte| *byte == 0)
         .filter_map(|name| Some(CStr::from_bytes_with_nul(name).ok()?.to_owned()))
         .collect()
 }
 
-fn attribute(file: &File, name: &CStr) -> Option<Vec<u8>> {
-    read_sized(|value| rustix::fs::fgetxattr(file, name, value))
+fn attribute(path: &Path, name: &CStr) -> Option<Vec<u8>> {
+    read_sized(|value| rustix::fs::getxattr(path, name, value))
 }
 
 /// Tries a small buffer first: the kernel allocates one of the same size at each call.

@@ -6,7 +6,10 @@ use std::os::fd::AsFd;
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 
-use super::storage::ReadAt;
+use rustix::io::retry_on_intr;
+
+use super::listing::file_stat;
+use super::storage::{EntryKind, ReadAt};
 
 /// An open plain file.
 #[derive(Debug)]
@@ -23,11 +26,11 @@ impl PlainFile {
             .read(true)
             .custom_flags(nix::libc::O_NONBLOCK | nix::libc::O_CLOEXEC)
             .open(path)?;
-        let metadata = file.metadata()?;
-        if metadata.is_dir() {
+        let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
+        if stat.kind == EntryKind::Dir {
             return Err(io::Error::from(io::ErrorKind::IsADirectory));
         }
-        if !metadata.is_file() {
+        if stat.kind != EntryKind::File {
             return Err(io::Error::new(
                 io::ErrorKind::InvalidInput,
                 "not a plain file",
@@ -35,7 +38,7 @@ impl PlainFile {
         }
         Ok(Self {
             file,
-            opened_len: metadata.len(),
+            opened_len: stat.len,
         })
     }
 }

@@ -4,12 +4,13 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
 use std::path::Path;
 
 use rustix::io::retry_on_intr;
 
 use super::error::{DiskAction, DiskError};
+use super::listing;
 use super::ownership::Ownership;
 use super::plain_file::PlainFile;
 use super::session::may_change;
@@ -124,6 +125,14 @@ pub trait ReadAt: Send + Sync {
 pub trait Storage: Send + Sync {
     /// Lists a dir, sorted by name; entries that vanish meanwhile are left out.
     fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError>;
+    /// Lists a dir as [`Self::list`] does, but may bring the dirs in it that `spares` chooses by their names alone, unsorted.
+    fn list_sparing(
+        &self,
+        dir: &Path,
+        _spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+        Ok((self.list(dir)?, Vec::new()))
+    }
     /// Looks at a file, following links.
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError>;
     /// Opens a file for reading.
@@ -164,38 +173,19 @@ pub struct RealStorage;
 
 impl Storage for RealStorage {
     fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-        let error = |source| DiskError::new(DiskAction::List, dir, source);
-        let mut entries = Vec::new();
-        for entry in std::fs::read_dir(dir).map_err(error)? {
-            let entry = entry.map_err(error)?;
-            let name = entry.file_name();
-            // Only a link costs a walk of the whole path; one that leads nowhere stands for itself.
-            let stat = match entry.metadata() {
-                Ok(own) if own.is_symlink() => {
-                    file_stat(&std::fs::metadata(entry.path()).unwrap_or(own))
-                }
-                Ok(own) => file_stat(&own),
-                Err(source) if source.kind() == io::ErrorKind::NotFound => continue,
-                Err(source) => return Err(DiskError::new(DiskAction::Stat, &entry.path(), source)),
-            };
-            let (name, is_utf8) = match name.into_string() {
-                Ok(name) => (name, true),
-                Err(name) => (name.to_string_lossy().into_owned(), false),
-            };
-            entries.push(Listed {
-                name,
-                is_utf8,
-                stat,
-            });
-        }
-        entries.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(entries)
+        Ok(listing::list(dir, |_| false)?.0)
+    }
+
+    fn list_sparing(
+        &self,
+        dir: &Path,
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+        listing::list(dir, spares)
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        std::fs::metadata(path)
-            .map(|metadata| file_stat(&metadata))
-            .map_err(DiskError::of(DiskAction::Stat, path))
+        listing::stat(path).map_err(DiskError::of(DiskAction::Stat, path))
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
@@ -364,34 +354,6 @@ fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(),
         done += read as u64;
     }
     Ok(())
-}
-
-fn file_stat(metadata: &std::fs::Metadata) -> FileStat {
-    let kind = if metadata.is_file() {
-        EntryKind::File
-    } else if metadata.is_dir() {
-        EntryKind::Dir
-    } else {
-        EntryKind::Other
-    };
-    FileStat {
-        kind,
-        len: metadata.len(),
-        allocated: metadata.blocks() * 512,
-        inode: metadata.ino(),
-        device: metadata.dev(),
-        mtime_ns: metadata
-            .mtime()
-            .saturating_mul(1_000_000_000)
-            .saturating_add(metadata.mtime_nsec()),
-        changed_ns: metadata
-            .ctime()
-            .saturating_mul(1_000_000_000)
-            .saturating_add(metadata.ctime_nsec()),
-        uid: metadata.uid(),
-        gid: metadata.gid(),
-        mode: metadata.mode() & 0o7777,
-    }
 }
 
 #[cfg(test)]

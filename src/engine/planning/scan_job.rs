@@ -148,7 +148,9 @@ impl ScanJob<'_> {
                     let path = slot.0.path();
                     match self.storage.list(&path) {
                         Ok(listed) => {
-                            let dir = self.storage.stat(&path).ok();
+                            // Only whose rights are in question asks for those of the dir.
+                            let user = slot.0.broker_user;
+                            let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
                         }
                         Err(error) => slot.1 = Some(error.sentence()),

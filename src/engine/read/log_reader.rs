@@ -224,7 +224,7 @@ impl LogReader<'_> {
         let RebuiltIndex::Bytes(bytes) = index else {
             return;
         };
-        *index = if path.is_some_and(|path| self.begins_with(path, bytes)) {
+        *index = if path.is_some_and(|path| bytes.is_empty() || self.begins_with(path, bytes)) {
             RebuiltIndex::OnDisk {
                 len: bytes.len() as u64,
             }
