@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::log::Finding;
-use crate::plan::{Step, Verdict};
+use crate::plan::Verdict;
 use crate::terms::Offset;
 
 /// What a job is doing.
@@ -118,8 +118,10 @@ pub enum JobEvent {
         log_dir: PathBuf,
         /// Its dir's name.
         dir_name: String,
-        /// Which.
-        step: Step,
+        /// The name of the file that it changed.
+        file: String,
+        /// Why.
+        reason: String,
     },
     /// Something worth a line.
     Note {

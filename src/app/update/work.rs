@@ -284,10 +284,12 @@ fn line(event: &JobEvent) -> Option<(Level, String)> {
                 .map_or_else(String::new, |at| format!(" at {at}"));
             Some((level, format!("{place}{at}: {}", finding.text)))
         }
-        JobEvent::Step { dir_name, step, .. } => Some((
-            Level::Note,
-            format!("{dir_name}/{}: {}", step.file, step.reason),
-        )),
+        JobEvent::Step {
+            dir_name,
+            file,
+            reason,
+            ..
+        } => Some((Level::Note, format!("{dir_name}/{file}: {reason}"))),
         JobEvent::Note { text } => Some((Level::Note, text.clone())),
         JobEvent::Log {
             dir_name,

@@ -327,7 +327,8 @@ impl<'a> LogApply<'a> {
             shared.context.emit(JobEvent::Step {
                 log_dir: self.log_dir.to_owned(),
                 dir_name: self.plan.dir_name.clone(),
-                step: step.clone(),
+                file: step.file.clone(),
+                reason: step.reason.clone(),
             });
         }
         self.stages.pop();

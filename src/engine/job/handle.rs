@@ -185,17 +185,13 @@ impl JobHandle {
         file.seek(SeekFrom::Start(self.told))
             .and_then(|_| file.read_to_end(&mut bytes))
             .map_err(DiskError::of(DiskAction::Read, &path))?;
-        let whole = bytes
-            .iter()
-            .rposition(|byte| *byte == b'\n')
-            .map_or(0, |last| last + 1);
-        let events = bytes
-            .get(..whole)
-            .unwrap_or_default()
-            .split(|byte| *byte == b'\n')
-            .filter(|line| !line.is_empty())
-            .map(|line| decode(line).map_err(|error| EngineError::damaged(&path, &error)))
-            .collect::<Result<_, _>>()?;
+        let (mut events, mut whole) = (Vec::new(), 0);
+        for end in memchr::memchr_iter(b'\n', &bytes) {
+            if let Some(line) = bytes.get(whole..end).filter(|line| !line.is_empty()) {
+                events.push(decode(line).map_err(|error| EngineError::damaged(&path, &error))?);
+            }
+            whole = end + 1;
+        }
         self.told += whole as u64;
         Ok(events)
     }
@@ -336,7 +332,7 @@ mod tests {
 
     use super::*;
     use crate::engine::{Confirmed, Phase};
-    use crate::plan::{Quarantine, Step, StepAction, Verdict};
+    use crate::plan::Verdict;
 
     fn spec(plan: &str) -> JobSpec {
         JobSpec {
@@ -413,13 +409,8 @@ mod tests {
             JobEvent::Step {
                 log_dir: log_dir.clone(),
                 dir_name: dir_name.clone(),
-                step: Step {
-                    file: "00000000000000000004.snapshot".to_owned(),
-                    action: StepAction::Remove { len: 10 },
-                    quarantine: Quarantine::Regenerable,
-                    after_sync: false,
-                    reason: "stale".to_owned(),
-                },
+                file: "00000000000000000004.snapshot".to_owned(),
+                reason: "stale".to_owned(),
             },
             JobEvent::Ended {
                 outcome: JobOutcome::Done,

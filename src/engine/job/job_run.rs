@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::Write as _;
+use std::mem::ManuallyDrop;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -42,7 +43,8 @@ pub fn run_job(state_dir: &Path, id: &JobId, policy: &Policy) -> Result<JobOutco
 
 fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome, EngineError> {
     let spec = dir.spec()?;
-    let stored = PlanStore::new(state_dir).find(&spec.plan)?;
+    // The process ends with the job, and whoever waits for it need not wait until each step is freed.
+    let stored = ManuallyDrop::new(PlanStore::new(state_dir).find(&spec.plan)?);
     let log_dirs: Vec<_> = stored
         .plan
         .log_dirs
