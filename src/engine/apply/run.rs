@@ -5,7 +5,7 @@
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, PoisonError};
 
@@ -15,7 +15,7 @@ use super::hand_over::{
 };
 use super::log_failure::LogFailure;
 use super::preflight::{Ready, preflight};
-use super::shelf::by_shelf;
+use super::shelf::{LOGS_PER_SHELF, by_shelf};
 use crate::disk::{DiskError, Storage};
 use crate::engine::audit::job_audit::Audit;
 use crate::engine::job::context::JobContext;
@@ -32,6 +32,9 @@ use crate::plan::{HandOver, LogDirPlan, PartitionPlan, Policy, RecoveryPlan, Ver
 
 /// How many logs are worked off before their changes are sent to the disk.
 const LOGS_PER_EARLY_SYNC: usize = 128;
+/// A worker takes neighbouring logs as one share, since two at one shelf wait for each other. With so many shares for each
+/// they still end together.
+const SHARES_PER_WORKER: usize = 12;
 
 /// Applies a stored plan in this process; for the process of a job, and for tests.
 ///
@@ -314,7 +317,12 @@ impl<'a> ApplyJob<'a> {
         work: impl Fn(&'a LogDirPlan, &mut LogApply<'a>, &'a PartitionPlan) -> Result<(), LogFailure>
         + Sync,
     ) -> Result<(), LogFailure> {
-        let numbers: Vec<usize> = slots.iter().map(|(dir, _, _)| *dir).collect();
+        let threads = threads_or_default(self.spec.threads.and_then(NonZeroUsize::new));
+        let per_share = (slots.len() / (threads * SHARES_PER_WORKER)).clamp(1, LOGS_PER_SHELF);
+        let by_dir = slots.chunk_by(|a, b| a.0 == b.0);
+        let shares: Vec<_> = by_dir.flat_map(|logs| logs.chunks(per_share)).collect();
+        let firsts = shares.iter().filter_map(|share| share.first());
+        let numbers: Vec<usize> = firsts.map(|(dir, _, _)| *dir).collect();
         let crew = ready.volumes.crew::<()>(&numbers);
         let failure: Mutex<Option<LogFailure>> = Mutex::new(None);
         let fail = |error| {
@@ -325,31 +333,31 @@ impl<'a> ApplyJob<'a> {
                 *failure = Some(error);
             }
         };
+        let worked_off = AtomicUsize::new(0);
         let work_off = |due: SyncSender<()>| {
             while let Some((task, _place)) = crew.next() {
                 let Work::Log(number) = task else { continue };
-                let Some((dir, plan, log)) = slots.get(number) else {
-                    continue;
-                };
-                let Some(dir) = self.plan().log_dirs.get(*dir) else {
-                    continue;
-                };
-                if let Err(error) = work(dir, &mut lock(log), plan) {
-                    fail(error);
-                }
-                if (number + 1).is_multiple_of(LOGS_PER_EARLY_SYNC) {
-                    // Not taken while a sync is under way.
-                    let _ = due.try_send(());
+                let share = shares.get(number).copied().unwrap_or_default().iter();
+                for (dir, plan, log) in share.take_while(|_| lock(&failure).is_none()) {
+                    let Some(dir) = self.plan().log_dirs.get(*dir) else {
+                        continue;
+                    };
+                    if let Err(error) = work(dir, &mut lock(log), plan) {
+                        fail(error);
+                    }
+                    let before = worked_off.fetch_add(1, Ordering::Relaxed);
+                    if (before + 1).is_multiple_of(LOGS_PER_EARLY_SYNC) {
+                        // Not taken while a sync is under way.
+                        let _ = due.try_send(());
+                    }
                 }
             }
         };
-        let threads = self.spec.threads.and_then(NonZeroUsize::new);
         std::thread::scope(|scope| {
             let (due, dues) = sync_channel(0);
-            let workers: Vec<_> =
-                std::iter::repeat_n(due, threads_or_default(threads).min(slots.len()))
-                    .map(|due| scope.spawn(move || work_off(due)))
-                    .collect();
+            let workers: Vec<_> = std::iter::repeat_n(due, threads.min(shares.len()))
+                .map(|due| scope.spawn(move || work_off(due)))
+                .collect();
             // The system tells of a lost write once: the next sync would succeed.
             if let Err(error) = dues.iter().try_for_each(|()| self.sync(ready)) {
                 fail(error);

@@ -10,7 +10,7 @@ use crate::engine::planning::log_target::OWN_SUFFIX;
 use crate::plan::{LogDirPlan, PartitionPlan, Step, StepAction, Verdict};
 
 /// More would grow the dir, and dirs do not shrink.
-const LOGS_PER_SHELF: usize = 64;
+pub(super) const LOGS_PER_SHELF: usize = 64;
 /// Bytes up to which a file is shelved; a larger one is better off near its log.
 const SMALL: u64 = 64 << 10;
 
