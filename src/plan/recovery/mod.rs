@@ -78,12 +78,13 @@ impl Recovery {
         reason = "no iterator: it is asked again with the same answer until it is told more"
     )]
     pub fn next(&mut self) -> Need {
+        // Phases read the rest of the machine while they change the state, so it is taken out for each.
+        let mut state = State::new(VirtualDir::default());
         while self.stopped.is_none() && self.state.phase != Phase::Done {
             if self.state.phase == Phase::Compare && self.turns_to_leave() {
                 self.run_again_to_leave();
             }
-            // Phases read the rest of the machine while they change the state.
-            let mut state = std::mem::replace(&mut self.state, State::new(VirtualDir::default()));
+            std::mem::swap(&mut self.state, &mut state);
             let mark = state.mark();
             let phase = state.phase;
             let result = match phase {
@@ -97,7 +98,7 @@ impl Recovery {
             if matches!(result, Err(Interrupt::Need(_))) {
                 state.roll_back(mark);
             }
-            self.state = state;
+            std::mem::swap(&mut self.state, &mut state);
             match result {
                 Ok(()) => {
                     for base in std::mem::take(&mut self.state.stale_scans) {
