@@ -17,7 +17,7 @@ use super::error::{DiskAction, DiskError};
 use super::storage::{EntryKind, FileStat, Listed};
 
 /// Bytes of names that are asked for at once.
-const NAMES_AT_ONCE: usize = 32 << 10;
+const NAMES_AT_ONCE: usize = 16 << 10;
 
 /// Lists a dir, sorted by name; entries that vanish meanwhile are left out. Dirs that `spares` chooses come apart, by their
 /// names alone, where the file system tells kinds with the names.
@@ -30,7 +30,7 @@ pub(super) fn list(
     let opened = retry_on_intr(|| rustix::fs::open(dir, flags, Mode::empty())).map_err(failed)?;
     let mut buffer = [MaybeUninit::uninit(); NAMES_AT_ONCE];
     let mut names = RawDir::new(&opened, &mut buffer);
-    let (mut entries, mut spared) = (Vec::new(), Vec::new());
+    let (mut entries, mut unseen) = (Vec::new(), Vec::new());
     while let Some(entry) = names.next() {
         let entry = match entry {
             Err(Errno::INTR) => continue,
@@ -45,7 +45,7 @@ pub(super) fn list(
         if entry.file_type() == FileType::Directory
             && let Some(name) = name.to_str().ok().filter(|name| spares(name))
         {
-            spared.push(name.to_owned());
+            unseen.push(name.to_owned());
             continue;
         }
         match stat_in(&opened, name) {
@@ -62,7 +62,7 @@ pub(super) fn list(
         }
     }
     entries.sort_by(|a, b| a.name.cmp(&b.name));
-    Ok((entries, spared))
+    Ok((entries, unseen))
 }
 
 /// Looks at a file, following links.
