@@ -346,7 +346,7 @@ fn a_plan_that_is_cancelled_at_any_moment_ends_and_says_so() {
         handle.cancel();
         let (tell, told) = mpsc::channel();
         std::thread::spawn(move || tell.send(handle.join().map(drop)));
-        match told.recv_timeout(Duration::from_secs(60)).expect("it ends") {
+        match told.recv_timeout(Duration::from_mins(1)).expect("it ends") {
             Err(EngineError::Cancelled) => cancelled += 1,
             // It may have been made before the wish was seen.
             made => made.unwrap(),
