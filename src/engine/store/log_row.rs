@@ -1,4 +1,4 @@
-//! A log's plan as a row of values without their names: half the bytes to write, hash and read, thousands of times.
+//! A log's plan as a row of values without their names: fewer bytes to write, hash and read, thousands of times.
 
 use serde::{Deserialize, Serialize};
 
