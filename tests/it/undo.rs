@@ -159,6 +159,18 @@ fn an_undo_brings_back_every_byte_mode_and_time() {
 }
 
 #[test]
+fn a_dir_that_is_named_like_a_half_written_file_stays() {
+    let tree = damaged();
+    let (state, dir) = (tree.path("state"), tree.path("d1/u-0/notes.krescue.tmp"));
+    std::fs::create_dir(&dir).unwrap();
+    let plan = stored(&state, spec(&tree.path("."), HandOver::Verify));
+    assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
+    let undo = undo_of(&state, &plan.hash);
+    assert_eq!(apply(&RealStorage, &state, &undo), JobOutcome::Done);
+    assert!(dir.is_dir());
+}
+
+#[test]
 fn a_quarantine_on_another_volume_gives_back_modes_and_times_too() {
     use std::os::unix::fs::PermissionsExt as _;
     let tree = damaged();

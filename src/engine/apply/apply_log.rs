@@ -29,8 +29,9 @@ use crate::engine::keep::quarantine::{
 };
 use crate::engine::planning::log_target::OWN_SUFFIX;
 use crate::engine::read::file_owner::ownership;
+use crate::engine::read::file_stamp::{list_log, stamp, stamps_of};
 use crate::engine::store::plan_store::StoredPlan;
-use crate::plan::{FileStamp, KeptFile, PartitionPlan, Quarantine, Step, StepAction, Verdict};
+use crate::plan::{KeptFile, PartitionPlan, Quarantine, Step, StepAction, Verdict};
 
 /// What all logs of an apply share.
 pub(in crate::engine) struct ApplyShared<'a> {
@@ -247,12 +248,7 @@ impl<'a> LogApply<'a> {
         }
         let path = self.dir.join(name);
         let stat = shared.storage.stat(&path)?;
-        let stamp = FileStamp {
-            name: name.to_owned(),
-            inode: stat.inode,
-            len: stat.len,
-            mtime_ns: stat.mtime_ns,
-        };
+        let stamp = stamp(name, &stat);
         let cut = Cut {
             path: &path,
             stamp: &stamp,
@@ -365,21 +361,10 @@ impl<'a> LogApply<'a> {
         if shared.quarantine.root.is_none() {
             return Ok(());
         }
-        let listed = match shared.storage.list(&self.dir) {
-            Err(error) if error.is_not_found() => Vec::new(),
-            listed => listed?,
-        };
-        let stamps = listed.into_iter();
-        let stamps = stamps.map(|entry| FileStamp {
-            name: entry.name,
-            inode: entry.stat.inode,
-            len: entry.stat.len,
-            mtime_ns: entry.stat.mtime_ns,
-        });
         Ok(shared.journal.write(&JournalLine::LogLeft {
             dir: self.log_dir.to_owned(),
             partition: self.plan.dir_name.clone(),
-            stamps: stamps.collect(),
+            stamps: stamps_of(&list_log(shared.storage, &self.dir)?),
         })?)
     }
 

@@ -12,14 +12,15 @@ use crate::engine::keep::journal::{CheckpointKept, DirKept, Journal, JournalLine
 use crate::engine::keep::quarantine::{Cut, QuarantineDir, check_kept, put_beside, with_suffix};
 use crate::engine::planning::log_target::OWN_SUFFIX;
 use crate::engine::read::dir_facts::stamps;
+use crate::engine::read::file_stamp::stamp;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
     RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::plan::{
-    CheckpointEntry, Content, FileStamp, HandOver, KeptFile, LogDirPlan, Mend, MovedCheckpoints,
-    Quarantine, Step, StepAction,
+    CheckpointEntry, Content, HandOver, KeptFile, LogDirPlan, Mend, MovedCheckpoints, Quarantine,
+    Step, StepAction,
 };
 
 /// Keeps the files of a log dir itself that an apply takes away or replaces; all stay as they are.
@@ -39,12 +40,7 @@ pub(in crate::engine) fn keep_dir(
             Err(error) if error.is_not_found() => return Ok(None),
             Err(error) => return Err(error),
         };
-        let stamp = FileStamp {
-            name: name.to_owned(),
-            inode: stat.inode,
-            len: stat.len,
-            mtime_ns: stat.mtime_ns,
-        };
+        let stamp = stamp(name, &stat);
         let kept = quarantine.keep(Cut {
             path: &path,
             stamp: &stamp,

@@ -9,6 +9,7 @@ use super::cleanup_findings::{
 use super::cleanup_job::{Choice, CleanupSpec};
 use crate::disk::{EntryKind, Listed, Storage};
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
+use crate::engine::read::file_stamp::stamps_of;
 use crate::format::file_name::{
     DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PartitionFile, leading_offset,
 };
@@ -138,7 +139,7 @@ impl CleanupLog {
         }
         plan.scan_bytes = self.boot_reads(facts).iter().sum();
         if !plan.steps.is_empty() {
-            plan.stamps = self.files.iter().map(stamp).collect();
+            plan.stamps = stamps_of(&self.files);
         }
         plan
     }
@@ -418,15 +419,6 @@ pub(in crate::engine) fn segments_of(files: &[Listed]) -> Vec<SegmentSummary> {
         .collect();
     segments.sort_by_key(|segment| segment.base_offset);
     segments
-}
-
-pub(in crate::engine) fn stamp(file: &Listed) -> FileStamp {
-    FileStamp {
-        name: file.name.clone(),
-        inode: file.stat.inode,
-        len: file.stat.len,
-        mtime_ns: file.stat.mtime_ns,
-    }
 }
 
 pub(in crate::engine) fn is_plain(file: &Listed) -> bool {

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use crate::disk::{EntryKind, FileStat, Listed};
 use crate::engine::read::boot_risk::BrokerUser;
+use crate::engine::read::file_stamp::stamp;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::plan::recovery::{LogPart, ScanRequest};
 use crate::plan::{
@@ -13,6 +14,11 @@ use crate::terms::{Offset, TopicPartition};
 
 /// What krescue's own half-written files end in; Kafka ignores them.
 pub(in crate::engine) const OWN_SUFFIX: &str = ".krescue.tmp";
+
+/// Says whether an entry is such a file; a dir of that name is somebody else's.
+pub(super) fn is_half(entry: &Listed) -> bool {
+    entry.stat.kind == EntryKind::File && entry.is_utf8 && entry.name.ends_with(OWN_SUFFIX)
+}
 
 /// Returns the step that removes such a file.
 pub(super) fn remove_half(half: &FileStamp) -> Step {
@@ -84,19 +90,14 @@ impl LogTarget {
             .broker_user
             .and_then(|user| user.first_refused(dir, &listed));
         for entry in listed {
-            let is_file = entry.stat.kind == EntryKind::File;
-            let stamp = FileStamp {
-                name: entry.name,
-                inode: entry.stat.inode,
-                len: entry.stat.len,
-                mtime_ns: entry.stat.mtime_ns,
-            };
+            let is_own = is_half(&entry);
+            let stamp = stamp(entry.name, &entry.stat);
             // Snapshots are listed another way, and a boot dies of such a name.
             if !entry.is_utf8 && !stamp.name.ends_with(".snapshot") {
                 self.not_utf8.push(stamp);
                 continue;
             }
-            if is_file && entry.is_utf8 && stamp.name.ends_with(OWN_SUFFIX) {
+            if is_own {
                 self.own_leftovers.push(stamp);
                 continue;
             }

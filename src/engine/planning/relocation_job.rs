@@ -2,10 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::cleanup_log::{is_plain, segments_of, stamp};
+use super::cleanup_log::{is_plain, segments_of};
 use crate::disk::{Listed, Storage, SubDir, Volume, VolumeSpace};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::file_bytes::same_bytes;
+use crate::engine::read::file_stamp::stamps_of;
 use crate::engine::store::plan_store::MadePlan;
 use crate::engine::{EngineError, Replicas};
 use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
@@ -165,7 +166,7 @@ impl Looked<'_> {
             log_end_offset: decided.log_end_offset,
             recovery_point: inputs.recovery_point,
             high_watermark: self.source.high_watermarks.get(partition),
-            stamps: files.iter().map(stamp).collect(),
+            stamps: stamps_of(&files),
             ..PartitionPlan::of(
                 self.name.to_owned(),
                 Some(partition.clone()),

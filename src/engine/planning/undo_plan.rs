@@ -7,7 +7,7 @@
 
 use std::path::Path;
 
-use super::log_target::{OWN_SUFFIX, remove_half};
+use super::log_target::{OWN_SUFFIX, is_half, remove_half};
 use crate::disk::{LogDirListing, RealStorage, Storage};
 use crate::engine::EngineError;
 use crate::engine::apply::dir_progress::{is_content, is_same};
@@ -16,6 +16,7 @@ use crate::engine::apply::mend::{done_mends, is_new_name};
 use crate::engine::apply::stamps::{StampError, changed, check_names};
 use crate::engine::keep::journal::{DirNotes, JournalText};
 use crate::engine::read::dir_facts::stamps;
+use crate::engine::read::file_stamp::{list_log, stamp, stamps_of};
 use crate::engine::store::plan_store::{MadePlan, PlanStore, StoredPlan};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, RECOVERY_POINT_CHECKPOINT};
 use crate::plan::{
@@ -283,9 +284,13 @@ impl Undo<'_> {
                 }));
                 after_sync = step.after_sync;
             }
-            now = self.stamps_now(&place)?;
-            let halves = now.iter().filter(|stamp| stamp.name.ends_with(OWN_SUFFIX));
-            steps.splice(0..0, halves.map(remove_half));
+            let listed = list_log(self.storage, &place)?;
+            let halves = listed.iter().filter(|entry| is_half(entry));
+            steps.splice(
+                0..0,
+                halves.map(|half| remove_half(&stamp(&half.name, &half.stat))),
+            );
+            now = stamps_of(&listed);
         }
         Ok(PartitionPlan {
             verdict: match &log.verdict {
@@ -302,21 +307,6 @@ impl Undo<'_> {
             stamps: now,
             ..log.clone()
         })
-    }
-
-    fn stamps_now(&self, dir: &Path) -> Result<Vec<FileStamp>, EngineError> {
-        let listed = match self.storage.list(dir) {
-            Err(error) if error.is_not_found() => Vec::new(),
-            listed => listed?,
-        };
-        let listed = listed.into_iter();
-        let stamp = |entry: crate::disk::Listed| FileStamp {
-            name: entry.name,
-            inode: entry.stat.inode,
-            len: entry.stat.len,
-            mtime_ns: entry.stat.mtime_ns,
-        };
-        Ok(listed.map(stamp).collect())
     }
 
     /// Returns a step backwards; `None` for what was a leftover of krescue's own.

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::disk::{DiskError, LogDirListing, Storage, Volume};
+use crate::engine::read::file_stamp::stamp;
 use crate::format::checkpoint::CheckpointFailure;
 use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT,
@@ -300,15 +301,7 @@ pub(in crate::engine) fn read_whole(
 pub(in crate::engine) fn stamps(listing: &LogDirListing) -> Vec<FileStamp> {
     STAMPED
         .iter()
-        .filter_map(|name| {
-            let stat = listing.entry(name)?;
-            Some(FileStamp {
-                name: (*name).to_owned(),
-                inode: stat.inode,
-                len: stat.len,
-                mtime_ns: stat.mtime_ns,
-            })
-        })
+        .filter_map(|name| Some(stamp(*name, listing.entry(name)?)))
         .collect()
 }
 

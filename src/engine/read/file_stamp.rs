@@ -1,0 +1,33 @@
+//! The stamps by which a plan knows files again.
+
+use std::path::Path;
+
+use crate::disk::{DiskError, FileStat, Listed, Storage};
+use crate::plan::FileStamp;
+
+/// Returns the stamp of the file `name`.
+pub(in crate::engine) fn stamp(name: impl Into<String>, stat: &FileStat) -> FileStamp {
+    FileStamp {
+        name: name.into(),
+        inode: stat.inode,
+        len: stat.len,
+        mtime_ns: stat.mtime_ns,
+    }
+}
+
+/// Returns the stamps of a listing, in its order.
+pub(in crate::engine) fn stamps_of(listed: &[Listed]) -> Vec<FileStamp> {
+    let stamp = |entry: &Listed| stamp(&entry.name, &entry.stat);
+    listed.iter().map(stamp).collect()
+}
+
+/// Lists a log's dir; one that is gone has no entries.
+pub(in crate::engine) fn list_log(
+    storage: &dyn Storage,
+    dir: &Path,
+) -> Result<Vec<Listed>, DiskError> {
+    match storage.list(dir) {
+        Err(error) if error.is_not_found() => Ok(Vec::new()),
+        listed => listed,
+    }
+}
