@@ -124,15 +124,15 @@ pub trait ReadAt: Send + Sync {
 /// All that krescue does to files in log dirs and in its quarantine.
 pub trait Storage: Send + Sync {
     /// Lists a dir, sorted by name; entries that vanish meanwhile are left out.
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError>;
+    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+        Ok(self.list_sparing(dir, |_| false)?.0)
+    }
     /// Lists a dir as [`Self::list`] does, but may bring the dirs in it that `spares` chooses by their names alone, unsorted.
     fn list_sparing(
         &self,
         dir: &Path,
-        _spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
-        Ok((self.list(dir)?, Vec::new()))
-    }
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError>;
     /// Looks at a file, following links.
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError>;
     /// Opens a file for reading.
@@ -172,10 +172,6 @@ pub trait Storage: Send + Sync {
 pub struct RealStorage;
 
 impl Storage for RealStorage {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-        Ok(listing::list(dir, |_| false)?.0)
-    }
-
     fn list_sparing(
         &self,
         dir: &Path,

@@ -433,8 +433,12 @@ mod tests {
     }
 
     impl Storage for Troubled {
-        fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-            RealStorage.list(dir)
+        fn list_sparing(
+            &self,
+            dir: &Path,
+            spares: fn(&str) -> bool,
+        ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+            RealStorage.list_sparing(dir, spares)
         }
         fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
             RealStorage.stat(path)

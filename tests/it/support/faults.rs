@@ -123,9 +123,13 @@ impl ReadAt for FaultyFile {
 }
 
 impl Storage for FaultyStorage {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+    fn list_sparing(
+        &self,
+        dir: &Path,
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
         self.check(DiskAction::List, dir)?;
-        RealStorage.list(dir)
+        RealStorage.list_sparing(dir, spares)
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {

@@ -561,8 +561,12 @@ impl RecordingStorage {
 }
 
 impl Storage for RecordingStorage {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-        RealStorage.list(dir)
+    fn list_sparing(
+        &self,
+        dir: &Path,
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+        RealStorage.list_sparing(dir, spares)
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {

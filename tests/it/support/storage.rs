@@ -55,8 +55,12 @@ impl StoppingStorage {
 }
 
 impl Storage for StoppingStorage {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-        RealStorage.list(dir)
+    fn list_sparing(
+        &self,
+        dir: &Path,
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+        RealStorage.list_sparing(dir, spares)
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
