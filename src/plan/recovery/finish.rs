@@ -3,6 +3,7 @@
 use super::Recovery;
 use super::facts::{Interrupt, refused};
 use super::need::{Need, WalkRequest};
+use super::order::Order;
 use super::producers::Producers;
 use super::state::{Phase, Segment, State, name_of};
 use super::truncate::Ends;
@@ -259,10 +260,7 @@ impl Recovery {
             }
             None => false,
         };
-        let has_to_go = |base: &Offset| {
-            state.is_split_below_point(*base) && name == name_of(*base, FileKind::Index)
-        };
-        if same && !state.pieces.iter().any(has_to_go) {
+        if same && !Order::new(state, self.inputs.on_loss).goes_first(&name) {
             state.dir.restore(&name, content.len);
         }
         state.compared = Some(name);

@@ -19,8 +19,8 @@ use crate::terms::{KafkaVersion, Offset};
 /// Whether a segment has to be recovered as soon as it is opened.
 enum Broken {
     No,
-    /// It has, with what to tell of it.
-    Yes(Option<Finding>),
+    /// It has, for this index, with what to tell of it.
+    Yes(FileKind, Option<Finding>),
 }
 
 impl Recovery {
@@ -141,10 +141,10 @@ impl Recovery {
         let broken = if state.dir.contains(&index) {
             self.load_side_indexes(state, base)?
         } else {
-            Broken::Yes(self.missing_index(base, &index))
+            Broken::Yes(FileKind::Index, self.missing_index(base, &index))
         };
-        if let Broken::Yes(finding) = broken {
-            state.repaired.insert(base);
+        if let Broken::Yes(kind, finding) = broken {
+            state.repaired.insert(base, kind);
             let recovered = self.recover_segment(state, base, &segment)?;
             match recovered {
                 Recovered::Segment(segment) => {
@@ -214,9 +214,8 @@ impl Recovery {
                      whole segment",
                     entry.last_offset
                 );
-                return Ok(Broken::Yes(Some(
-                    Finding::new(FindingCode::TxnIndexCorrupt, Severity::Warning, text).file(txn),
-                )));
+                let finding = Finding::new(FindingCode::TxnIndexCorrupt, Severity::Warning, text);
+                return Ok(Broken::Yes(FileKind::TxnIndex, Some(finding.file(txn))));
             }
         }
         Ok(Broken::No)

@@ -3,9 +3,10 @@
 
 use std::collections::BTreeSet;
 
+use super::need::LogPart;
 use super::state::{State, name_of};
 use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX, leading_offset};
-use crate::plan::{Step, StepAction};
+use crate::plan::{OnLoss, Step, StepAction};
 use crate::terms::Offset;
 
 /// When a step runs.
@@ -37,7 +38,8 @@ enum Turn {
     OlderSnapshots,
     /// An epoch file that learns from a segment which is read only while its index is missing.
     AddedEpochs,
-    /// Indexes whose absence or damage makes a boot read their segments.
+    /// Indexes whose absence or damage makes a boot read their segments, ascending: each such read removes the later
+    /// snapshots, and only the reads behind it make them again.
     NewIndexes,
     /// Cuts that drop the pieces of a segment which stays: until its index is there each boot splits it again.
     LateCuts,
@@ -61,19 +63,29 @@ pub(super) struct Order<'a> {
     first_read: Option<Offset>,
     /// Whether segments behind a cut stay: a boot drops them as long as the first cut is not done, so that goes last.
     cuts_from_last: bool,
+    /// First pieces that keep the file of their split segment, while a later piece holds the recovery point. Once the pieces
+    /// are there, only a missing index brings a boot back to such a file.
+    hidden: BTreeSet<Offset>,
 }
 
 impl<'a> Order<'a> {
-    pub(super) fn new(state: &'a State, cuts_from_last: bool) -> Self {
-        let repaired = state.repaired.first().copied();
+    pub(super) fn new(state: &'a State, on_loss: OnLoss) -> Self {
+        let repaired = state.repaired.keys().next().copied();
+        let keeps_file = |base: &Offset| {
+            let LogPart { file, start, .. } = state.log_part(*base);
+            state.split_bases.contains(base) || start == 0 && state.dir.can_rename(&file)
+        };
+        let is_flushed = |base: &Offset| state.first_read.is_some_and(|first| *base < first);
+        let flushed = state.pieces.iter().copied().filter(is_flushed);
         Self {
             state,
             first_read: repaired.into_iter().chain(state.first_read).min(),
-            cuts_from_last,
+            cuts_from_last: on_loss == OnLoss::CutHere,
+            hidden: flushed.filter(keeps_file).collect(),
         }
     }
 
-    /// Says whether a file that is made anew must be gone long before, in a step of its own.
+    /// Says whether a file that is made anew must be gone long before, in a step of its own, whatever it holds.
     pub(super) fn goes_first(&self, name: &str) -> bool {
         let PartitionFile::Segment { offset, kind } = PartitionFile::parse(name) else {
             return false;
@@ -81,9 +93,11 @@ impl<'a> Order<'a> {
         match kind {
             // Of a log that a boot deletes whole: found without the damage before it, it would pass for the log's end.
             FileKind::Log => self.state.deleted_last.is_some(),
-            FileKind::Index => self.state.is_split_below_point(offset),
+            FileKind::Index => self.hidden.contains(&offset),
             FileKind::Snapshot => self.is_stale(offset),
-            FileKind::TimeIndex | FileKind::TxnIndex => false,
+            // A boot that finds the swap renamed would check the original's.
+            FileKind::TxnIndex => self.is_swapped(offset),
+            FileKind::TimeIndex => false,
         }
     }
 
@@ -97,7 +111,7 @@ impl<'a> Order<'a> {
             })
             .collect();
         let key = |step: &Step| self.key(step, &renamed_to);
-        let key_or_later = |step: &Step| match self.forerunner(step, &steps).map(key) {
+        let key_or_later = |step: &Step| match self.forerunner(step, &steps, &renamed_to).map(key) {
             Some((turn, class, offset, rank)) => key(step).max((turn, class + 1, offset, rank)),
             None => key(step),
         };
@@ -119,12 +133,24 @@ impl<'a> Order<'a> {
         keyed.into_iter().map(|(_, step)| step).collect()
     }
 
-    /// Returns the step that this one comes behind, whatever their turns: the one that frees the name it gives, or the one that
-    /// writes the index whose `.swap` it removes. A boot renames that swap and then rebuilds it; so the swap stays until what
-    /// comes of it is there.
-    fn forerunner<'s>(&self, step: &Step, steps: &'s [Step]) -> Option<&'s Step> {
+    /// Returns the step that this one comes behind, whatever their turns: the one that frees the name it gives, or gives the name
+    /// it cuts, or writes the index whose `.swap` it removes. A boot renames that swap and then rebuilds it; so the swap stays
+    /// until what comes of it is there.
+    fn forerunner<'s>(
+        &self,
+        step: &Step,
+        steps: &'s [Step],
+        renamed_to: &BTreeSet<&str>,
+    ) -> Option<&'s Step> {
         if let StepAction::Rename { to } = &step.action {
             return steps.iter().find(|it| it.file == *to && removes(it));
+        }
+        if matches!(step.action, StepAction::SetLen { .. })
+            && renamed_to.contains(step.file.as_str())
+        {
+            let gives_name =
+                |it: &&Step| matches!(&it.action, StepAction::Rename { to } if *to == step.file);
+            return steps.iter().find(gives_name);
         }
         let name = step.file.strip_suffix(SWAP_SUFFIX)?;
         let is_valid_index =
@@ -187,6 +213,9 @@ impl<'a> Order<'a> {
             Turn::Cuts | Turn::LateCuts if self.cuts_from_last => (turn, rank, falling, 0),
             // Behind the swaps: a boot that completes one removes the pieces in its range, and makes them again from the whole.
             Turn::Renames => (turn, 2, offset.0, 0),
+            Turn::NewIndexes if self.state.repaired.contains_key(&offset) => {
+                (turn, 2, offset.0, rank)
+            }
             // The last first: where one hides the whole from a boot, the log's end is there already.
             Turn::Pieces if kind == FileKind::Log => (turn, rank, falling, 0),
             // The newest first: a boot that finds an older one alone rebuilds the producers from there.
@@ -201,15 +230,20 @@ impl<'a> Order<'a> {
     fn turn_of_log(&self, step: &Step, base: Offset) -> Turn {
         let is_split = self.state.split_bases.contains(&base);
         let has_pieces = is_split && self.state.deleted_last.is_none() && !self.is_swapped(base);
+        let repaired = &self.state.repaired;
+        let is_later_repair =
+            repaired.contains_key(&base) && repaired.range(..base).next().is_some();
         match &step.action {
             // The other pieces are copied from the file that this one replaces.
             StepAction::CopyPart { .. } if is_split => Turn::Cuts,
             StepAction::CopyPart { .. } => Turn::Pieces,
             StepAction::Remove { .. } if has_pieces => Turn::Renames,
             StepAction::Remove { .. } => Turn::Segments,
+            // As a piece it has an index, and no boot reads it any more when it is opened.
+            StepAction::Rename { .. } if is_later_repair => Turn::NewIndexes,
             StepAction::Rename { .. } => Turn::Renames,
             _ if step.action.is_new_file() => Turn::NewIndexes,
-            _ if self.state.keeps_whole() && !self.state.repaired.contains(&base) => Turn::LateCuts,
+            _ if self.state.keeps_whole() && !repaired.contains_key(&base) => Turn::LateCuts,
             _ => Turn::Cuts,
         }
     }
@@ -221,11 +255,11 @@ impl<'a> Order<'a> {
         renamed_to: &BTreeSet<&str>,
     ) -> Turn {
         let (state, is_new) = (self.state, step.action.is_new_file());
-        let is_hidden = state.is_split_below_point(base);
+        let is_hidden = self.hidden.contains(&base);
         let is_split = is_hidden || state.split_bases.contains(&base);
         // Without this index a boot reads the segment, wherever the recovery point lies.
         let is_trigger =
-            kind == FileKind::Index && (is_new && state.repaired.contains(&base) || is_hidden);
+            kind == FileKind::Index && (is_new && state.repaired.contains_key(&base) || is_hidden);
         // Once the log is renamed no boot removes or makes the original's indexes any more; an empty swap has no range.
         let replaces_original = || {
             (self.is_swapped(base) || renamed_to.contains(name_of(base, FileKind::Log).as_str()))
@@ -242,11 +276,11 @@ impl<'a> Order<'a> {
     }
 
     fn turn_of_txn_index(&self, step: &Step, base: Offset) -> Turn {
-        match (removes(step), self.state.repaired.contains(&base)) {
-            (true, true) if self.state.split_bases.contains(&base) => Turn::Indexes,
+        match (removes(step), self.state.repaired.get(&base)) {
+            (true, Some(_)) if self.state.split_bases.contains(&base) => Turn::Indexes,
             (true, _) => Turn::Segments,
-            (false, true) => Turn::NewIndexes,
-            (false, false) => Turn::Indexes,
+            (false, Some(FileKind::TxnIndex)) => Turn::NewIndexes,
+            (false, _) => Turn::Indexes,
         }
     }
 
@@ -326,7 +360,7 @@ impl<'a> Order<'a> {
     fn is_of_hidden(&self, name: &str, wanted: FileKind) -> bool {
         matches!(
             PartitionFile::parse(name),
-            PartitionFile::Segment { offset, kind } if kind == wanted && self.state.is_split_below_point(offset)
+            PartitionFile::Segment { offset, kind } if kind == wanted && self.hidden.contains(&offset)
         )
     }
 
@@ -348,7 +382,7 @@ impl<'a> Order<'a> {
                 .log_files
                 .first()
                 .is_some_and(|(first, _)| first == base);
-            state.repaired.contains(base) && (!is_first || state.segments.contains_key(base))
+            state.repaired.contains_key(base) && (!is_first || state.segments.contains_key(base))
         };
         let loses_own = |base: &Offset| !state.pieces.contains(base) && !is_needed(base);
         let is_gone = |base: &Offset| offset > *base || offset == *base && loses_own(base);

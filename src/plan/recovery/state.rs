@@ -1,6 +1,6 @@
 //! Where the machine stands with one log.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::facts::{Facts, Interrupt};
@@ -91,8 +91,8 @@ pub(super) struct State {
     pub(super) invalid_swaps: BTreeSet<String>,
     /// The offsets, from inclusive to exclusive, whose files a completed swap replaces.
     pub(super) swap_range: Option<(Offset, Offset)>,
-    /// Segments below the recovery point that are read because an index is missing or corrupt.
-    pub(super) repaired: BTreeSet<Offset>,
+    /// Segments that are read as they are opened, each with the index that is missing or corrupt.
+    pub(super) repaired: BTreeMap<Offset, FileKind>,
     /// Bases of segments that were split.
     pub(super) split_bases: BTreeSet<Offset>,
     /// Bases of the segments that splits made.
@@ -123,7 +123,7 @@ pub(super) struct Mark {
     deleted_last: Option<Offset>,
     invalid_swaps: BTreeSet<String>,
     swap_range: Option<(Offset, Offset)>,
-    repaired: BTreeSet<Offset>,
+    repaired: BTreeMap<Offset, FileKind>,
     split_bases: BTreeSet<Offset>,
     pieces: BTreeSet<Offset>,
     compared: Option<String>,
@@ -152,7 +152,7 @@ impl State {
             deleted_last: None,
             invalid_swaps: BTreeSet::new(),
             swap_range: None,
-            repaired: BTreeSet::new(),
+            repaired: BTreeMap::new(),
             split_bases: BTreeSet::new(),
             pieces: BTreeSet::new(),
             stale_scans: Vec::new(),
@@ -305,18 +305,6 @@ impl State {
     pub(super) fn keeps_whole(&self) -> bool {
         let mut replaced_by_none = self.split_bases.difference(&self.pieces);
         replaced_by_none.any(|base| self.segments.contains_key(base))
-    }
-
-    /// Says whether the file of a split segment is cut to the piece at `base` while a later one holds the recovery point.
-    /// Once the pieces are there, only a missing index brings a boot back to this file.
-    pub(super) fn is_split_below_point(&self, base: Offset) -> bool {
-        let is_renamed = || {
-            let LogPart { file, start, .. } = self.log_part(base);
-            start == 0 && self.dir.can_rename(&file)
-        };
-        self.pieces.contains(&base)
-            && self.first_read.is_some_and(|first| first > base)
-            && (self.split_bases.contains(&base) || is_renamed())
     }
 
     /// Returns the name on disk of a file of the virtual dir.

@@ -4,7 +4,7 @@ use krescue::format::producer_snapshot;
 use krescue::plan::{OnLoss, RecoveryInputs};
 use krescue::terms::Offset;
 
-use crate::support::fixture::{BATCH, BatchSpec, file_name};
+use crate::support::fixture::{BATCH, BatchSpec, aborted_transaction, file_name};
 use crate::support::memory_dir::MemoryDir;
 use crate::support::memory_t4::{
     bytes_of, inputs, log_name, open_transaction, run, t4, wrong_prefixes,
@@ -206,4 +206,64 @@ fn a_cut_that_drops_the_pieces_of_a_segment_which_stays_comes_after_that_one_s_i
     tear(&mut dir, 3000);
     let end = end_of(&dir, &like_kafka(3000));
     assert!(end.files.contains_key(&log_name(1000)) && !end.files.contains_key(&log_name(FAR)));
+}
+
+/// Returns a transaction index of this version with the entry for `aborted_transaction(first)`.
+fn txn_index(version: i16, first: i64) -> Vec<u8> {
+    let numbers = [7, first, first + 1, first + 2].map(i64::to_be_bytes);
+    [&version.to_be_bytes()[..], numbers.as_flattened()].concat()
+}
+
+#[test]
+fn a_missing_index_is_there_before_a_later_corrupt_one_is_mended() {
+    let mut dir = t4();
+    dir.files.remove(&file_name(0, "index"));
+    dir.files
+        .insert(file_name(2000, "txnindex"), Some(txn_index(0, 5)));
+    bytes_of(&mut dir, &log_name(3000)).extend(batches(&[4000]));
+    dir.files.insert(log_name(4001), Some(batches(&[4001])));
+    dir.files.insert(log_name(4002), Some(batches(&[4002])));
+    for base in [4001, 4002] {
+        dir.files.insert(file_name(base, "index"), Some(Vec::new()));
+    }
+    let end = end_of(&dir, &like_kafka(4002));
+    assert!(end.files.contains_key(&file_name(2000, "snapshot")));
+}
+
+#[test]
+fn a_missing_index_is_there_before_a_later_segment_without_one_becomes_its_piece() {
+    let mut dir = t4();
+    *bytes_of(&mut dir, &log_name(0)) = batches(&[0, FAR]);
+    *bytes_of(&mut dir, &log_name(3000)) = batches(&[2 * FAR]);
+    for base in [0, 3000] {
+        dir.files.remove(&file_name(base, "index"));
+    }
+    let end = end_of(&dir, &like_kafka(3000));
+    assert!(end.files.contains_key(&log_name(2 * FAR)));
+}
+
+#[test]
+fn the_transaction_index_of_an_original_goes_before_its_swap_is_renamed() {
+    let mut dir = t4();
+    dir.files
+        .insert(log_name(3000) + ".swap", Some(aborted_transaction(3000)));
+    let name = file_name(3000, "txnindex");
+    dir.files.insert(name.clone(), Some(txn_index(0x200, 3000)));
+    let end = end_of(&dir, &like_kafka(3000));
+    assert_eq!(end.files[&name], Some(txn_index(0, 3000)));
+}
+
+#[test]
+fn an_empty_last_segment_goes_with_the_log_that_is_deleted_whole() {
+    let mut dir = t4();
+    tear(&mut dir, 2000);
+    bytes_of(&mut dir, &log_name(3000)).clear();
+    dir.files
+        .insert(file_name(3000, "txnindex"), Some(Vec::new()));
+    let inputs = RecoveryInputs {
+        log_start_offset: Some(Offset(3000)),
+        ..like_kafka(2000)
+    };
+    let end = end_of(&dir, &inputs);
+    assert!(!end.files.contains_key(&file_name(3000, "txnindex")));
 }

@@ -82,6 +82,28 @@ impl BatchSpec {
     }
 }
 
+/// Returns two batches of producer 7: one record at `first`, and the marker that aborts it.
+pub(crate) fn aborted_transaction(first: i64) -> Vec<u8> {
+    // Length, attributes, two deltas, a key of four zeros (ABORT), a value of six, no headers.
+    let record = [32, 0, 0, 0, 8, 0, 0, 0, 0, 12, 0, 0, 0, 0, 0, 0, 0];
+    let batch = |base: i64, attributes: u8| {
+        let spec = BatchSpec {
+            records: 1,
+            ..BatchSpec::new(base)
+        };
+        let mut batch = [&spec.encode()[..61], &record].concat();
+        let len = i32::try_from(batch.len() - 12).unwrap();
+        batch[8..12].copy_from_slice(&len.to_be_bytes());
+        batch[22] = attributes;
+        batch[43..57].fill(0);
+        batch[50] = 7;
+        let crc = crc32c::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+        batch
+    };
+    [batch(first, 0x10), batch(first + 1, 0x30)].concat()
+}
+
 /// Returns `SEG(base)`.
 pub(crate) fn segment(base: i64) -> Vec<u8> {
     let batches = (0..100).map(|k| BatchSpec::new(base + k * 10).encode());
