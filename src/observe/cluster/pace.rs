@@ -3,6 +3,7 @@
 //! A throttled follower fetches until its rate over 11 windows of a second is above the quota, then waits until the windows
 //! have gone by (`ReplicationQuotaManager`): megabytes at once, and nothing for ten seconds. A mean over a window that is not
 //! a multiple of that is off by as much as a burst, so bursts are counted: how much one brings, and how far they lie apart.
+//! They differ by a few percent: where what is left is about a whole number of them, the end may be one period off.
 //!
 //! ```text
 //!  taken                 ┌──┄ the next one is due a period after this one began

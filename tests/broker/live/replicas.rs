@@ -78,8 +78,9 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
     let log = trio.broker(3).folder().join("wait");
     let mut wait = Process::spawn(&mut trio.command(&words), &log);
     wait.wait_for("in_sync_in_s", PATIENCE);
+    let rate = lines[0]["lag_records"].as_u64().unwrap() * RECORD_BYTES / CATCH_UP_S;
     trio.admin.run(&format!(
-        "set broker - follower.replication.throttled.rate {CATCH_UP_RATE}"
+        "set broker - follower.replication.throttled.rate {rate}"
     ));
     let follower = trio.broker(3).folder().to_owned();
     let estimates = std::thread::spawn(move || estimates(&follower, &log));
@@ -121,8 +122,12 @@ fn the_living_are_asked_for_the_dead(trio: &mut Trio) {
     }
 }
 
-/// Bytes a second at which a follower catches up: slower than it can, so that there is an end to foretell.
-const CATCH_UP_RATE: u64 = 350_000;
+/// What the follower lacks, in seconds of its quota. A burst brings 9.5 to 11 of them, so the fourth is never nearly empty
+/// or nearly full: there a few records decide whether one more is needed, and no look can tell.
+const CATCH_UP_S: u64 = 35;
+
+/// What a record with a value of 1,000 bytes takes in a log.
+const RECORD_BYTES: u64 = 1010;
 
 /// What an end time may be off by: so many seconds, or this part of what is left.
 const OFF: (f64, f64) = (2.0, 0.3);
