@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::cli::Context;
+use crate::cli::boot_config::check_config;
 pub use crate::cli::boot_ports::Ports;
 use crate::cli::boot_ports::{controllers, has_role, listeners};
 use crate::cli::look::Look;
@@ -262,6 +263,7 @@ fn mounts(root: &Path, dirs: &[LogDirFacts]) -> Vec<ExpectedMount> {
 /// Returns the problems of all rules; over a running broker those of a next boot.
 pub fn boot_problems(look: &Look, facts: &BootFacts) -> Vec<Problem> {
     let mut problems = check_boot(facts);
+    check_config(look, facts, &mut problems);
     if let Presence::Running { how, pid, locked } = &look.presence
         && (locked.is_empty() || pid.is_none_or(may_be_broker))
     {

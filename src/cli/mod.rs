@@ -3,6 +3,7 @@
 mod apply;
 pub mod args;
 pub mod audit_words;
+mod boot_config;
 pub mod boot_facts;
 mod boot_logs;
 pub mod boot_ports;

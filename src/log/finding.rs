@@ -170,6 +170,24 @@ pub enum FindingCode {
     FailedDisk,
     /// A timestamp lies in the future.
     FutureTimestamp,
+    /// Kafka rejects a setting in the broker's configuration.
+    ConfigInvalid,
+    /// A segment, a snapshot or a small file of the KRaft metadata log is damaged.
+    MetadataDamaged,
+    /// The metadata log is intact, but this Kafka release or configuration cannot load it.
+    MetadataIncompatible,
+    /// The base offset of a batch, which no checksum covers, does not fit the batches around it.
+    BaseOffsetCorrupt,
+    /// The named directory is not a log dir, but one of its subdirectories is.
+    LogDirInSubfolder,
+    /// The retention settings of a topic are unknown.
+    RetentionUnknown,
+    /// A topic keeps segments in tiered storage, or may do so.
+    TieredStorage,
+    /// A line of the `--topic-config` file matches no topic or has no effect.
+    TopicConfigUnused,
+    /// A cleanup frees less space than Kafka needs to start.
+    SpaceStillMissing,
 }
 
 /// One oddity of a log or of a log dir.

@@ -46,6 +46,7 @@ mod preflight_host;
 mod preflight_metadata;
 mod relocating;
 mod retaining;
+mod safety;
 mod set_aside;
 #[expect(dead_code, reason = "no change is half done here")]
 #[path = "../it/support/storage.rs"]

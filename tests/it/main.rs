@@ -36,6 +36,7 @@ mod pty;
 mod recovery;
 mod relocation;
 mod retention;
+mod safety;
 mod server_log;
 mod set_aside;
 mod shelves;

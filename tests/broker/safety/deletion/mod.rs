@@ -1,0 +1,1 @@
+//! Real brokers confirm what retention deletes.

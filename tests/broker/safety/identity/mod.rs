@@ -1,0 +1,1 @@
+//! krescue acts only on the cluster that the log dirs belong to.

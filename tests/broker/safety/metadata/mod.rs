@@ -1,0 +1,1 @@
+//! Real nodes confirm the predictions for a damaged metadata log.

@@ -1,0 +1,6 @@
+//! Real brokers confirm the verdicts of krescue.
+
+mod deletion;
+mod identity;
+mod metadata;
+mod startup;

@@ -1,0 +1,1 @@
+//! SAFE TO START is never followed by a failed startup.

@@ -1,0 +1,1 @@
+//! The advice of `watch` and `mirror` does no harm.

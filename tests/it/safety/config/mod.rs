@@ -1,0 +1,1 @@
+//! Preflight checks the broker configuration, and its advice does no harm.

@@ -1,0 +1,1 @@
+//! Preflight and verify check the KRaft metadata log.

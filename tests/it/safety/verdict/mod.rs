@@ -1,0 +1,1 @@
+//! A warning stays until its cause is gone.
