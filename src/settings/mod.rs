@@ -10,7 +10,7 @@ mod properties;
 mod session;
 mod sourced;
 mod state_dir;
-mod topic_config;
+pub(crate) mod topic_config;
 
 pub use crate::format::quantity::{parse_rate, parse_size};
 pub use broker::BrokerConfig;
