@@ -282,11 +282,16 @@ fn known_version(cursor: &mut Cursor<'_>) -> Result<i16, FormatError> {
 }
 
 /// Returns the partition of `__consumer_offsets` that holds `group`, of `partitions` (`Utils.abs` of Java's string hash).
+///
+/// Returns `None` if `partitions` is not positive.
 pub fn partition_of_group(group: &str, partitions: i32) -> Option<i32> {
     let hash = group.encode_utf16().fold(0_i32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(i32::from(unit))
     });
-    (hash & i32::MAX).checked_rem(partitions.max(0))
+    // `Utils.abs` maps `Integer.MIN_VALUE` to 0.
+    hash.checked_abs()
+        .unwrap_or(0)
+        .checked_rem(partitions.max(0))
 }
 
 #[cfg(test)]
@@ -376,15 +381,31 @@ mod tests {
         ));
     }
 
+    /// The expected values are `Utils.abs(group.hashCode()) % count`, computed by Kafka 3.9.1's classes.
     #[test]
-    fn a_group_lies_in_the_partition_of_its_hash() {
-        for (group, partition) in [
-            ("grup-analitik", 4),
-            ("console-consumer-1", 24),
-            ("group9", 16),
+    fn a_group_maps_to_the_same_partition_as_in_kafka() {
+        for (group, of_50, of_7) in [
+            ("grup-analitik", 4, 2),
+            ("console-consumer-1", 24, 2),
+            ("", 0, 0),
+            // Negative hashes.
+            ("my-group", 12, 1),
+            ("group9", 32, 1),
+            // The hash is `Integer.MIN_VALUE`.
+            ("polygenelubricants", 0, 0),
+            // Java hashes UTF-16 code units.
+            ("Bestellungen-größe", 40, 3),
+            ("订单消费者", 43, 3),
+            ("billing-🚀", 5, 5),
         ] {
-            assert_eq!(partition_of_group(group, 50), Some(partition), "{group}");
+            assert_eq!(partition_of_group(group, 50), Some(of_50), "{group}");
+            assert_eq!(partition_of_group(group, 7), Some(of_7), "{group}");
         }
+    }
+
+    #[test]
+    fn a_group_has_no_partition_without_a_partition_count() {
+        assert_eq!(partition_of_group("g", -1), None);
         assert_eq!(partition_of_group("g", 0), None);
     }
 }
