@@ -304,6 +304,15 @@ impl ClusterFacts {
         partitions
     }
 
+    /// Returns whether a partition exists; `None` if no replica of it was seen and the cluster's metadata is unknown.
+    pub(crate) fn has_partition(&self, topic: &str, partition: i32) -> Option<bool> {
+        if self.log(topic, partition).is_some() {
+            return Some(true);
+        }
+        let topic = self.metadata.as_ref()?.topics.get(topic);
+        Some(topic.is_some_and(|topic| topic.replicas.contains_key(&partition)))
+    }
+
     /// Returns what the metadata says of a topic.
     pub fn topic(&self, topic: &str) -> Option<&TopicMetadata> {
         self.metadata.as_ref()?.topics.get(topic)

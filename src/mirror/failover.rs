@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::connectors::Connector;
 use super::content::GroupFacts;
 use super::facts::{ClusterFacts, Facts, LogFacts};
 use super::filter::Taken;
@@ -51,6 +52,8 @@ pub enum PositionNote {
     TargetReset,
     /// A filter is not understood, and no checkpoint shows that the flow takes the group and the topic.
     FilterUnknown,
+    /// The topic or the partition does not exist on the target, so there is no position.
+    NotOnTarget,
 }
 
 impl std::fmt::Display for PositionNote {
@@ -63,6 +66,7 @@ impl std::fmt::Display for PositionNote {
             Self::BeforeStart => "before the target's first record: that is taken",
             Self::TargetReset => "the target was cut or made anew: what it had before is gone",
             Self::FilterUnknown => "whether the flow's filters take it cannot be told",
+            Self::NotOnTarget => "does not exist on the target: left out",
         })
     }
 }
@@ -121,13 +125,17 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
             }
         }
     }
+    // The checkpoint connector names topics by its own replication policy, which may differ from the source connector's.
+    let checkpointer = Connector::Checkpoint.view(facts, flow);
+    let checkpointer = checkpointer.filter(|it| it.checkpoints_topic() == flow.checkpoints_topic());
+    let checkpointer = checkpointer.as_ref().unwrap_or(flow);
     let checkpoints = target.and_then(|target| target.checkpoints(&flow.checkpoints_topic()));
     for (name, topics) in checkpoints.into_iter().flatten() {
         for (remote, partitions) in topics {
-            let upstream = flow
-                .policy
-                .upstream(remote)
-                .filter(|_| flow.policy.source(remote) == Some(flow.name.source.as_str()));
+            let upstream = [checkpointer, flow].into_iter().find_map(|it| {
+                let is_from_source = it.policy.source(remote) == Some(flow.name.source.as_str());
+                it.policy.upstream(remote).filter(|_| is_from_source)
+            });
             let Some(topic) = upstream else { continue };
             let here = partitions.keys();
             places.extend(here.map(|it| (name.clone(), topic.to_owned(), *it)));
@@ -139,8 +147,20 @@ pub fn failover_positions(facts: &Facts, flow: &Flow) -> Vec<FailoverPosition> {
     ];
     places
         .into_iter()
-        .filter_map(|place| position(facts, flow, &groups, &place))
+        .filter_map(|place| position(facts, flow, checkpointer, &groups, &place))
+        .map(|position| require_partition(target, position))
         .collect()
+}
+
+/// Removes the offset from a position whose partition does not exist on the target. Kafka rejects a whole reset that
+/// names such a partition.
+fn require_partition(target: Option<&ClusterFacts>, mut it: FailoverPosition) -> FailoverPosition {
+    if target.and_then(|target| target.has_partition(&it.remote_topic, it.partition)) == Some(false)
+    {
+        (it.position, it.source, it.read_again) = (None, None, None);
+        it.notes.push(PositionNote::NotOnTarget);
+    }
+    it
 }
 
 /// A cluster's groups; `None` where they are not known.
@@ -149,6 +169,7 @@ type Groups<'a> = Option<BTreeMap<&'a str, &'a GroupFacts>>;
 fn position(
     facts: &Facts,
     flow: &Flow,
+    checkpointer: &Flow,
     [on_source, on_target]: &[Groups<'_>; 2],
     (group, topic, partition): &(String, String, i32),
 ) -> Option<FailoverPosition> {
@@ -164,7 +185,13 @@ fn position(
     let target_group = on_target.as_ref().and_then(|groups| groups.get(group));
     let there = target_group.and_then(|group| commit_of(group, &remote_topic));
     let target_commit = there.map(|(offset, _)| offset);
-    let checkpoint = known_checkpoint(facts, flow, (group, &remote_topic, partition));
+    let checkpoint = [checkpointer, flow].into_iter().find_map(|it| {
+        known_checkpoint(
+            facts,
+            flow,
+            (group, &it.checkpoint_topic_name(topic)?, partition),
+        )
+    });
     let syncs = partition_syncs(facts, flow, topic, partition).flatten();
     let mut notes = vec![];
     if target_group.is_some_and(|group| group.is_active()) {

@@ -227,6 +227,16 @@ impl Flow {
         }
     }
 
+    /// Returns whether the flow writes checkpoints.
+    pub(super) fn emits_checkpoints(&self) -> bool {
+        self.bool("emit.checkpoints.enabled", true) != Some(false)
+    }
+
+    /// Returns whether the flow writes heartbeats.
+    pub(super) fn emits_heartbeats(&self) -> bool {
+        self.bool("emit.heartbeats.enabled", true) != Some(false)
+    }
+
     /// Returns a number; `None` where it is none.
     pub fn number(&self, key: &str, default: i64) -> Option<i64> {
         self.value(key)

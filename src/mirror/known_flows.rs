@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::connectors::{Connector, effective_config};
 use super::facts::{ClusterFacts, Facts};
 use super::flow::{ConfigOrigin, Flow, FlowName, FlowState, flows_of_file};
-use super::properties::ConfigValue;
 use crate::terms::KafkaVersion;
 
 /// The release that is assumed where nothing tells: the newest whose MirrorMaker 2 was compared.
@@ -93,31 +93,16 @@ pub fn known_flows(facts: &Facts, given: Option<KafkaVersion>) -> Vec<Flow> {
 /// Returns the flows whose connectors' configurations lie on their target.
 pub fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) -> Vec<Flow> {
     let mut flows: Vec<Flow> = vec![];
-    let class = |config: &BTreeMap<String, String>, name: &str| {
-        let class = config.get("connector.class");
-        class.is_some_and(|class| class.rsplit('.').next() == Some(name))
-    };
-    let connectors = target.connectors();
-    for (topic, _, config) in &connectors {
-        if !class(config, "MirrorSourceConnector") {
+    for (topic, _, config) in &target.connectors() {
+        if !Connector::Source.is_class_of(config) {
             continue;
         }
         let ends = ["source.cluster.alias", "target.cluster.alias"].map(|key| config.get(key));
-        let [Some(source), Some(target)] = ends else {
+        let [Some(source_alias), Some(target_alias)] = ends else {
             continue;
         };
-        let name = FlowName::new(source, target);
-        let mut merged = values(config);
-        // Group keys may stand with the connector of checkpoints alone.
-        let beside = connectors.iter().find(|(_, _, other)| {
-            class(other, "MirrorCheckpointConnector")
-                && other.get("source.cluster.alias") == Some(source)
-        });
-        if let Some((_, _, other)) = beside {
-            for (key, value) in values(other) {
-                merged.entry(key).or_insert(value);
-            }
-        }
+        let name = FlowName::new(source_alias, target_alias);
+        let merged = effective_config(target, &name, config);
         let origin = ConfigOrigin::Connectors {
             topic: (*topic).to_owned(),
         };
@@ -130,17 +115,6 @@ pub fn flows_of_connectors(target: &ClusterFacts, version: KafkaVersion) -> Vec<
         flows.push(flow);
     }
     flows
-}
-
-fn values(config: &BTreeMap<String, String>) -> BTreeMap<String, ConfigValue> {
-    let value = |text: &String| ConfigValue {
-        value: text.clone(),
-        line: None,
-    };
-    config
-        .iter()
-        .map(|(key, text)| (key.clone(), value(text)))
-        .collect()
 }
 
 /// Returns the flows that the names of a cluster's topics tell of.

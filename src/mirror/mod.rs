@@ -5,6 +5,7 @@
 
 mod client_keys;
 mod committed;
+mod connectors;
 mod content;
 mod copied;
 mod copy_look;
@@ -53,6 +54,7 @@ pub use headroom::{Headroom, RetainedBy};
 pub use hidden::{HiddenMirror, HiddenWhy, hidden_mirrors, may_be_mirrored, shows_a_mirror};
 pub use known_flows::{VersionSource, flows_of_connectors, known_flows, version_of};
 pub use lag::{FlowStatus, PartitionLag, flow_status, partition_lag};
+pub(crate) use lint::POLICY_SPLIT;
 pub use lint::{Lint, LintReport, LintSeverity, SilentLint, lint};
 pub use policy::{HEARTBEATS, PolicyClass, ReplicationPolicy};
 pub use promote::{PromoteStep, promote_steps};

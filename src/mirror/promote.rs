@@ -160,6 +160,9 @@ fn set_groups(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
 fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
     let mut read: BTreeMap<(&str, &str), BTreeSet<&str>> = BTreeMap::new();
     for it in positions {
+        if it.notes.contains(&PositionNote::NotOnTarget) {
+            continue;
+        }
         read.entry((&it.topic, &it.remote_topic))
             .or_default()
             .insert(&it.group);

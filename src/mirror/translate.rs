@@ -147,7 +147,7 @@ pub fn translate(
         .as_deref()
         .and_then(|remote| known_checkpoint(facts, flow, (group, remote, partition)))
         .cloned();
-    let emits = flow.bool("emit.checkpoints.enabled", true) != Some(false);
+    let emits = flow.emits_checkpoints();
     let takes_over =
         translated == Some(Translated::NoSync) && flow.version < KafkaVersion::new(3, 3, 0);
     let fresh = translated

@@ -282,7 +282,8 @@ pub(crate) struct PositionLine {
     /// `target_commit`, `checkpoint`, `translation`, `all_syncs`.
     pub(crate) told_by: Option<&'static str>,
     pub(crate) read_again: Option<u64>,
-    /// `active`, `rewound`, `target_ahead`, `beyond_end`, `before_start`.
+    /// `active`, `rewound`, `target_ahead`, `beyond_end`, `before_start`, `target_reset`, `filter_unknown`,
+    /// `not_on_target`.
     pub(crate) notes: Vec<&'static str>,
 }
 
@@ -320,6 +321,7 @@ impl PositionLine {
                     PositionNote::BeforeStart => "before_start",
                     PositionNote::TargetReset => "target_reset",
                     PositionNote::FilterUnknown => "filter_unknown",
+                    PositionNote::NotOnTarget => "not_on_target",
                 })
                 .collect(),
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::rule::Rules;
 use crate::mirror::filter::NamePattern;
-use crate::mirror::flow::{Flow, FlowName, SyncsLocation};
+use crate::mirror::flow::{ConfigOrigin, Flow, FlowName, SyncsLocation};
 use crate::mirror::known_flows::flows_of_connectors;
 use crate::mirror::policy::PolicyClass;
 use crate::terms::KafkaVersion;
@@ -232,6 +232,10 @@ const WORKER_FACTORS: [&str; 3] = [
 /// Replication factors that the cluster cannot have.
 fn factors(rules: &mut Rules<'_>, flow: &Flow) {
     let FlowName { source, target } = &flow.name;
+    if flow.origin == ConfigOrigin::Defaults {
+        let missing = format!("the configuration of {}: --mm2 FILE", flow.name);
+        return rules.silent(&["E-RF"], missing);
+    }
     let syncs_on = flow.offset_syncs_topic().0.to_owned();
     let of_flow = |key| flow.number(key, if key == "replication.factor" { 2 } else { 3 });
     let mut factors: Vec<(&str, Option<i64>, &str)> = [
@@ -242,6 +246,11 @@ fn factors(rules: &mut Rules<'_>, flow: &Flow) {
     ]
     .map(|(key, alias)| (key, of_flow(key), alias))
     .to_vec();
+    factors.retain(|(key, ..)| match *key {
+        "checkpoints.topic.replication.factor" => flow.emits_checkpoints(),
+        "heartbeats.topic.replication.factor" => flow.emits_heartbeats(),
+        _ => true,
+    });
     // The worker's own topics, by the cluster's keys or the top level's; without the file nobody knows them.
     if let Some(file) = &rules.facts.properties {
         for key in WORKER_FACTORS {

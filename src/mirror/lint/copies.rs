@@ -259,10 +259,9 @@ fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
 
 fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
     let (syncs_on, syncs) = flow.offset_syncs_topic();
-    for (alias, topic) in [
-        (syncs_on, syncs),
-        (flow.name.target.as_str(), flow.checkpoints_topic()),
-    ] {
+    let checkpoints = (flow.name.target.as_str(), flow.checkpoints_topic());
+    let checkpoints = flow.emits_checkpoints().then_some(checkpoints);
+    for (alias, topic) in [(syncs_on, syncs)].into_iter().chain(checkpoints) {
         let Some(cluster) = rules.cluster(alias).filter(|it| it.metadata.is_some()) else {
             rules.silent(
                 &["W-INT-POLICY", "W-CP-GONE"],

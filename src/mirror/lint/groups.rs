@@ -18,7 +18,14 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         let source = rules
             .cluster(&flow.name.source)
             .and_then(ClusterFacts::groups);
-        if source.is_some() {
+        if !flow.emits_checkpoints() {
+            rules.tell_flow(
+                "I-CP-OFF",
+                (flow, None),
+                "the flow writes no checkpoints, so MirrorMaker 2 does not translate group offsets",
+                "if groups must fail over, run a MirrorCheckpointConnector with emit.checkpoints.enabled=true",
+            );
+        } else if source.is_some() {
             left_out(rules, flow);
             without_checkpoint(rules, flow);
         } else {

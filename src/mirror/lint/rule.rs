@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{config, copies, foreign, groups, keys, live, names};
+use super::{config, connectors, copies, foreign, groups, keys, live, names};
 use crate::mirror::facts::{ClusterFacts, Facts};
 use crate::mirror::flow::{Flow, FlowName, FlowState};
 
@@ -135,6 +135,7 @@ pub fn lint(facts: &Facts, flows: &[Flow]) -> LintReport {
     };
     keys::apply(&mut rules);
     config::apply(&mut rules);
+    connectors::apply(&mut rules);
     names::apply(&mut rules);
     groups::apply(&mut rules);
     copies::apply(&mut rules);

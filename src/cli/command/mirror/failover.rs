@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::io::Write;
 use std::path::Path;
 
+use super::left_out::{LeftOut, policy_finding, unverified_finding};
 use super::report::MirrorReport;
 use super::set;
 use super::sources::Known;
@@ -57,8 +58,17 @@ pub(super) fn failover(
         if !report.is_json() {
             commands(&mut report, dir, &positions)?;
         }
+        if let Some(finding) = unverified_finding(known, flow, &positions) {
+            report.finding(finding)?;
+        }
     }
-    for position in positions.iter().filter(|it| it.position.is_none()) {
+    let left_out = LeftOut::of_positions(&positions).findings(flow);
+    for finding in left_out.into_iter().chain(policy_finding(known, flow)) {
+        report.finding(finding)?;
+    }
+    let is_on_target = |it: &&FailoverPosition| !it.notes.contains(&PositionNote::NotOnTarget);
+    let on_target = positions.iter().filter(is_on_target);
+    for position in on_target.filter(|it| it.position.is_none()) {
         report.finding(MirrorFindingLine {
             code: "no_position",
             severity: "warning",

@@ -2,6 +2,7 @@
 
 mod failover;
 mod flows;
+mod left_out;
 mod lint;
 mod live;
 mod promote;

@@ -3,6 +3,7 @@
 use std::io::Write;
 
 use super::failover::positions_of;
+use super::left_out::LeftOut;
 use super::live::connect;
 use super::sources::{Known, read};
 use crate::app::mirror_act::{FailoverAct, FailoverWish};
@@ -83,7 +84,11 @@ pub fn make_failover_plan(context: &Context, wish: &FailoverWish) -> Result<Live
         FailoverAct::Restore => None,
     };
     let plan = plan(context, (&known, flow), &address, positions.as_deref())?;
-    plan.ok_or_else(|| CliError::refused(NOTHING_TO_SET))
+    plan.ok_or_else(|| {
+        let mut reasons = vec![NOTHING_TO_SET.to_owned()];
+        reasons.extend(LeftOut::of_positions(&positions.unwrap_or_default()).messages(flow));
+        CliError::refused(reasons.join("; "))
+    })
 }
 
 /// Returns a client of the cluster that `positions` are set on, which need not be this host's.
@@ -144,7 +149,7 @@ fn plan(
         },
         groups: vec![],
         groups_unasked: vec![],
-        notes: vec![],
+        notes: LeftOut::of_positions(positions.unwrap_or_default()).messages(flow),
         mirrors: LiveMirrors::default(),
     };
     Ok(Some(plan))

@@ -2,6 +2,7 @@
 
 use std::io::Write;
 
+use super::left_out::{LeftOut, policy_finding};
 use super::report::MirrorReport;
 use super::sources::Known;
 use crate::app::text::{self, UNKNOWN};
@@ -43,7 +44,11 @@ pub(super) fn translate(
             all.retain(|translation| translation.group == *group);
         }
         any |= !all.is_empty();
+        let left_out = remove_missing(known, flow, &mut all).findings(flow);
         show(&mut report, flow, &all)?;
+        for finding in left_out.into_iter().chain(policy_finding(known, flow)) {
+            report.finding(finding)?;
+        }
     }
     if let (false, Some(group)) = (any, &args.group) {
         for finding in why_none(known, group) {
@@ -52,6 +57,23 @@ pub(super) fn translate(
     }
     report.facts_findings(&known.facts)?;
     report.end()
+}
+
+/// Removes the translated offsets of partitions that do not exist on the target, and returns those partitions.
+fn remove_missing(known: &Known, flow: &Flow, all: &mut Vec<Translation>) -> LeftOut {
+    let target = known.facts.clusters.get(&flow.name.target);
+    let mut left_out = LeftOut::default();
+    all.retain(|it| {
+        let (Some(target), Some(topic), Some(_)) = (target, &it.remote_topic, it.downstream) else {
+            return true;
+        };
+        let is_missing = target.has_partition(topic, it.partition) == Some(false);
+        if is_missing {
+            left_out.add(&it.group, topic, it.partition);
+        }
+        !is_missing
+    });
+    left_out
 }
 
 fn cannot(
@@ -194,7 +216,7 @@ fn why_words(it: &Translation) -> String {
         Why::TooOld => "every sync that is left is newer than the commit".to_owned(),
         Why::NoSync => "no sync of this partition".to_owned(),
         Why::SyncsUnknown => "the topic of offset syncs is not known here".to_owned(),
-        Why::NotEmitted => "emit.checkpoints.enabled is false".to_owned(),
+        Why::NotEmitted => "the flow writes no checkpoints".to_owned(),
         Why::TakenOver => {
             "no sync of this partition: releases up to 3.2 write the commit as it is".to_owned()
         }

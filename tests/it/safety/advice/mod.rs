@@ -1,1 +1,3 @@
 //! The advice of `watch` and `mirror` does no harm.
+
+mod mirror;

@@ -1,0 +1,116 @@
+//! The three connectors of a flow. In a Connect cluster each has its own configuration, and any of them may be absent.
+
+use std::collections::BTreeMap;
+
+use super::facts::{ClusterFacts, Facts};
+use super::flow::{Flow, FlowName};
+use super::properties::ConfigValue;
+
+/// The stored configuration of a connector.
+type Config = BTreeMap<String, String>;
+
+/// One of MirrorMaker 2's connectors.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Connector {
+    Source,
+    Checkpoint,
+    Heartbeat,
+}
+
+impl Connector {
+    /// Returns the connector's class name without its package.
+    pub(super) fn class(self) -> &'static str {
+        match self {
+            Self::Source => "MirrorSourceConnector",
+            Self::Checkpoint => "MirrorCheckpointConnector",
+            Self::Heartbeat => "MirrorHeartbeatConnector",
+        }
+    }
+
+    /// Returns whether `config` configures a connector of this class.
+    pub(super) fn is_class_of(self, config: &Config) -> bool {
+        let class = config.get("connector.class");
+        class.is_some_and(|class| class.rsplit('.').next() == Some(self.class()))
+    }
+
+    /// Returns the connector that reads `key`. Keys that several connectors read count as the source connector's.
+    fn reading(key: &str) -> Self {
+        const CHECKPOINT: [&str; 6] = [
+            "groups",
+            "group.filter.class",
+            "emit.checkpoints.",
+            "sync.group.offsets.",
+            "refresh.groups.",
+            "checkpoints.topic.",
+        ];
+        const HEARTBEAT: [&str; 2] = ["emit.heartbeats.", "heartbeats.topic."];
+        let is_among = |prefixes: &[&str]| prefixes.iter().any(|prefix| key.starts_with(prefix));
+        if is_among(&CHECKPOINT) {
+            Self::Checkpoint
+        } else if is_among(&HEARTBEAT) {
+            Self::Heartbeat
+        } else {
+            Self::Source
+        }
+    }
+
+    /// Returns the configuration of this connector of `flow`, unless it is absent or has `enabled=false`.
+    /// The heartbeat connector ignores `enabled`.
+    fn running<'a>(self, target: &'a ClusterFacts, flow: &FlowName) -> Option<&'a Config> {
+        let mut configs = target.connectors().into_iter().map(|(_, _, config)| config);
+        configs.find(|config| {
+            let value = |key: &str| config.get(key).map(|value| value.trim());
+            self.is_class_of(config)
+                && value("source.cluster.alias") == Some(&flow.source)
+                && value("target.cluster.alias").is_none_or(|alias| alias == flow.target)
+                && (self == Self::Heartbeat
+                    || !value("enabled").is_some_and(|value| value.eq_ignore_ascii_case("false")))
+        })
+    }
+
+    /// Returns `flow` as this connector alone is configured; `None` if the connector is not known to run.
+    pub(super) fn view(self, facts: &Facts, flow: &Flow) -> Option<Flow> {
+        let config = self.running(facts.clusters.get(&flow.name.target)?, &flow.name)?;
+        Some(Flow::new(
+            flow.name.clone(),
+            flow.state,
+            flow.origin.clone(),
+            values(config).collect(),
+            flow.version,
+        ))
+    }
+}
+
+/// Returns the effective configuration of the flow whose source connector has the configuration `source`.
+///
+/// Each key comes from the connector that reads it. A connector that does not run has its `emit.*.enabled` set to false.
+pub(super) fn effective_config(
+    target: &ClusterFacts,
+    flow: &FlowName,
+    source: &Config,
+) -> BTreeMap<String, ConfigValue> {
+    let mut merged: BTreeMap<_, _> = values(source).collect();
+    for (connector, switch) in [
+        (Connector::Checkpoint, "emit.checkpoints.enabled"),
+        (Connector::Heartbeat, "emit.heartbeats.enabled"),
+    ] {
+        if let Some(config) = connector.running(target, flow) {
+            merged.retain(|key, _| Connector::reading(key) != connector);
+            merged.extend(values(config).filter(|(key, _)| Connector::reading(key) == connector));
+        } else {
+            merged.insert(switch.to_owned(), value("false"));
+        }
+    }
+    merged
+}
+
+fn values(config: &Config) -> impl Iterator<Item = (String, ConfigValue)> {
+    config.iter().map(|(key, text)| (key.clone(), value(text)))
+}
+
+fn value(text: &str) -> ConfigValue {
+    ConfigValue {
+        value: text.to_owned(),
+        line: None,
+    }
+}
