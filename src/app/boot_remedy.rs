@@ -1,9 +1,17 @@
 //! What to do about what ended a boot: an exception of Kafka's or Java's often names neither file nor remedy.
 
-use crate::observe::server_log::{Boot, BootEnd};
+use crate::observe::server_log::{
+    Boot, BootEnd, BootEvent, BootTrouble, EARLIER_ERROR, LOADING_FAULT,
+};
+
+const DAMAGED_METADATA: &str = "Kafka cannot load its metadata log. Stop the node and copy __cluster_metadata-0 to a safe place. \
+     Then run krescue preflight, which names the damaged file and the repair for this node's role";
+const TRUNCATED_METADATA: &str = "Kafka truncated the metadata log, and topics created after that point may be lost. Kill the node now \
+     (kill -9) and copy __cluster_metadata-0 with its *.deleted files: Kafka removes them after 60 seconds, or at the next \
+     startup. Stop the other brokers too, before they truncate their copies";
 
 /// Texts of the exceptions that end boots, each with what mends it; the first that fits is taken.
-const REMEDIES: [(&str, &str); 26] = [
+const REMEDIES: [(&str, &str); 37] = [
     (
         "InternalError",
         "no fault of Java's: a volume is full (or its disk fails) and a mapped index could not be written; krescue volumes, then \
@@ -90,13 +98,48 @@ const REMEDIES: [(&str, &str); 26] = [
         "a partition.metadata is empty: krescue preflight --fix writes it from the metadata log",
     ),
     (
+        "ConfigException",
+        "correct that setting in server.properties, or in the template that generates it; krescue preflight checks the file",
+    ),
+    (
+        "Unexpected offset in append to __cluster_metadata",
+        "this node's copy of the metadata log differs from the quorum leader's. On a broker-only node, check that the quorum \
+         has a leader that knows this node's topics, then move __cluster_metadata-0 out of the log dir and start the node. \
+         Never do this on the only controller, or while another controller is down",
+    ),
+    (
+        "No MetadataVersion with",
+        "the cluster's metadata.version is not supported by this Kafka release: start the release that ran before",
+    ),
+    (LOADING_FAULT, DAMAGED_METADATA),
+    ("Error loading metadata log record", DAMAGED_METADATA),
+    ("MetadataLoader#", DAMAGED_METADATA),
+    ("UnwritableMetadataException", DAMAGED_METADATA),
+    (
+        "Unexpected error in raft IO thread",
+        "run krescue preflight, which checks the metadata log in __cluster_metadata-0",
+    ),
+    (
+        "NodeExistsException",
+        "ZooKeeper still has a registration with this broker.id: wait for the old session to expire \
+         (zookeeper.session.timeout.ms), and check that no other broker uses the id",
+    ),
+    (
+        "ZooKeeperClientTimeoutException",
+        "ZooKeeper could not be reached: check zookeeper.connect, the network and the ZooKeeper servers",
+    ),
+    (
+        "insufficient memory for the Java Runtime",
+        "the JVM could not get memory from the system: check free memory, the container's limit and vm.max_map_count",
+    ),
+    (
         "NumberFormatException",
         "a checkpoint or a file name holds no number: krescue preflight names the file, --fix mends it",
     ),
     (
         "quorum-state",
-        "the metadata quorum's state cannot be read: with other controllers alive, move __cluster_metadata-0 away and let it be \
-         fetched; krescue preflight says what this node is",
+        "the quorum-state file cannot be read: move only that file out of __cluster_metadata-0 and keep the rest. On one of \
+         several controllers, do this only while the others have a leader or are all down",
     ),
     (
         "Unknown meta.properties version",
@@ -120,10 +163,23 @@ const REMEDIES: [(&str, &str); 26] = [
 
 /// Returns what mends what `text` tells, an exception or an error line.
 pub fn remedy(text: &str) -> Option<&'static str> {
-    let mut known = REMEDIES.iter();
-    known
-        .find(|(sign, _)| text.contains(sign))
-        .map(|(_, next)| *next)
+    // The fatal error comes first and takes precedence over an earlier error.
+    text.split(EARLIER_ERROR).find_map(|error| {
+        let mut known = REMEDIES.iter();
+        let (_, next) = known.find(|(sign, _)| error.contains(sign))?;
+        Some(*next)
+    })
+}
+
+/// Returns what to do at once about damage to the metadata log; `None` for any other trouble.
+pub(crate) fn urgent(trouble: &BootTrouble) -> Option<&'static str> {
+    match &trouble.event {
+        BootEvent::MetadataNotApplied { what } if what.starts_with(LOADING_FAULT) => {
+            Some(DAMAGED_METADATA)
+        }
+        event if event.truncates_metadata_log() && trouble.is_loss() => Some(TRUNCATED_METADATA),
+        _ => None,
+    }
 }
 
 /// Returns what mends what ended `boot`: by the cause of its end or, where it says none, by the last trouble that is known.
@@ -132,7 +188,8 @@ pub fn after(boot: &Boot) -> Option<&'static str> {
         Some(BootEnd::Died { cause }) => Some(cause.as_str()),
         _ => None,
     };
-    cause.and_then(remedy).or_else(|| {
+    let metadata = || boot.troubles.iter().find_map(urgent);
+    cause.and_then(remedy).or_else(metadata).or_else(|| {
         let mut last = boot.troubles.iter().rev();
         last.find_map(|trouble| remedy(trouble.cause.as_deref()?))
     })

@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 
-use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootTrouble};
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootTrouble, HANGS};
 use crate::observe::{BootReport, BootSource, CatchUp, FirstPass, KernelKill, Span};
 use crate::terms::Timestamp;
 
@@ -39,7 +39,9 @@ impl Told {
         if let Some(cause) = &trouble.cause {
             told.text = format!("{}: {cause}", told.text);
         }
-        if told.next.is_empty() {
+        if let Some(next) = boot_remedy::urgent(trouble) {
+            told.next = next;
+        } else if told.next.is_empty() {
             told.next = boot_remedy::remedy(&told.text).unwrap_or_default();
         }
         told
@@ -164,6 +166,7 @@ impl Told {
 pub fn ended(end: &BootEnd) -> String {
     match end {
         BootEnd::Up => "the broker is up".to_owned(),
+        BootEnd::Died { cause } if cause.starts_with(HANGS) => cause.clone(),
         BootEnd::Died { cause } => format!("the boot died: {cause}"),
         BootEnd::Stopped { signal } => {
             format!("{signal} ended the boot; what it had recovered is lost and begins anew")

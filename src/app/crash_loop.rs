@@ -308,9 +308,13 @@ fn ends(failed: &[Attempt]) -> String {
     };
     let shares: Vec<u64> = failed.iter().filter_map(Attempt::share).collect();
     let sum: u64 = shares.iter().sum();
-    match sum.checked_div(shares.len() as u64) {
+    let how = match sum.checked_div(shares.len() as u64) {
         Some(share) => format!("{how} at about {share} % of its logs"),
         None => how,
+    };
+    match failed.last().map(|attempt| &attempt.end) {
+        Some(BootEnd::Died { cause }) => format!("{how} (last failure: {cause})"),
+        _ => how,
     }
 }
 

@@ -1,5 +1,6 @@
 //! What a watched boot says.
 
+use crate::app::boot_remedy;
 use crate::app::boot_words::{self, Told};
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
@@ -126,6 +127,9 @@ fn on_trouble(
         },
         text: format!("{place}{}", told.text),
     });
+    if let Some(next) = boot_remedy::urgent(trouble) {
+        tell(state, effects, Level::Error, next);
+    }
     if let Some(boot) = &mut state.world.boot {
         boot.troubles.push(BootTold {
             log,

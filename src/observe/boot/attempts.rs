@@ -66,11 +66,11 @@ fn boots_of_unit(root: &Path, unit: &str) -> Option<Boots> {
     Some(boots)
 }
 
-/// Returns those that failed since one came up. All are `over`, so one that tells of no end was killed.
+/// Returns those that failed since one came up. All are `over`, so one that logged neither an end nor a last error was killed.
 fn failed_of<'a>(over: impl Iterator<Item = &'a Boot>) -> Vec<Attempt> {
     let mut failed: Vec<Attempt> = Vec::new();
     for boot in over {
-        match boot.end.clone().unwrap_or(BootEnd::Killed) {
+        match boot.end_if_gone() {
             // Up, or it got so far that its work was not lost.
             BootEnd::Up => failed.clear(),
             end => failed.push(Attempt {

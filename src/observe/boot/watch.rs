@@ -239,7 +239,7 @@ impl BootWatch {
     ) -> BootReport {
         self.check_origin(boot);
         let told = boot.end.clone();
-        let end = told.or_else(|| gone.then(|| self.end_of_gone()));
+        let end = told.or_else(|| gone.then(|| self.end_of_gone(Some(boot))));
         if let Some(meter) = &mut self.meter {
             meter.order(boot);
             meter.measure(boot, reads.as_ref(), now.0);
@@ -265,9 +265,9 @@ impl BootWatch {
     }
 
     /// Returns how a boot has ended whose process is gone and that told of no end.
-    fn end_of_gone(&self) -> BootEnd {
+    fn end_of_gone(&self, boot: Option<&Boot>) -> BootEnd {
         match self.told_by.no_log() {
-            None => BootEnd::Killed,
+            None => boot.map_or(BootEnd::Killed, Boot::end_if_gone),
             Some(why) => BootEnd::Died {
                 cause: format!("its process has ended; why, only its log tells: {why}"),
             },
@@ -291,7 +291,7 @@ impl BootWatch {
             catch_up: None,
             first_pass: None,
             sources: self.sources(now),
-            end: Some(self.end_of_gone()),
+            end: Some(self.end_of_gone(None)),
             bytes_by: None,
             kernel_kill: self.kernel_kill(),
         }
@@ -386,7 +386,7 @@ impl BootWatch {
                 .meter
                 .as_ref()
                 .map(|meter| meter.placed_by(self.told_by.source())),
-            kernel_kill: (end.as_ref() == Some(&self.end_of_gone()))
+            kernel_kill: (end.is_some() && boot.end.is_none())
                 .then(|| self.kernel_kill())
                 .flatten(),
             end,

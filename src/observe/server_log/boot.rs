@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::terms::Offset;
 
-use super::event::BootEvent;
+use super::event::{BootEvent, LOADING_FAULT};
+use super::failure::{Failure, add_exception};
 use super::line::LineTime;
 use super::named::LoadedLog;
 use super::reader::TimedEvent;
@@ -139,6 +140,9 @@ pub struct Boot {
     /// The logs that are done, in their order.
     pub finished: Vec<DoneLog>,
     lanes: BTreeMap<String, Lanes>,
+    failure: Failure,
+    /// Whether the last event was kept as a trouble, so that an exception now belongs to it.
+    accepts_exception: bool,
     /// Segments that were read to their end.
     pub segments_done: u64,
     /// This run of the broker, as it registers with the controller; `None` before it does.
@@ -171,7 +175,7 @@ impl Boots {
     pub fn take(&mut self, timed: TimedEvent) {
         if timed.event == BootEvent::ProcessStarted {
             if let Some(boot) = self.boots.last_mut() {
-                boot.close(BootEnd::Killed);
+                boot.close(boot.end_if_gone());
             }
             if self.boots.len() == BOOTS_CAP {
                 self.boots.remove(0);
@@ -208,6 +212,8 @@ impl Boot {
             working: BTreeMap::new(),
             finished: Vec::new(),
             lanes: BTreeMap::new(),
+            failure: Failure::default(),
+            accepts_exception: false,
             segments_done: 0,
             incarnation: None,
             refused: 0,
@@ -230,9 +236,37 @@ impl Boot {
         self.troubles.iter().filter(|trouble| trouble.is_loss())
     }
 
+    /// Returns why the startup hangs; `None` if the log shows no hang.
+    pub(crate) fn hang(&self) -> Option<String> {
+        let is_waiting = self.phase == BootPhase::Starting;
+        self.failure.hang(&self.troubles).filter(|_| is_waiting)
+    }
+
+    /// Returns the first fatal error, including one after the broker had started.
+    pub(crate) fn fatal_error(&self) -> Option<String> {
+        self.failure.fatal(&self.troubles)
+    }
+
+    /// Returns how the startup ended, given that its process is gone.
+    pub(crate) fn end_if_gone(&self) -> BootEnd {
+        self.end.clone().unwrap_or_else(|| {
+            let last_error = || self.failure.last_error(&self.troubles, self.last?);
+            let cause = self.hang().or_else(last_error);
+            cause.map_or(BootEnd::Killed, |cause| BootEnd::Died { cause })
+        })
+    }
+
     fn take(&mut self, timed: TimedEvent) {
-        let TimedEvent { time, event } = timed;
-        self.last = Some(time);
+        self.last = Some(timed.time);
+        if let BootEvent::Cause(exception) = timed.event {
+            return self.take_exception(exception);
+        }
+        let before = self.troubles.len();
+        self.take_event(timed);
+        self.accepts_exception = self.troubles.len() > before;
+    }
+
+    fn take_event(&mut self, TimedEvent { time, event }: TimedEvent) {
         match self.emptied_by(event) {
             BootEvent::LoadingLogs => self.enter(BootPhase::Loading),
             BootEvent::DirUnclean { dir, logs } => self.tell_dir(&dir, true, logs),
@@ -310,13 +344,15 @@ impl Boot {
             }
             BootEvent::Registering(incarnation) => self.incarnation = Some(incarnation),
             BootEvent::RegistrationRefused { .. } => self.refused += 1,
-            BootEvent::ProcessStarted => {}
+            BootEvent::ProcessStarted | BootEvent::Cause(_) => {}
             BootEvent::Unfenced => self.enter(BootPhase::Opening),
             BootEvent::Version(version) => self.version = Some(version),
             BootEvent::Started => self.close(BootEnd::Up),
-            BootEvent::Signal(signal) => self.close(BootEnd::Stopped { signal }),
+            BootEvent::Signal(signal) => self.stop(signal),
             BootEvent::Fatal(text) => self.die(time, text),
-            BootEvent::Cause(cause) => self.tell_cause(cause),
+            BootEvent::Error(text) if text.starts_with(LOADING_FAULT) => {
+                self.loading_fault(time, text)
+            }
             event @ (BootEvent::Cut { .. }
             | BootEvent::InvalidMessages { .. }
             | BootEvent::EmptyTried { .. }
@@ -364,49 +400,61 @@ impl Boot {
     }
 
     fn enter(&mut self, phase: BootPhase) {
-        self.phase = self.phase.max(phase);
+        if phase > self.phase {
+            self.phase = phase;
+            self.failure.survived = self.troubles.len();
+        }
     }
 
     /// Ends the boot once: what follows is the life of a broker, or the way down.
     fn close(&mut self, end: BootEnd) {
         if self.end.is_none() {
+            if end == BootEnd::Up {
+                self.failure.survived = self.troubles.len();
+            }
             self.end = Some(end);
             self.phase = BootPhase::Ended;
         }
     }
 
+    fn stop(&mut self, signal: String) {
+        // Whoever ends a startup that hangs is not the reason why it failed.
+        let hang = self.hang().map(|cause| BootEnd::Died { cause });
+        self.close(hang.unwrap_or(BootEnd::Stopped { signal }));
+    }
+
     fn die(&mut self, time: LineTime, text: String) {
-        // The first error is the cause; the last lines are what followed from it.
-        let first = self
-            .troubles
-            .iter()
-            .find(|trouble| matches!(trouble.event, BootEvent::Error(_) | BootEvent::Fatal(_)));
-        let cause = first.map_or_else(|| text.clone(), told);
-        self.trouble(time, BootEvent::Fatal(text));
+        self.trouble(time, BootEvent::Fatal(text.clone()));
+        let cause = self.fatal_error().unwrap_or(text);
         self.close(BootEnd::Died { cause });
     }
 
-    fn tell_cause(&mut self, cause: String) {
-        let Some(trouble) = self.troubles.last_mut() else {
+    /// Keeps only the first fault: Kafka logs another one for each record that depends on the missing metadata.
+    fn loading_fault(&mut self, time: LineTime, what: String) {
+        self.failure.hangs |= what.contains("error initializing new publishers");
+        if self.failure.loading_fault.is_none() {
+            self.failure.loading_fault = Some(self.troubles.len());
+            self.trouble(time, BootEvent::MetadataNotApplied { what });
+        }
+    }
+
+    fn take_exception(&mut self, exception: String) {
+        let Some(trouble) = self.troubles.last_mut().filter(|_| self.accepts_exception) else {
             return;
         };
-        trouble.cause.get_or_insert(cause);
-        let said = told(trouble);
-        let is_first = self
-            .troubles
-            .iter()
-            .filter(|trouble| matches!(trouble.event, BootEvent::Error(_) | BootEvent::Fatal(_)))
-            .count()
-            == 1;
-        if let Some(BootEnd::Died { cause }) = &mut self.end
-            && is_first
+        add_exception(trouble, exception);
+        if matches!(trouble.event, BootEvent::Fatal(_))
+            && let Some(BootEnd::Died { cause }) = &mut self.end
+            && let Some(fatal) = self.failure.fatal(&self.troubles)
         {
-            *cause = said;
+            *cause = fatal;
         }
     }
 
     fn trouble(&mut self, time: LineTime, event: BootEvent) {
-        if self.troubles.len() < TROUBLES_CAP {
+        // The last place is kept for a fatal error.
+        let reserved = usize::from(!matches!(event, BootEvent::Fatal(_)));
+        if self.troubles.len() + reserved < TROUBLES_CAP {
             self.troubles.push(BootTrouble {
                 time,
                 event,
@@ -479,17 +527,5 @@ impl Boot {
         // The dir of a stray has a new name by now.
         self.free(dir, name, &log.partition.to_string(), Some(log.took_ms));
         self.dir(dir, |dir| dir.tell(done, total));
-    }
-}
-
-/// Returns a trouble with its exception, as one line.
-fn told(trouble: &BootTrouble) -> String {
-    let text = match &trouble.event {
-        BootEvent::Error(text) | BootEvent::Fatal(text) => text.as_str(),
-        _ => "",
-    };
-    match &trouble.cause {
-        Some(cause) => format!("{text}: {cause}"),
-        None => text.to_owned(),
     }
 }

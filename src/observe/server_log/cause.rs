@@ -5,6 +5,27 @@ use super::event::capped;
 /// Returns the exception that a line begins with, behind what the journal, a container's runtime or a collector puts before
 /// each line; `None` for stack frames and other text.
 pub fn cause(line: &str) -> Option<&str> {
+    payloads(line).find_map(exception)
+}
+
+/// Returns the exception of a `Caused by:` line.
+pub(super) fn nested_cause(line: &str) -> Option<&str> {
+    payloads(line).find_map(|text| exception(text.strip_prefix("Caused by: ")?))
+}
+
+/// Returns a line with which the JVM itself reports the end of the process, outside Kafka's logging.
+pub(super) fn jvm_failure(line: &str) -> Option<&str> {
+    const STARTS: [&str; 3] = [
+        "Exception in thread \"main\" ",
+        "# There is insufficient memory for the Java Runtime Environment",
+        "# A fatal error has been detected by the Java Runtime Environment",
+    ];
+    let text = payloads(line).find(|text| STARTS.iter().any(|start| text.starts_with(start)))?;
+    Some(capped(text.trim_start_matches("# ").trim_end()))
+}
+
+/// Returns the line itself, and the line without each prefix that a log collector may have added.
+fn payloads(line: &str) -> impl Iterator<Item = &str> {
     let behind = |mark: &str| line.split_once(mark).map(|(_, rest)| rest);
     let stamped = line.split_once(' ').filter(|(word, _)| is_stamp(word));
     [
@@ -17,7 +38,6 @@ pub fn cause(line: &str) -> Option<&str> {
     ]
     .into_iter()
     .flatten()
-    .find_map(exception)
 }
 
 /// Says whether a word is a time as collectors write it: `2026-11-30T07:51:11…`.

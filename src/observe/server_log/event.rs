@@ -5,10 +5,13 @@ use serde::{Deserialize, Serialize};
 use crate::terms::{Offset, Position, TopicPartition};
 
 use super::line::{Level, LogLine};
+use super::metadata_log::METADATA_LOG;
 use super::named::{LoadedLog, RemovedSegment};
 
 /// The bytes that are kept of an error's text.
 const TEXT_CAP: usize = 2048;
+/// Starts the errors that a broker-only node logs, without exiting, for metadata that it cannot load.
+pub(crate) const LOADING_FAULT: &str = "Encountered metadata loading fault: ";
 
 /// What a line says of a boot; paths are as the broker sees them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -210,10 +213,33 @@ impl BootEvent {
             _ => None,
         };
         known.or_else(|| {
+            if is_fatal(line) {
+                return Some(Self::Fatal(capped(message).to_owned()));
+            }
             let tells = line.level >= Level::Error && !is_noise(line.logger);
             tells.then(|| Self::Error(capped(message).to_owned()))
         })
     }
+
+    /// Returns whether the event is part of a truncation of the KRaft metadata log.
+    pub(crate) fn truncates_metadata_log(&self) -> bool {
+        match self {
+            Self::InvalidMessages { file, .. } => file.rsplit('/').nth(1) == Some(METADATA_LOG),
+            Self::Cut { log, .. }
+            | Self::EmptyTried { log, .. }
+            | Self::Emptied { log, .. }
+            | Self::SegmentsDeleted { log, .. }
+            | Self::AllDeleted { log, .. } => log == METADATA_LOG,
+            _ => false,
+        }
+    }
+}
+
+/// Returns whether a line announces the end of the process, in the words of any release or distribution.
+fn is_fatal(line: &LogLine<'_>) -> bool {
+    const PARTS: [&str; 3] = ["Fatal error during ", "Exiting Kafka", "Exiting because "];
+    line.level == Level::Fatal
+        || (line.level == Level::Error && PARTS.iter().any(|part| line.message.contains(part)))
 }
 
 /// Returns the beginning of a text that may be a whole request.

@@ -1,8 +1,9 @@
 //! From bytes, in any pieces, to events.
 
-use super::cause::cause;
+use super::cause::{cause, jvm_failure, nested_cause};
 use super::event::BootEvent;
 use super::line::{LineTime, LogLine};
+use super::metadata_log::TruncationFilter;
 
 /// The longest line that is looked at; what follows in it is skipped.
 const LINE_CAP: usize = 256 << 10;
@@ -27,6 +28,9 @@ pub struct LogReader {
     last: Option<LineTime>,
     /// Whether an exception now would belong to an event that was told.
     wants_cause: bool,
+    /// Whether the last event is an error, whose `Caused by:` lines are reported too.
+    in_error: bool,
+    truncation: TruncationFilter,
 }
 
 impl LogReader {
@@ -58,6 +62,7 @@ impl LogReader {
         if !whole.is_empty() {
             self.line(&whole, &mut tell);
         }
+        self.truncation.flush(&mut tell);
     }
 
     /// Returns how many lines were read.
@@ -94,22 +99,36 @@ impl LogReader {
         let text = String::from_utf8_lossy(line);
         let Some(parsed) = LogLine::parse(&text) else {
             self.unknown += 1;
-            if let (true, Some(time), Some(cause)) = (self.wants_cause, self.last, cause(&text)) {
-                self.wants_cause = false;
-                let event = BootEvent::Cause(cause.to_owned());
-                tell(TimedEvent { time, event });
+            if let Some(time) = self.last
+                && let Some(event) = self.continuation(&text)
+            {
+                self.truncation.event(TimedEvent { time, event }, tell);
             }
             return;
         };
         let event = BootEvent::parse(&parsed);
         self.wants_cause = event.is_some();
+        self.in_error = matches!(event, Some(BootEvent::Error(_) | BootEvent::Fatal(_)));
         let Some(time) = LineTime::parse(parsed.time) else {
             self.unknown += 1;
             return;
         };
         self.last = Some(time);
+        self.truncation.message(parsed.message, tell);
         if let Some(event) = event {
-            tell(TimedEvent { time, event });
+            self.truncation.event(TimedEvent { time, event }, tell);
         }
+    }
+
+    /// Returns the event in a line without time and level.
+    fn continuation(&mut self, text: &str) -> Option<BootEvent> {
+        if let Some(failure) = jvm_failure(text) {
+            (self.wants_cause, self.in_error) = (false, true);
+            return Some(BootEvent::Fatal(failure.to_owned()));
+        }
+        let first = self.wants_cause.then(|| cause(text)).flatten();
+        let exception = first.or_else(|| self.in_error.then(|| nested_cause(text))?)?;
+        self.wants_cause = false;
+        Some(BootEvent::Cause(exception.to_owned()))
     }
 }

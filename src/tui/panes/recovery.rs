@@ -170,6 +170,9 @@ fn title(state: &State, world: &World) -> String {
             .is_none_or(|plan| plan.made < boot.report.at)
     {
         let sources = boot_words::sources(&boot.report, state.now);
+        if let Some(next) = boot.once.troubles.iter().find_map(boot_remedy::urgent) {
+            return format!("METADATA LOG DAMAGED · {next} · {sources}");
+        }
         // What it died of is the situation above.
         if let Some(BootEnd::Died { cause }) = &boot.report.end
             && let Some(next) = boot_remedy::remedy(cause)

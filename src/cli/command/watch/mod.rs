@@ -18,7 +18,7 @@ use crate::cli::args::WatchArgs;
 use crate::cli::boot_logs::boot_logs;
 use crate::cli::target::{Candidate, Presence, presence_of};
 use crate::cli::{CatchUpWatch, CliError, Context, Exit, FirstPassWatch, Recorder, clock};
-use crate::observe::server_log::{BootEnd, BootPhase, LogSource};
+use crate::observe::server_log::{Boot, BootEnd, BootPhase, LogSource};
 use crate::observe::{
     BootReport, BootSources, BootWatch, CatchUp, KernelKill, LookDistance, MetricsAgent,
     MetricsPoll, Origin, SETTLE, ToldBy,
@@ -245,9 +245,12 @@ impl Follow<'_> {
             let may_be_old = first.get_or_insert_with(Instant::now).elapsed() < SETTLE
                 && look.progress.is_none()
                 && self.is_open_input();
+            // A startup that hangs never logs an end.
+            let hang = self.watch.boot().and_then(Boot::hang);
             let ended = look
                 .end
                 .clone()
+                .or(hang.map(|cause| BootEnd::Died { cause }))
                 .filter(|end| *end == BootEnd::Up || !may_be_old);
             let is_ours = self.watch.is_ours();
             if is_ours {
@@ -273,9 +276,26 @@ impl Follow<'_> {
                     let then = self.settle()?;
                     return self.finish(&BootEnd::Up, then, None);
                 }
-                Some(end) => return self.finish(&end, Then::Nothing, look.kernel_kill.as_ref()),
+                Some(end) => {
+                    let end = self.with_late_exception(end)?;
+                    return self.finish(&end, Then::Nothing, look.kernel_kill.as_ref());
+                }
             }
         }
+    }
+
+    /// Waits briefly for the exception of a fatal error: a log collector may deliver it after the error's own line.
+    fn with_late_exception(&mut self, end: BootEnd) -> Result<BootEnd, CliError> {
+        let began = self.watch.boot().map(|boot| boot.began);
+        let last = self.watch.boot().and_then(|boot| boot.troubles.last());
+        let is_incomplete = matches!(end, BootEnd::Died { .. })
+            && last.is_some_and(|trouble| trouble.cause.is_none());
+        if !is_incomplete || !self.watch.may_tell_more() {
+            return Ok(end);
+        }
+        self.look_again(LINE)?;
+        let boot = self.watch.boot().filter(|boot| Some(boot.began) == began);
+        Ok(boot.and_then(|boot| boot.end.clone()).unwrap_or(end))
     }
 
     /// Says whether an input alone tells of the boot, and has not ended.
@@ -391,7 +411,12 @@ impl Follow<'_> {
             .watch
             .boot()
             .map_or(0, |boot| boot.losses().count() as u64);
+        let boot = self.watch.boot();
+        let died_later = boot
+            .filter(|_| *end == BootEnd::Up)
+            .and_then(Boot::fatal_error);
         let exit = match (end, then) {
+            _ if died_later.is_some() => Exit::Failed,
             (BootEnd::Up, Then::Nothing) if lost == 0 => Exit::Ok,
             (BootEnd::Up, Then::Nothing | Then::SyncUnknown) => Exit::Findings,
             _ => Exit::Failed,
@@ -402,7 +427,10 @@ impl Follow<'_> {
             self.report
                 .problems(&causes(self.context, candidate, boot))?;
         }
-        let mut text = boot_words::ended_by(end, kernel);
+        let mut text = match &died_later {
+            Some(cause) => format!("the broker started and then died: {cause}"),
+            None => boot_words::ended_by(end, kernel),
+        };
         if *end == BootEnd::Up && self.watch.no_log().is_some() {
             text.push_str("; what it cut, only its log tells");
         }
@@ -414,14 +442,18 @@ impl Follow<'_> {
             _ => "",
         });
         text.push_str(match then {
+            _ if died_later.is_some() => "",
             Then::Nothing => "",
             Then::Gone => ", and its process has ended since",
             Then::SyncUnknown => {
                 "; whether it is in sync is not known: its metadata log cannot be read here (krescue replicas asks the cluster)"
             }
         });
-        let boot = self.watch.boot().filter(|_| exit == Exit::Failed);
-        let next = boot.and_then(boot_remedy::after);
+        let next = boot.and_then(|boot| match (&died_later, exit) {
+            (Some(cause), _) => boot_remedy::remedy(cause),
+            (None, Exit::Failed) => boot_remedy::after(boot),
+            (None, _) => boot.troubles.iter().find_map(boot_remedy::urgent),
+        });
         self.report.end(clock::now(), &text, next, (lost, exit))?;
         Ok(exit)
     }

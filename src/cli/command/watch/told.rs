@@ -2,6 +2,7 @@
 
 use std::io::Write;
 
+use crate::app::boot_remedy;
 use crate::app::boot_words::{self, Told};
 use crate::app::crash_loop::{Foresight, foresee_report};
 use crate::app::killers::killers;
@@ -29,6 +30,8 @@ pub(super) struct Report<'a> {
     pass: Option<FirstPass>,
     /// What was said last of the sources.
     sources: String,
+    /// The next step that was printed last.
+    next: Option<&'static str>,
 }
 
 impl<'a> Report<'a> {
@@ -40,6 +43,7 @@ impl<'a> Report<'a> {
             said: Foresight::default(),
             pass: None,
             sources: String::new(),
+            next: None,
         }
     }
 
@@ -89,9 +93,18 @@ impl<'a> Report<'a> {
                 let word = if trouble.is_loss() { "LOSS" } else { "note" };
                 let text = format!("{word}  {}{}", place.unwrap_or_default(), told.text);
                 self.note(&text)?;
+                self.next_step(boot_remedy::urgent(trouble))?;
             }
         }
         Ok(())
+    }
+
+    /// Prints a next step, unless it was just printed.
+    fn next_step(&mut self, next: Option<&'static str>) -> Result<(), CliError> {
+        match next {
+            Some(text) if self.next.replace(text) != next => self.note(&format!("next    {text}")),
+            _ => Ok(()),
+        }
     }
 
     /// Prints what the files say stands in the way.

@@ -1,3 +1,4 @@
 //! The advice of `watch` and `mirror` does no harm.
 
 mod mirror;
+mod watch;

@@ -1,0 +1,136 @@
+//! Finds the error that made a startup fail, among the errors that it logged.
+
+use super::event::BootEvent;
+use super::line::LineTime;
+use super::trouble::BootTrouble;
+
+/// Separates a fatal error from an earlier error that may or may not have caused it.
+pub(crate) const EARLIER_ERROR: &str = "; earlier error: ";
+/// Starts the cause of a startup that hangs.
+pub(crate) const HANGS: &str = "the startup hangs because Kafka cannot load its metadata log";
+/// Separates an exception from its root cause.
+const CAUSED_BY: &str = "; caused by: ";
+/// A process that keeps logging for this long after an error has survived it.
+const SURVIVED_MS: i64 = 60_000;
+
+/// Parts of ERROR messages that concern one request or one peer. Healthy brokers log them during startup.
+const HARMLESS: [&str; 12] = [
+    "[ControllerApis ",
+    "[ControllerRegistrationManager ",
+    "Exceptionally slow controller event",
+    "controller event queue overloaded",
+    "[KafkaApi-",
+    "[ReplicaFetcher",
+    "[GroupCoordinator",
+    "[TransactionCoordinator",
+    "Error processing append operation",
+    "Error processing fetch",
+    "Closing socket for",
+    "Exception while processing request",
+];
+
+/// What the log shows so far about the reason for a failure.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(super) struct Failure {
+    /// The number of troubles after which the startup still reached its next phase.
+    pub(super) survived: usize,
+    /// The index of the trouble that is the first fault in loading the metadata log.
+    pub(super) loading_fault: Option<usize>,
+    /// Whether Kafka failed to pass the metadata on to the broker, which then waits forever.
+    pub(super) hangs: bool,
+}
+
+impl Failure {
+    /// Returns the first fatal error, with the error that explains it; `None` if no line is fatal.
+    pub(super) fn fatal(&self, troubles: &[BootTrouble]) -> Option<String> {
+        let is_fatal = |trouble: &BootTrouble| matches!(trouble.event, BootEvent::Fatal(_));
+        let at = troubles.iter().position(is_fatal)?;
+        let (before, fatal) = (troubles.get(..at)?, troubles.get(at)?);
+        let text = describe(fatal);
+        if text.starts_with("Shutdown broker because ") {
+            // A log dir failed earlier, possibly in an earlier phase.
+            let names_dir = |error: &&BootTrouble| {
+                let message = describe(error);
+                let mut dirs = text.split([' ', ',']).filter(|word| word.starts_with('/'));
+                dirs.any(|dir| message.contains(dir))
+            };
+            return Some(
+                errors(before)
+                    .find(names_dir)
+                    .map_or(text.clone(), describe),
+            );
+        }
+        let recent = before.get(self.survived..).unwrap_or_default();
+        let same = errors(recent).find(|error| has_same_exception(error, fatal));
+        let other = errors(recent).find(|error| fatal.time.0 - error.time.0 <= SURVIVED_MS);
+        Some(match (same, other) {
+            (Some(error), _) => describe(error),
+            (None, Some(error)) => format!("{text}{EARLIER_ERROR}{}", describe(error)),
+            (None, None) => text,
+        })
+    }
+
+    /// Returns why the startup hangs; `None` if it does not.
+    pub(super) fn hang(&self, troubles: &[BootTrouble]) -> Option<String> {
+        let fault = troubles.get(self.loading_fault.filter(|_| self.hangs)?)?;
+        Some(format!("{HANGS}: {}", describe(fault)))
+    }
+
+    /// Returns the error after which a log breaks off at `last` without a fatal line.
+    pub(super) fn last_error(&self, troubles: &[BootTrouble], last: LineTime) -> Option<String> {
+        let recent = troubles.get(self.survived..)?;
+        errors(recent)
+            .last()
+            .filter(|error| last.0 - error.time.0 <= SURVIVED_MS)?;
+        let first = describe(errors(recent).next()?);
+        Some(format!("{first} (the log breaks off after this error)"))
+    }
+}
+
+/// Adds an exception to a trouble. A further exception is the cause of the first one, and only the innermost is kept.
+pub(super) fn add_exception(trouble: &mut BootTrouble, exception: String) {
+    let Some(known) = &mut trouble.cause else {
+        trouble.cause = Some(exception);
+        return;
+    };
+    if !known.contains(message_of(&exception)) {
+        let outer = known.split(CAUSED_BY).next().unwrap_or_default();
+        *known = format!("{outer}{CAUSED_BY}{exception}");
+    }
+}
+
+/// Returns the errors that can end a startup.
+fn errors(troubles: &[BootTrouble]) -> impl Iterator<Item = &BootTrouble> {
+    troubles.iter().filter(|trouble| match &trouble.event {
+        BootEvent::Error(text) => !HARMLESS.iter().any(|part| text.contains(part)),
+        BootEvent::MetadataNotApplied { .. } => true,
+        _ => false,
+    })
+}
+
+/// Returns whether `fatal` only repeats an exception of `error`.
+fn has_same_exception(error: &BootTrouble, fatal: &BootTrouble) -> bool {
+    let text = describe(error);
+    let mut exceptions = fatal.cause.iter().flat_map(|cause| cause.split(CAUSED_BY));
+    exceptions.any(|exception| text.contains(message_of(exception)))
+}
+
+/// Returns an exception without its class, or the class if it has no message.
+fn message_of(exception: &str) -> &str {
+    let message = exception.split_once(": ").map(|(_, message)| message);
+    message.unwrap_or(exception)
+}
+
+/// Returns an error with its exception, as one line.
+fn describe(trouble: &BootTrouble) -> String {
+    let text = match &trouble.event {
+        BootEvent::Error(text)
+        | BootEvent::Fatal(text)
+        | BootEvent::MetadataNotApplied { what: text } => text.as_str(),
+        _ => "",
+    };
+    match &trouble.cause {
+        Some(cause) => format!("{text}: {cause}"),
+        None => text.to_owned(),
+    }
+}
