@@ -28,6 +28,7 @@ pub mod replica_words;
 pub mod retention_words;
 pub mod session;
 pub mod situation;
+pub(crate) mod start_verdict;
 pub mod state;
 pub mod text;
 mod update;

@@ -14,6 +14,9 @@ pub struct PreflightArgs {
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,
+    /// Show harmless notes too, and every one of many similar findings
+    #[arg(short, long)]
+    pub verbose: bool,
     /// Read names, sizes and small files only: what a boot would cut is not looked for
     #[arg(long)]
     pub structure: bool,

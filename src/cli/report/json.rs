@@ -9,6 +9,8 @@ use super::line::{
 };
 use super::{Reached, Report, Summary, known_ends};
 use crate::app::confirm::PlanSummary;
+use crate::app::start_verdict::StartVerdict;
+use crate::cli::Exit;
 use crate::disk::{RealStorage, Storage as _};
 use crate::log::Finding;
 use crate::plan::preflight::Problem;
@@ -285,6 +287,24 @@ impl JsonReport<'_> {
         self.line(&Line::Finding(line))
     }
 
+    /// Prints the last line of a `preflight`.
+    pub(crate) fn end_with_verdict(
+        &mut self,
+        exit: Exit,
+        verdict: Option<StartVerdict>,
+        text: &str,
+    ) -> io::Result<()> {
+        let summary = Summary {
+            exit,
+            ..Summary::of_nothing()
+        };
+        self.line(&Line::Summary(SummaryLine {
+            verdict,
+            verdict_text: Some(text),
+            ..summary_line(&summary)
+        }))
+    }
+
     /// Prints the end of a run that planned nothing, or did not get so far.
     pub(crate) fn end(&mut self, summary: &Summary) -> io::Result<()> {
         self.line(&Line::Summary(summary_line(summary)))
@@ -320,6 +340,8 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
         job: summary.job.as_deref(),
         cause: summary.cause.as_deref(),
         totals: None,
+        verdict: None,
+        verdict_text: None,
     }
 }
 

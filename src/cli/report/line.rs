@@ -11,6 +11,7 @@ use super::live::{
     MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 
+use crate::app::start_verdict::StartVerdict;
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::BrokerVolume;
 use crate::plan::preflight::AtBoot;
@@ -339,6 +340,12 @@ pub(crate) struct SummaryLine<'a> {
     /// Absent where nothing was planned.
     #[serde(flatten)]
     pub(crate) totals: Option<Totals>,
+    /// Whether the broker can be started; only `preflight` sets it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) verdict: Option<StartVerdict>,
+    /// The verdict as a sentence; `preflight --stop` and `--failed` set it too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) verdict_text: Option<&'a str>,
 }
 
 /// What a plan amounts to.

@@ -93,7 +93,7 @@ fn mends(tree: &Tree, version: &str) -> Vec<Value> {
 }
 
 #[test]
-fn an_undamaged_crash_is_safe_to_start() {
+fn an_undamaged_crash_without_a_configuration_has_no_problems() {
     let tree = two_dirs();
     let before = tree.fingerprint(".");
     let ran = preflight(&tree, "4.4.0", &[]).exits(0);
@@ -110,7 +110,12 @@ fn an_undamaged_crash_is_safe_to_start() {
         ],
     )
     .exits(0);
-    assert!(ran.out.contains("SAFE TO START"), "{}", ran.out);
+    assert!(
+        ran.out.starts_with("START WITH CARE: no problems found"),
+        "{}",
+        ran.out
+    );
+    assert!(ran.out.contains("configuration was not checked"));
 }
 
 #[test]

@@ -149,7 +149,7 @@ fn a_failed_disk_is_walked_through_with_the_sole_copies_first() {
 fn verdict(folder: &Path, more: &[&str], exit: i32) -> String {
     let words = ["--config", "server.properties", "preflight"];
     let ran = run(folder, &[&words, more].concat()).exits(exit);
-    ran.out.lines().last().unwrap().to_owned()
+    ran.out.lines().next().unwrap().to_owned()
 }
 
 #[test]

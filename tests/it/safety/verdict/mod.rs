@@ -1,1 +1,56 @@
-//! A warning stays until its cause is gone.
+//! The verdict on starting a broker is true, comes first, and stays until its cause is gone.
+
+mod report;
+
+use std::fs;
+use std::net::TcpListener;
+
+use krescue::demo::write_crashed;
+use tempfile::TempDir;
+
+use crate::support::program::{Ran, run};
+
+/// The log dirs of a real broker that was killed, with a configuration.
+///
+/// `payments-1` has a corrupt batch at offsets 333 to 334 and 205 valid records after it. The last batch of `orders-2` is
+/// corrupt, and the last batch of `notifications-0` is incomplete.
+struct Crashed(TempDir);
+
+impl Crashed {
+    fn new() -> Self {
+        let home = tempfile::tempdir().unwrap();
+        write_crashed(home.path()).unwrap();
+        let listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
+        let [broker, controller] = listeners.map(|it| it.local_addr().unwrap());
+        let config = format!(
+            "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@{controller}\n\
+             controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://{broker},CONTROLLER://{controller}\n\
+             log.dirs={0}/data1,{0}/data2\n",
+            home.path().display()
+        );
+        fs::write(home.path().join("server.properties"), config).unwrap();
+        Self(home)
+    }
+
+    /// Returns the broker after a recovery that truncates as Kafka does.
+    fn recovered() -> Self {
+        let broker = Self::new();
+        broker.apply(&["--decide", "payments-1=like-kafka"]);
+        broker
+    }
+
+    fn apply(&self, options: &[&str]) {
+        let recover = ["recover", "--apply", "--yes-to-all"];
+        self.run(&[&recover, options].concat()).exits(0);
+    }
+
+    fn run(&self, arguments: &[&str]) -> Ran {
+        let common = ["--config", "server.properties", "--kafka-version", "4.4.0"];
+        let now = ["--now", "1796041076517"];
+        run(self.0.path(), &[&common[..], &now, arguments].concat())
+    }
+}
+
+fn first_line(ran: &Ran) -> &str {
+    ran.out.lines().next().unwrap()
+}

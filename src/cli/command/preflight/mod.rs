@@ -1,0 +1,267 @@
+//! `preflight`: whether the broker can be started, and what mends what stands in its way.
+
+mod checks;
+mod text;
+
+use std::io::Write;
+use std::path::Path;
+
+use self::checks::{log_problems, skipped_checks};
+use self::text::{Layout, write_findings};
+use super::again::named_options;
+use super::plan_run::{PlanRun, check_act};
+use super::preconditions::{check_allowed, check_down};
+use super::stored_flags::check_quarantine;
+use crate::app::start_verdict::{Assessment, StartVerdict};
+use crate::cli::args::PreflightArgs;
+use crate::cli::boot_facts::{Ports, boot_facts, boot_problems, stop_facts};
+use crate::cli::look::{self, BesideBroker, Look};
+use crate::cli::report::{JsonReport, Report as _, RunLine};
+use crate::cli::target::{Presence, find_candidates, only_candidate};
+use crate::cli::{CliError, Context, Exit};
+use crate::engine::{MadePlan, PlanStore, Reading};
+use crate::log::Severity;
+use crate::plan::preflight::{
+    BootFacts, FixInputs, Grace, Problem, check_failed, check_stop, failed_verdict, plan_fixes,
+    stop_verdict,
+};
+use crate::plan::{PlanAct, RecoveryPlan};
+
+/// Runs `preflight`.
+pub(in crate::cli) fn preflight(
+    context: &Context,
+    args: &PreflightArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, CliError> {
+    let answers = &args.answers;
+    if answers.apply {
+        check_allowed(context, "preflight", answers, false)?;
+    }
+    let mut run = PlanRun {
+        context,
+        answers,
+        json: args.json,
+        command: "preflight",
+        words: "preflight --fix".to_owned(),
+        leaves: 0,
+        out,
+    };
+    if let Some(hash) = answers.stored() {
+        let stored = PlanStore::new(&context.state_dir()?.value).find(&hash.0)?;
+        check_act(&stored, PlanAct::Mend)?;
+        check_quarantine(context, &stored)?;
+        return run.apply_stored(&stored);
+    }
+    // A stop is asked of a running broker: its metadata log is read too, which costs it nothing that matters.
+    let beside = if args.stop || args.failed.is_some() {
+        BesideBroker::ReadBatches
+    } else {
+        BesideBroker::StructureOnly
+    };
+    let candidate = only_candidate(find_candidates(context)?)?;
+    let look = Look::whatever_is_there(context, candidate, beside)?;
+    let wants_plan = args.fix || answers.apply;
+    if wants_plan {
+        check_down(&look)?;
+    }
+    if args.stop {
+        return stop(&mut run, &look, args.grace);
+    }
+    if let Some(dir) = &args.failed {
+        return failed(&mut run, &look, dir);
+    }
+    start(&mut run, &look, args)
+}
+
+/// Checks whether the broker can be started, and plans the repairs on request.
+fn start(run: &mut PlanRun<'_>, look: &Look, args: &PreflightArgs) -> Result<Exit, CliError> {
+    let wants_plan = args.fix || args.answers.apply;
+    let ports = match look.presence {
+        Presence::Down => Ports::Try,
+        _ => Ports::Leave,
+    };
+    let facts = boot_facts(run.context, look, ports);
+    let reading = if !args.structure && !wants_plan && look.presence == Presence::Down {
+        Reading::AsBoot
+    } else {
+        Reading::Structure
+    };
+    let line = look.run_line(run.context, "preflight", reading);
+    let by_rules = boot_problems(look, &facts);
+    write_json(run, Some(&line), &by_rules)?;
+    let mut problems = by_rules.clone();
+    if !look.log_dirs.is_empty() {
+        let of_logs = log_problems(&plan_of_boot(run, look, reading)?, &by_rules);
+        if !wants_plan {
+            write_json(run, None, &of_logs)?;
+        }
+        problems.extend(of_logs);
+    }
+    let exit = exit_of(&problems);
+    problems.extend(skipped_checks(look, reading, &by_rules));
+    let assessment = Assessment::of(&problems);
+    let layout = if args.verbose {
+        Layout::Verbose
+    } else {
+        Layout::Brief
+    };
+    write_text(run, &assessment.headline, &problems, layout)?;
+    if !wants_plan && problems.iter().any(|problem| !problem.fixes.is_empty()) {
+        let named = named_options(run.context);
+        let gap = if run.json { "" } else { "\n" };
+        run.note(&format!(
+            "{gap}krescue can repair some of this. Show the plan: krescue{named} preflight --fix"
+        ))?;
+    }
+    write_context(run, &line)?;
+    if wants_plan {
+        return fix(run, look, &facts, &by_rules);
+    }
+    write_summary(run, exit, Some(assessment.verdict), &assessment.headline)
+}
+
+/// Says what a stop costs.
+fn stop(run: &mut PlanRun<'_>, look: &Look, grace: Option<u64>) -> Result<Exit, CliError> {
+    let facts = boot_facts(run.context, look, Ports::Leave);
+    let mut stop = stop_facts(look);
+    if let Some(seconds) = grace {
+        let source = "--grace".to_owned();
+        stop.grace = Grace::Seconds { seconds, source };
+    }
+    let line = look.run_line(run.context, "preflight", Reading::Structure);
+    let problems = check_stop(&facts, &stop);
+    end(run, &line, &problems, &stop_verdict(&facts, &problems))
+}
+
+/// Says what was on a log dir that failed, and what to do.
+fn failed(run: &mut PlanRun<'_>, look: &Look, dir: &Path) -> Result<Exit, CliError> {
+    let facts = boot_facts(run.context, look, Ports::Leave);
+    let named = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+    let known = facts
+        .dirs
+        .iter()
+        .map(|of| &of.path)
+        .find(|path| **path == named || path.as_path() == dir)
+        .cloned()
+        .unwrap_or(named);
+    let problems = check_failed(&facts, &known).map_err(|cause| {
+        CliError::usage(format!("--failed: {cause}"))
+            .hint("Name a dir as log.dirs has it, and the configuration with --config.")
+    })?;
+    let line = look.run_line(run.context, "preflight", Reading::Structure);
+    end(run, &line, &problems, &failed_verdict(&facts, &known))
+}
+
+/// Prints the result of `--stop` or `--failed`. Their notes are part of the answer, so none is hidden.
+fn end(
+    run: &mut PlanRun<'_>,
+    line: &RunLine,
+    problems: &[Problem],
+    headline: &str,
+) -> Result<Exit, CliError> {
+    write_json(run, Some(line), problems)?;
+    write_text(run, headline, problems, Layout::Verbose)?;
+    write_context(run, line)?;
+    write_summary(run, exit_of(problems), None, headline)
+}
+
+fn exit_of(problems: &[Problem]) -> Exit {
+    if look::beyond_routine(problems.iter().map(|problem| &problem.finding)) {
+        Exit::Findings
+    } else {
+        Exit::Ok
+    }
+}
+
+/// With `--json`, prints the lines as soon as they are known.
+fn write_json(
+    run: &mut PlanRun<'_>,
+    line: Option<&RunLine>,
+    problems: &[Problem],
+) -> Result<(), CliError> {
+    if run.json {
+        let mut report = JsonReport::new(run.out);
+        if let Some(line) = line {
+            report.run(line)?;
+        }
+        for problem in problems {
+            report.problem(problem)?;
+        }
+    }
+    Ok(())
+}
+
+/// Prints the verdict and then the findings. With `--json`, only the verdict is printed, on the standard error.
+fn write_text(
+    run: &mut PlanRun<'_>,
+    headline: &str,
+    problems: &[Problem],
+    layout: Layout,
+) -> Result<(), CliError> {
+    run.note(&text::printable(headline))?;
+    if !run.json {
+        write_findings(run.out, problems, layout)?;
+    }
+    Ok(())
+}
+
+/// Ends the text with the broker, release and configuration that were checked.
+fn write_context(run: &mut PlanRun<'_>, line: &RunLine) -> Result<(), CliError> {
+    if run.json {
+        return Ok(());
+    }
+    writeln!(run.out)?;
+    run.with_report(|report| Ok(report.run(line)?))
+}
+
+fn write_summary(
+    run: &mut PlanRun<'_>,
+    exit: Exit,
+    verdict: Option<StartVerdict>,
+    headline: &str,
+) -> Result<Exit, CliError> {
+    if run.json {
+        JsonReport::new(run.out).end_with_verdict(exit, verdict, headline)?;
+    }
+    Ok(exit)
+}
+
+/// Plans what a boot does to each log.
+fn plan_of_boot(
+    run: &mut PlanRun<'_>,
+    look: &Look,
+    reading: Reading,
+) -> Result<RecoveryPlan, CliError> {
+    let mut spec = look.spec(run.context);
+    spec.reading = reading;
+    let made = look::make_plan(spec, |line| run.progress_line(line))?;
+    Ok(made.plan)
+}
+
+/// Plans the fixes, and carries them out if that was asked for.
+fn fix(
+    run: &mut PlanRun<'_>,
+    look: &Look,
+    facts: &BootFacts,
+    problems: &[Problem],
+) -> Result<Exit, CliError> {
+    let inputs = FixInputs {
+        version_source: look.version.source.clone(),
+        quarantine: run.context.quarantine(&look.log_dirs)?,
+    };
+    let plan = plan_fixes(facts, problems, inputs);
+    let kept = run.store(MadePlan::of(plan))?;
+    let left = problems
+        .iter()
+        .filter(|problem| problem.finding.severity > Severity::Routine && problem.fixes.is_empty())
+        .count();
+    run.leaves = left;
+    let exit = run.show(look, &kept)?;
+    if left > 0 {
+        run.note(&format!(
+            "The plan does not repair {}. See \"Next\" above.",
+            crate::app::text::plural(left as u64, "problem", "problems")
+        ))?;
+    }
+    Ok(exit)
+}
