@@ -10,6 +10,8 @@ use krescue::terms::{KafkaVersion, Timestamp, TopicPartition};
 
 use crate::support::apply::{apply, contents, copy_tree, job_spec, stored};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
+use crate::support::namespace::needs_root;
+use crate::support::skip::skip;
 use crate::support::storage::StoppingStorage;
 use crate::support::volumes::fast_tempdir;
 
@@ -188,7 +190,7 @@ fn kill_everywhere(name: &str, tree: &Tree, hand_over: HandOver, marked: bool) {
 fn new_files_take_owner_and_mode_of_what_lies_there() {
     let tree = torn();
     let state = tree.path("state");
-    let is_root = nix_is_root();
+    let is_root = needs_root();
     for entry in std::fs::read_dir(tree.path("d1/t-0")).unwrap() {
         let path = entry.unwrap().path();
         std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o640)).unwrap();
@@ -222,13 +224,7 @@ fn new_files_take_owner_and_mode_of_what_lies_there() {
         assert_eq!((lock.uid(), lock.gid()), (1234, 2345));
         let marker = std::fs::metadata(tree.path("d1/.kafka_cleanshutdown")).unwrap();
         assert_eq!((marker.uid(), marker.gid()), (1234, 2345));
-    } else {
-        println!("owners not checked: this user cannot give files away");
     }
-}
-
-fn nix_is_root() -> bool {
-    nix::unistd::geteuid().is_root()
 }
 
 fn refused(outcome: JobOutcome) -> String {
@@ -325,9 +321,7 @@ fn an_immutable_file_is_refused_before_any_change() {
             .is_ok_and(|output| output.status.success())
     };
     if !chattr("+i") {
-        println!(
-            "not checked: it needs root, chattr of e2fsprogs and a file system with its flags"
-        );
+        skip("root, chattr of e2fsprogs and a file system with the immutable flag");
         return;
     }
     let state = tree.path("state");

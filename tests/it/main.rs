@@ -34,12 +34,14 @@ mod preflight_host;
 #[cfg(feature = "tui")]
 mod pty;
 mod recovery;
+mod released;
 mod relocation;
 mod retention;
 mod safety;
 mod server_log;
 mod set_aside;
 mod shelves;
+mod skips;
 mod state_faults;
 mod support;
 mod truncation;

@@ -16,6 +16,7 @@ use nix::libc;
 use crate::support::apply::{apply, contents, stored};
 use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, SEGMENT, Tree};
+use crate::support::namespace::needs_root;
 use crate::support::program::{program, ran};
 use crate::support::volumes::on_another_volume;
 
@@ -46,10 +47,6 @@ fn recover(tree: &Tree) {
     assert_eq!(apply(&RealStorage, &state, &plan), JobOutcome::Done);
 }
 
-fn is_root() -> bool {
-    nix::unistd::geteuid().is_root()
-}
-
 #[test]
 fn a_rewritten_file_keeps_its_attributes() {
     let tree = torn();
@@ -58,7 +55,7 @@ fn a_rewritten_file_keeps_its_attributes() {
         tree.path("d1/recovery-point-offset-checkpoint"),
     ];
     let mut wanted = vec![("user.note", "kept")];
-    if is_root() {
+    if needs_root() {
         wanted.push(("security.selinux", "system_u:object_r:kafka_t:s0"));
         wanted.push(("trusted.note", "kept as well"));
     }
@@ -98,7 +95,7 @@ fn what_an_undo_puts_back_has_its_attributes_again() {
         tree.path("d1/recovery-point-offset-checkpoint"),
     ];
     let mut wanted = vec![("user.note", "kept")];
-    if is_root() {
+    if needs_root() {
         wanted.push(("security.selinux", "system_u:object_r:kafka_t:s0"));
     }
     for path in &files {
@@ -140,8 +137,7 @@ fn as_nobody(command: &Path) -> Command {
 
 #[test]
 fn what_root_leaves_belongs_to_the_brokers_user() {
-    if !is_root() {
-        println!("not checked: only root can act for another user");
+    if !needs_root() {
         return;
     }
     let tree = torn();
@@ -174,8 +170,7 @@ fn what_root_leaves_belongs_to_the_brokers_user() {
 
 #[test]
 fn a_state_dir_of_another_user_is_an_error_that_names_it() {
-    if !is_root() {
-        println!("not checked: only root can act for another user");
+    if !needs_root() {
         return;
     }
     let tree = torn();

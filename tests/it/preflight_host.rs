@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 
 use crate::support::apply::copy_tree;
 use crate::support::fixture::Tree;
-use crate::support::namespace::{inside, is_root, mount, mount_tmpfs};
+use crate::support::namespace::{inside, mount, mount_tmpfs, needs_root};
 use crate::support::program::{Ran, program, ran, run};
 use crate::support::volumes::remount_tmpfs;
 
@@ -149,7 +149,7 @@ fn a_debug_pod_with_the_brokers_uid_mends_and_recovers_the_volume() {
     if !inside() {
         return;
     }
-    let is_root = is_root();
+    let is_root = needs_root();
     let tree = Tree::t4_unflushed();
     mount_tmpfs(&tree.path("claim"), "mode=0777");
     copy_tree(&tree.path("d1"), &tree.path("claim/data"));

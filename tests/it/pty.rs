@@ -384,6 +384,7 @@ fn a_panic_gives_the_terminal_back() {
     ]);
     let mut terminal = Terminal::open(command, (80, 24));
     terminal.see("the screen is taken");
+    terminal.type_keys("x");
     let end = Instant::now() + PATIENCE;
     while terminal.screen.screen().alternate_screen() && Instant::now() < end {
         if let Ok(bytes) = terminal.output.recv_timeout(Duration::from_millis(50)) {
@@ -440,7 +441,8 @@ fn child_that_panics() {
         .terminal()
         .draw(|frame| frame.render_widget("the screen is taken", frame.area()))
         .unwrap();
-    std::thread::sleep(Duration::from_millis(500));
+    // The parent presses a key once it has seen the frame.
+    std::io::Read::read_exact(&mut std::io::stdin(), &mut [0]).unwrap();
     panic!("a defect in the middle of a frame");
 }
 

@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::time::Duration;
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
@@ -54,7 +53,6 @@ fn apply(tree: &Tree, more: &[&str], ahead: &str, answer: &str) -> Answered {
         let text = String::from_utf8_lossy(&screen);
         if !answered && (text.contains("to go on: ") || text.contains("y/N ")) {
             answered = true;
-            std::thread::sleep(Duration::from_millis(100));
             writer.write_all(answer.as_bytes()).unwrap();
         }
     }

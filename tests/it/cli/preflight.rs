@@ -400,7 +400,7 @@ fn what_the_broker_cannot_change_is_given_to_it() {
         ),
     ] {
         // Another user's file that cannot be read could not be put right by this one either.
-        if bits == 0 && !nix::unistd::geteuid().is_root() {
+        if bits == 0 && !crate::support::namespace::needs_root() {
             continue;
         }
         let tree = two_dirs();

@@ -5,6 +5,7 @@ use std::fs::File;
 use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock;
+use crate::support::namespace::needs_root;
 use crate::support::program::{Ran, run};
 
 fn apply(tree: &Tree, more: &[&str]) -> Ran {
@@ -246,9 +247,8 @@ fn who_may_not_change_the_files_is_told_so_before_any_change() {
     tree.edit(&tree.t0(3000, "log"), |bytes| {
         bytes.truncate(bytes.len() - 10);
     });
-    if !nix::unistd::geteuid().is_root() {
+    if !needs_root() {
         // Nobody else's files are at hand: what this user may only read is as good.
-        println!("not checked as another user: only root can become somebody else");
         read_only_files_are_told(&tree);
         return;
     }

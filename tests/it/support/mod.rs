@@ -15,6 +15,7 @@ pub(crate) mod namespace;
 pub(crate) mod power_cut;
 pub(crate) mod program;
 pub(crate) mod random;
+pub(crate) mod skip;
 pub(crate) mod storage;
 #[cfg(feature = "tui")]
 pub(crate) mod terminal;

@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
+use super::skip::skip;
+
 /// Set inside of the namespace.
 const INSIDE: &str = "KRESCUE_TEST_NAMESPACE";
 
@@ -16,9 +18,9 @@ pub(crate) fn unshare() -> Command {
     command
 }
 
-/// Says whether mounts of one's own can be had; where this user is not root and the machine has no user namespaces they
-/// cannot, which is told in a line. Fails for root, who needs `unshare` only.
-#[expect(clippy::print_stdout, reason = "a test says what it does not check")]
+/// Returns whether a private mount namespace is available, and reports a skip if it is not.
+///
+/// Root needs only `unshare`, so for root its absence is a failure.
 pub(crate) fn can_mount() -> bool {
     let tried = unshare().arg("true").output();
     let can = tried.as_ref().is_ok_and(|tried| tried.status.success());
@@ -27,11 +29,7 @@ pub(crate) fn can_mount() -> bool {
             !nix::unistd::geteuid().is_root(),
             "root needs unshare of util-linux for this test: {tried:?}"
         );
-        let thread = std::thread::current();
-        println!(
-            "{} is not checked: it needs root or user namespaces",
-            thread.name().unwrap_or("a test")
-        );
+        skip("root or user namespaces");
     }
     can
 }
@@ -61,6 +59,9 @@ pub(crate) fn inside() -> bool {
         status.success() && said.contains("1 passed"),
         "in a namespace: {said}"
     );
+    for line in said.lines().filter_map(|line| line.split_once("SKIPPED ")) {
+        skip(line.1.split_once("needs ").unwrap().1);
+    }
     false
 }
 
@@ -72,6 +73,16 @@ pub(crate) fn is_inside() -> bool {
 /// Says whether this user is root of the machine; within a user namespace everybody is called so.
 pub(crate) fn is_root() -> bool {
     nix::unistd::geteuid().is_root() && std::env::var_os(INSIDE).is_none_or(|who| who != "mapped")
+}
+
+/// Returns whether this user is root, and reports a skip if not: the caller then leaves out what only root can check.
+#[track_caller]
+pub(crate) fn needs_root() -> bool {
+    let is_root = is_root();
+    if !is_root {
+        skip("root");
+    }
+    is_root
 }
 
 /// Runs `mount`.

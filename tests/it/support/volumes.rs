@@ -6,9 +6,9 @@ use std::path::Path;
 use tempfile::TempDir;
 
 use super::namespace::mount;
+use super::skip::skip;
 
-/// Returns a folder on another file system than that of the temporary folders; `None`, said in a line, where there is none.
-#[expect(clippy::print_stdout, reason = "a test says what it does not check")]
+/// Returns a folder on another file system than the temporary folders, or reports a skip if there is none.
 pub(crate) fn on_another_volume() -> Option<TempDir> {
     let device = |path: &Path| Some(std::fs::metadata(path).ok()?.dev());
     let here = device(&std::env::temp_dir());
@@ -24,11 +24,7 @@ pub(crate) fn on_another_volume() -> Option<TempDir> {
         .filter(|place| device(place) != here)
         .find_map(|place| tempfile::tempdir_in(place).ok());
     if elsewhere.is_none() {
-        let thread = std::thread::current();
-        println!(
-            "{} is not checked: it needs a second file system, such as /dev/shm",
-            thread.name().unwrap_or("a test")
-        );
+        skip("a second file system, such as /dev/shm");
     }
     elsewhere
 }
