@@ -30,21 +30,25 @@ impl Pace {
 
     /// Takes `bytes`, and sleeps until the rate allows for them.
     pub fn take(&self, bytes: u64) {
+        if self.bytes_per_second.is_some() {
+            std::thread::sleep(self.delay(bytes, Instant::now()));
+        }
+    }
+
+    /// Accounts for `bytes` read at `now`, and returns how long the reader must wait.
+    fn delay(&self, bytes: u64, now: Instant) -> Duration {
         let Some(rate) = self.bytes_per_second else {
-            return;
+            return Duration::ZERO;
         };
         #[expect(
             clippy::cast_precision_loss,
             reason = "a rate needs no more than 52 bits"
         )]
         let cost = Duration::from_secs_f64(bytes as f64 / rate as f64);
-        let paid = {
-            let mut paid = self.paid.lock().unwrap_or_else(PoisonError::into_inner);
-            let earliest = Instant::now().checked_sub(BURST).unwrap_or(*paid);
-            *paid = (*paid).max(earliest) + cost;
-            *paid
-        };
-        std::thread::sleep(paid.saturating_duration_since(Instant::now()));
+        let mut paid = self.paid.lock().unwrap_or_else(PoisonError::into_inner);
+        let earliest = now.checked_sub(BURST).unwrap_or(*paid);
+        *paid = (*paid).max(earliest) + cost;
+        paid.saturating_duration_since(now)
     }
 }
 
@@ -54,20 +58,16 @@ mod tests {
 
     #[test]
     fn a_rate_is_kept() {
-        let pace = Pace::limited(Some(10 << 20));
-        let start = Instant::now();
-        for _ in 0..8 {
-            pace.take(512 << 10);
-        }
-        // 4 MiB at 10 MiB/s take 400 ms, 100 of which may be made up for.
-        assert!(start.elapsed() >= Duration::from_millis(280));
+        let pace = Pace::limited(Some(4 << 20));
+        // After an idle second, only the burst of 100 ms is credited.
+        let now = Instant::now() + Duration::from_secs(1);
+        let delays = [(); 3].map(|()| pace.delay(1 << 20, now).as_millis());
+        assert_eq!(delays, [150, 400, 650]);
     }
 
     #[test]
     fn no_limit_costs_no_time() {
-        let pace = Pace::unlimited();
-        let start = Instant::now();
-        pace.take(u64::MAX);
-        assert!(start.elapsed() < Duration::from_secs(1));
+        let delay = Pace::unlimited().delay(u64::MAX, Instant::now());
+        assert_eq!(delay, Duration::ZERO);
     }
 }
