@@ -55,5 +55,4 @@ mod support;
 mod truncating;
 mod watch;
 mod watch_accuracy;
-mod watch_figures;
 mod watch_signs;

@@ -17,15 +17,29 @@ use crate::support::process::Process;
 use crate::support::trio::Told;
 
 #[test]
-fn no_controller_too_little_heap_and_a_dead_disk_are_named_and_mended_4_4_0() {
-    let mut nodes = Nodes::format("4.4.0");
+fn an_unreachable_controller_is_named_4_4_0() {
+    let mut nodes = Nodes::format("4.4.0", "controller");
     nodes.has_no_controller();
     nodes.controller.start();
+    drop(nodes.comes_up());
+    nodes.remove();
+}
+
+#[test]
+fn too_little_heap_is_named_with_a_size_that_works_4_4_0() {
+    let mut nodes = Nodes::format("4.4.0", "heap");
+    nodes.controller.start();
     nodes.has_too_little_heap();
+    drop(nodes.comes_up());
+    nodes.remove();
+}
+
+#[test]
+fn a_dead_disk_is_named_and_replaced_4_4_0() {
+    let mut nodes = Nodes::format("4.4.0", "disk");
+    nodes.controller.start();
     nodes.loses_a_disk();
-    let folder = nodes.folder.clone();
-    drop(nodes);
-    fs::remove_dir_all(folder).unwrap();
+    nodes.remove();
 }
 
 struct Nodes {
@@ -40,9 +54,9 @@ struct Nodes {
 }
 
 impl Nodes {
-    fn format(version: &str) -> Self {
+    fn format(version: &str, name: &str) -> Self {
         let kafka = Kafka::resolve(version);
-        let folder = work_folder(&format!("preflight-cluster-{version}"));
+        let folder = work_folder(&format!("preflight-cluster-{name}-{version}"));
         let [first, second] = <[Seat; 2]>::try_from(Seat::of_cluster(2)).unwrap();
         let voters = format!("controller.quorum.voters=1@127.0.0.1:{}", first.ports().1);
         let listeners = format!("listeners=PLAINTEXT://127.0.0.1:{}", second.ports().0);
@@ -60,6 +74,12 @@ impl Nodes {
             kafka,
             folder,
         }
+    }
+
+    fn remove(self) {
+        let folder = self.folder.clone();
+        drop(self);
+        fs::remove_dir_all(folder).unwrap();
     }
 
     fn has_no_controller(&self) {

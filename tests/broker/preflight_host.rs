@@ -8,7 +8,7 @@ use std::process::Command;
 
 use crate::preflight::Bench;
 use crate::support::kafka::run;
-use crate::support::namespace::{inside, is_root, mount, mount_tmpfs};
+use crate::support::namespace::{inside, is_root, mount, mount_tmpfs, needs_root};
 use crate::support::source::Source;
 use crate::support::tree;
 
@@ -21,7 +21,7 @@ const AS_NOBODY: &str = "setpriv --reuid=65534 --regid=65534 --clear-groups --se
 fn a_dir_that_the_broker_may_not_change_is_named_and_mended_4_4_0() {
     let mut bench = Bench::named(VERSION, "preflight-owner");
     let victim = bench.victim();
-    if is_root() {
+    if needs_root() {
         let mut give = Command::new("chown");
         run(
             give.args(["-R", "65534:65534"]).arg(bench.path(".")),

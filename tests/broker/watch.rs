@@ -17,21 +17,48 @@ use crate::support::source::{SETTINGS, Source};
 
 #[test]
 fn a_boot_is_watched_to_its_end_3_9_1() {
-    watched("3.9.1");
+    with_crashed_broker("3.9.1", "whole", watch_to_the_end);
 }
 
 #[test]
 fn a_boot_is_watched_to_its_end_4_4_0() {
-    watched("4.4.0");
+    with_crashed_broker("4.4.0", "whole", watch_to_the_end);
 }
 
-fn watched(version: &str) {
+#[test]
+fn truncations_at_startup_are_reported_3_9_1() {
+    with_crashed_broker("3.9.1", "damaged", watch_truncations);
+}
+
+#[test]
+fn truncations_at_startup_are_reported_4_4_0() {
+    with_crashed_broker("4.4.0", "damaged", watch_truncations);
+}
+
+#[test]
+fn a_killed_startup_is_a_failure_3_9_1() {
+    with_crashed_broker("3.9.1", "killed", watch_a_kill);
+}
+
+#[test]
+fn a_killed_startup_is_a_failure_4_4_0() {
+    with_crashed_broker("4.4.0", "killed", watch_a_kill);
+}
+
+/// Runs `scenario` with a copy of the crashed broker and a folder for output.
+fn with_crashed_broker(version: &str, name: &str, scenario: fn(Broker, &Path)) {
     let source = Source::shared(version);
-    let folder = work_folder(&format!("watch-{version}"));
+    let folder = work_folder(&format!("watch-{name}-{version}"));
     let node = folder.join("node");
     source.copy_to(&node);
+    let broker = Broker::at(Arc::clone(&source.kafka), &node, &SETTINGS);
+    scenario(broker, &folder);
+    fs::remove_dir_all(&folder).unwrap();
+}
+
+fn watch_to_the_end(mut broker: Broker, folder: &Path) {
+    let node = broker.folder().to_owned();
     let structure = structure(&node);
-    let mut broker = Broker::at(Arc::clone(&source.kafka), &node, &SETTINGS);
     // Begun before there is a broker: it waits for the process.
     let mut watch = Process::spawn(&mut watch_command(&node, &[]), &folder.join("watch"));
     broker.launch();
@@ -60,8 +87,14 @@ fn watched(version: &str) {
     assert_eq!(of(last, "logs_total"), structure.1);
     assert_eq!(of(last, "logs_done"), structure.1);
     broker.kill();
+}
 
-    // The next boot finds damage: the same watch ends with 3, or with 0 where only torn tails were cut.
+/// `watch` exits with 3, or with 0 if Kafka only trimmed torn tails.
+fn watch_truncations(mut broker: Broker, folder: &Path) {
+    let node = broker.folder().to_owned();
+    // This startup trims what the crash left, so that the next one finds only the damage made here.
+    broker.start();
+    broker.kill();
     assert!(!cut_tails(&node).is_empty());
     let before = log_sizes(&node);
     let mut watch = Process::spawn(
@@ -85,7 +118,7 @@ fn watched(version: &str) {
         watch.output()
     );
     let cuts = log.matches("Corruption found in segment").count();
-    let told = self::lines(&watch.output())
+    let told = lines(&watch.output())
         .iter()
         .filter(|line| line["code"] == "cut")
         .count();
@@ -95,8 +128,10 @@ fn watched(version: &str) {
     let measured = bytes_cut(&watch.output(), &before, &log_sizes(&node));
     // A cut of the very last log may be told once the logs are loaded, when its file grows again.
     assert!(measured * 2 > cuts, "{measured} of {cuts}");
+}
 
-    // A boot that is killed in the middle died.
+fn watch_a_kill(mut broker: Broker, folder: &Path) {
+    let node = broker.folder().to_owned();
     let mut watch = Process::spawn(&mut watch_command(&node, &[]), &folder.join("watch-killed"));
     broker.launch();
     let id = broker.process_id().unwrap();
@@ -104,11 +139,6 @@ fn watched(version: &str) {
     assert_eq!(broker.process_id(), Some(id));
     broker.kill();
     assert_eq!(watch.wait(PATIENCE).code(), Some(1), "{}", watch.output());
-    eprintln!(
-        "{version}: {} logs, {} bytes watched, {cuts} cuts told",
-        structure.1, structure.0
-    );
-    fs::remove_dir_all(&folder).unwrap();
 }
 
 /// Returns the length of each segment, by its path.

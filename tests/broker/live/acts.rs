@@ -11,45 +11,39 @@ use crate::support::broker::PATIENCE;
 use crate::support::process::Process;
 use crate::support::secured::PASSWORD;
 use crate::support::source::now_ms;
-use crate::support::trio::{Told, Trio, WAYS, Way};
+use crate::support::trio::{Told, Trio, WAYS};
 
-/// Retention is shortened, segments go, the old value comes back; records are deleted; writers are capped; a replica moves.
-pub(super) fn acts_are_what_kafka_says(trio: &mut Trio) {
-    // Made first: a broker that has fetched records of the next topic knows this one.
+on_each_release!(
+    retention_is_shortened_and_put_back,
+    records_are_deleted,
+    records_are_deleted_by_size_and_by_time,
+    a_log_dir_is_cordoned,
+    writers_are_capped,
+    a_replica_moves,
+    a_followed_move_is_cancelled,
+    a_topic_that_was_made_anew_is_another,
+);
+
+/// Creates the topics and chooses a listener by `turn`, so that the scenarios and releases cover all listeners between them.
+fn prepare(trio: &mut Trio, turn: usize) {
+    // Created first: a broker that has fetched records of the next topic knows this one.
     trio.admin.run("create keyed 1,2,3 cleanup.policy=compact");
-    trio.admin.run("create clicks 1,2,3 retention.ms=86400000");
-    trio.admin.run("produce clicks 0 5000 1000");
+    super::create_clicks(trio);
     all_let_in(trio);
-    let acts = [
-        retention_is_shortened_and_put_back,
-        records_are_deleted,
-        records_are_deleted_by_size_and_by_time,
-        a_log_dir_is_cordoned,
-        writers_are_capped,
-        a_replica_moves,
-        a_followed_move_is_cancelled,
-        a_topic_that_was_made_anew_is_another,
-    ];
-    // Each act takes the next way into the cluster, and another one than with the other release.
-    let ways = WAYS
-        .into_iter()
-        .cycle()
-        .skip(1 + usize::from(trio.kafka.is_4()));
-    for (act, way) in acts.into_iter().zip(ways) {
-        trio.way = way;
-        act(trio);
-    }
-    trio.way = Way::Plain;
+    trio.way = WAYS[(turn + usize::from(trio.kafka.is_4())) % WAYS.len()];
+}
+
+/// Fails unless the audit has the start and the end of `count` changes, and no password.
+pub(super) fn assert_audited(trio: &Trio, count: usize) {
     let audit = trio.krescue(&["audit", "--json"]).exits(0);
     assert!(!audit.out.contains(PASSWORD), "{}", audit.out);
     let acts = audit.lines.iter().filter(|line| line["act"] == "live");
     let (begun, ended): (Vec<_>, Vec<_>) = acts.partition(|line| line["outcome"] == "begun");
-    let cordons = if trio.kafka.is_4() { 2 } else { 0 };
-    assert_eq!(ended.len(), 17 + cordons, "{}", audit.out);
-    assert_eq!(begun.len(), ended.len(), "{}", audit.out);
+    assert_eq!((begun.len(), ended.len()), (count, count), "{}", audit.out);
 }
 
 fn retention_is_shortened_and_put_back(trio: &mut Trio) {
+    prepare(trio, 1);
     let set = [
         "retention",
         "clicks",
@@ -137,6 +131,7 @@ fn retention_is_shortened_and_put_back(trio: &mut Trio) {
         plan["notes"][0].as_str().unwrap().contains("compact"),
         "{plan}"
     );
+    assert_audited(trio, 2);
 }
 
 /// Waits as an operator would until the brokers have freed what goes; each does, whole segments, and Kafka says the same.
@@ -199,6 +194,7 @@ pub(super) fn becomes(trio: &mut Trio, question: &str, answer: &str) {
 }
 
 fn records_are_deleted(trio: &mut Trio) {
+    prepare(trio, 2);
     trio.admin.run("commit readers clicks 0 4000");
     let planned = trio
         .krescue(&[
@@ -230,9 +226,11 @@ fn records_are_deleted(trio: &mut Trio) {
     assert_eq!(trio.admin.run("offset clicks 0 earliest"), "4500");
     trio.krescue(&["delete-records", "clicks-0", "--to-offset", "5001"])
         .exits(4);
+    assert_audited(trio, 1);
 }
 
 fn records_are_deleted_by_size_and_by_time(trio: &mut Trio) {
+    prepare(trio, 3);
     trio.admin.run("create dated 1,2,3");
     trio.admin.run("produce dated 0 3000 1000");
     let time = now_ms();
@@ -297,10 +295,12 @@ fn records_are_deleted_by_size_and_by_time(trio: &mut Trio) {
     ];
     trio.krescue(&to_time).exits(0);
     assert_eq!(trio.admin.run("offset dated 0 earliest"), by_kafka);
+    assert_audited(trio, 2);
 }
 
 /// Kafka 4.3 and newer: new replicas go elsewhere, the ones that are there stay, and it can be lifted.
 fn a_log_dir_is_cordoned(trio: &mut Trio) {
+    prepare(trio, 4);
     let dir = trio.broker(3).folder().join("data1");
     let dir = dir.to_str().unwrap().to_owned();
     let cordon = ["cordon", &dir, "--broker", "3", "--apply", "--yes-to-all"];
@@ -311,7 +311,7 @@ fn a_log_dir_is_cordoned(trio: &mut Trio) {
             "{}",
             refused.err
         );
-        return;
+        return assert_audited(trio, 0);
     }
     trio.krescue(&cordon).exits(0);
     let question = "config broker 3 cordoned.log.dirs";
@@ -332,9 +332,11 @@ fn a_log_dir_is_cordoned(trio: &mut Trio) {
     ])
     .exits(0);
     becomes(trio, question, "DEFAULT_CONFIG");
+    assert_audited(trio, 2);
 }
 
 fn writers_are_capped(trio: &mut Trio) {
+    prepare(trio, 5);
     trio.krescue(&[
         "quota",
         "--producer-rate",
@@ -357,6 +359,7 @@ fn writers_are_capped(trio: &mut Trio) {
     trio.krescue(&["quota", "--restore"]).exits(4);
     apply(trio, "quota --client-id loud --restore");
     becomes(trio, "quotas", "");
+    assert_audited(trio, 4);
 }
 
 /// Carries out a line by the hash of the plan that it shows.
@@ -382,6 +385,8 @@ fn a_key_is_reset_and_put_back(trio: &mut Trio) {
 
 /// One krescue follows a move that a throttle holds back, another ends it.
 fn a_followed_move_is_cancelled(trio: &mut Trio) {
+    prepare(trio, 7);
+    super::create_orders(trio);
     let throttle = "set broker 3 replica.alter.log.dirs.io.max.bytes.per.second";
     trio.admin.run(&format!("{throttle} 1"));
     // Settings reach a broker in their order: once later ones are read back from it, it has the throttle.
@@ -400,9 +405,11 @@ fn a_followed_move_is_cancelled(trio: &mut Trio) {
     assert!(told.contains("was not moved"), "{told}");
     assert_eq!(trio.admin.run("dirs 3 orders"), before);
     trio.admin.run(throttle);
+    assert_audited(trio, 4);
 }
 
 fn a_replica_moves(trio: &mut Trio) {
+    prepare(trio, 6);
     let dirs = trio.admin.run("dirs 3 clicks");
     let folder = trio.broker(3).folder().to_owned();
     let other = |dirs: &str| -> PathBuf {
@@ -432,10 +439,12 @@ fn a_replica_moves(trio: &mut Trio) {
     trio.krescue(&words).exits(0);
     let dirs = trio.admin.run("dirs 3 clicks");
     assert_eq!(dirs, format!("{{0={to}}}"));
+    assert_audited(trio, 1);
 }
 
 /// A plan for a topic is none for the one that has its name later; old values of the former are put back as class C alone.
 fn a_topic_that_was_made_anew_is_another(trio: &mut Trio) {
+    prepare(trio, 8);
     trio.admin.run("create anew 1,2,3 retention.ms=86400000");
     trio.admin.run("produce anew 0 3000 1000");
     let shorten = ["retention", "anew", "--set", "retention.ms=12h"];
@@ -483,4 +492,5 @@ fn a_topic_that_was_made_anew_is_another(trio: &mut Trio) {
         "config topic anew retention.ms",
         "DYNAMIC_TOPIC_CONFIG 86400000",
     );
+    assert_audited(trio, 2);
 }

@@ -12,8 +12,10 @@ use crate::support::trio::{Told, Trio};
 /// Where a batch's records begin.
 const RECORDS_AT: u64 = 61;
 
+on_each_release!(a_log_is_given_up);
+
 /// A record that nobody can read makes the cleaner give the log up; krescue says so, and why nothing of it goes.
-pub(super) fn a_log_is_given_up(trio: &mut Trio) {
+fn a_log_is_given_up(trio: &mut Trio) {
     trio.admin
         .run("create spoilt 1 segment.bytes=1048576 min.cleanable.dirty.ratio=0.01");
     trio.admin.run("produce spoilt 0 3000 1000");

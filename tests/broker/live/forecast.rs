@@ -11,9 +11,12 @@ use crate::support::trio::{Told, Trio, WAYS};
 
 const TOPIC: &str = "forked";
 
+on_each_release!(cuts_are_foretold);
+
 /// Broker 3 leads alone and dies with records that nobody else has: once with an epoch that its next leader knows, once
 /// with one that it never saw.
-pub(super) fn cuts_are_foretold(trio: &mut Trio) {
+fn cuts_are_foretold(trio: &mut Trio) {
+    super::create_orders(trio);
     trio.admin
         .run(&format!("create {TOPIC} 3,1,2 min.insync.replicas=1"));
     trio.admin.run(&format!("produce {TOPIC} 0 1000 1000"));

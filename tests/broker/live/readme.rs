@@ -5,8 +5,11 @@ use crate::support::trio::Trio;
 
 const README: &str = include_str!("../../../README.md");
 
+on_each_release!(the_readmes_walks_work);
+
 /// Runs each line of both walks; who is asked for a confirmation says yes.
-pub(super) fn the_readmes_walks_work(trio: &mut Trio) {
+fn the_readmes_walks_work(trio: &mut Trio) {
+    super::create_clicks(trio);
     let mut ran = Vec::new();
     for heading in [
         "### A follower is behind",

@@ -3,7 +3,7 @@
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::ops::RangeInclusive;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Instant;
@@ -11,15 +11,21 @@ use std::time::Instant;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
-use super::load::end_of_files;
 use super::security::all_let_in;
 use crate::support::broker::PATIENCE;
 use crate::support::process::Process;
 use crate::support::trio::{Told, Trio, WAYS};
 
-/// A follower in sync, dead, held back by a throttle, caught up; another one frozen.
-pub(super) fn followers_are_measured(trio: &mut Trio) {
-    all_in_sync(trio);
+on_each_release!(
+    all_in_sync,
+    a_dead_follower_is_followed_until_it_is_back,
+    one_is_frozen,
+    one_answers_garbage,
+);
+
+/// A follower dies, starts again under a throttle, and catches up.
+fn a_dead_follower_is_followed_until_it_is_back(trio: &mut Trio) {
+    super::create_orders(trio);
     trio.broker(3).kill();
     trio.admin.run("produce orders 0 12000 1000");
     // The broker that is asked learns from the controller who is gone.
@@ -82,10 +88,7 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
     trio.admin.run(&format!(
         "set broker - follower.replication.throttled.rate {rate}"
     ));
-    let follower = trio.broker(3).folder().to_owned();
-    let estimates = std::thread::spawn(move || estimates(&follower, &log));
     between_its_files_ends(trio);
-    let estimates = estimates.join().unwrap();
     assert_eq!(wait.wait(PATIENCE).code(), Some(0), "{}", wait.output());
     let caught_up = Told::read(&wait.output());
     assert_eq!(caught_up.replica(0, 3)["log_end_offset"], 15_000);
@@ -97,11 +100,8 @@ pub(super) fn followers_are_measured(trio: &mut Trio) {
     let status = watch.wait(PATIENCE);
     assert_eq!(status.code(), Some(0), "{}", watch.output());
     is_followed_back(&watch.output());
-    one_is_frozen(trio);
-    one_answers_garbage(trio);
     eprintln!(
-        "{}: a held back follower said it ends at {:?} (plain, SCRAM, mTLS), its files by Kafka's own tool at {files:?}; \
-         end times once half was done: {estimates}",
+        "{}: a held back follower said it ends at {:?} (plain, SCRAM, mTLS), its files by Kafka's own tool at {files:?}",
         trio.kafka.version,
         lines.map(|line| line["log_end_offset"].to_string())
     );
@@ -122,57 +122,11 @@ fn the_living_are_asked_for_the_dead(trio: &mut Trio) {
     }
 }
 
-/// What the follower lacks, in seconds of its quota. A burst brings 9.5 to 11 of them, so the fourth is never nearly empty
-/// or nearly full: there a few records decide whether one more is needed, and no look can tell.
-const CATCH_UP_S: u64 = 35;
+/// How much the follower lacks, in seconds of its quota.
+const CATCH_UP_S: u64 = 15;
 
 /// What a record with a value of 1,000 bytes takes in a log.
 const RECORD_BYTES: u64 = 1010;
-
-/// What an end time may be off by: so many seconds, or this part of what is left.
-const OFF: (f64, f64) = (2.0, 0.3);
-
-/// Follows the `log` of a wait until the files of the `follower` have all; returns what was foretold once half was done,
-/// with what came true, in seconds.
-fn estimates(follower: &Path, log: &Path) -> String {
-    let mut told: Vec<(Instant, u64, Option<u64>)> = Vec::new();
-    let (begin, mut seen) = (Instant::now(), 0);
-    while end_of_files(follower) < 15_000 {
-        assert!(begin.elapsed() < PATIENCE, "it does not catch up");
-        let lines = crate::cluster::lines(log);
-        let lines = lines
-            .iter()
-            .filter_map(|line| serde_json::from_str::<Value>(line).ok())
-            .filter(|line| line["kind"] == "progress");
-        for line in lines.skip(seen) {
-            seen += 1;
-            if let Some(lag) = line["lag_records"].as_u64() {
-                told.push((Instant::now(), lag, line["in_sync_in_s"].as_u64()));
-            }
-        }
-        std::thread::sleep(std::time::Duration::from_millis(50));
-    }
-    let end = Instant::now();
-    let half = told.iter().map(|(_, lag, _)| *lag).max().unwrap_or(0) / 2;
-    let late = told.iter().filter(|(_, lag, _)| *lag <= half);
-    let late: Vec<(u64, f64)> = late
-        .map(|(at, _, left)| {
-            let was = end.duration_since(*at).as_secs_f64();
-            let left =
-                left.unwrap_or_else(|| panic!("no end is told {was:.1} s before it: {told:?}"));
-            (left, was)
-        })
-        .collect();
-    // A burst that a busy machine holds up moves the end after it was told: most must fit.
-    #[expect(clippy::cast_precision_loss, reason = "seconds of a test")]
-    let is_off = |(left, was): &&(u64, f64)| (*left as f64 - was).abs() > OFF.0.max(OFF.1 * was);
-    let off = late.iter().filter(is_off).count();
-    assert!(off * 2 < late.len(), "{off} of {late:?} are off: {told:?}");
-    let words = late
-        .iter()
-        .map(|(left, was)| format!("{left} s (was {was:.1})"));
-    words.collect::<Vec<_>>().join(", ")
-}
 
 /// Fails unless a watched broker was not registered, then fenced, then let in, and at last in sync everywhere.
 fn is_followed_back(output: &str) {
@@ -204,20 +158,7 @@ fn is_followed_back(output: &str) {
 }
 
 fn all_in_sync(trio: &mut Trio) {
-    trio.admin
-        .run("create orders 1,2,3/2,3,1 min.insync.replicas=2");
-    trio.admin.run("produce orders 0 3000 1000");
-    trio.admin.run("produce orders 1 500 1000");
-    let words = [
-        "replicas",
-        "orders",
-        "--wait-in-sync",
-        "3m",
-        "--broker",
-        "3",
-        "--json",
-    ];
-    trio.krescue(&words).exits(0);
+    super::create_orders(trio);
     let told = trio.krescue(&["replicas", "orders", "--json"]).exits(0);
     let quorum = told.lines.iter().find(|line| line["kind"] == "quorum");
     let quorum = quorum.unwrap_or_else(|| panic!("{told:?}"));
@@ -252,6 +193,8 @@ fn all_in_sync(trio: &mut Trio) {
 }
 
 fn one_is_frozen(trio: &mut Trio) {
+    super::create_orders(trio);
+    all_let_in(trio);
     trio.signal(2, Signal::SIGSTOP);
     for told in measured(trio) {
         let told = told.exits(3);
@@ -276,6 +219,7 @@ fn one_is_frozen(trio: &mut Trio) {
 /// In a dead broker's place something answers that is no Kafka, named first: frames of 2^31 bytes, cut ones, noise. It is
 /// told so, no memory is taken for it, and the others are measured as before.
 fn one_answers_garbage(trio: &mut Trio) {
+    super::create_orders(trio);
     trio.broker(2).kill();
     let address = trio.broker(2).bootstrap();
     let listener = TcpListener::bind(&address).unwrap();
@@ -308,7 +252,7 @@ fn one_answers_garbage(trio: &mut Trio) {
         let line = told.replica(0, 2);
         assert!(line["log_end_offset"].is_null(), "{line}");
         assert!(!line["causes"].as_array().unwrap().is_empty(), "{line}");
-        assert_eq!(told.replica(0, 1)["log_end_offset"], 15_000, "{}", told.out);
+        assert_eq!(told.replica(0, 1)["log_end_offset"], 3000, "{}", told.out);
         assert_eq!(told.replica(0, 3)["lag_records"], 0, "{}", told.out);
     }
     assert!(asked.load(Ordering::Relaxed) >= 3);

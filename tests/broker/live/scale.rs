@@ -12,8 +12,13 @@ const PARTITIONS: u64 = 50;
 /// Requests that a look may take.
 const MOST_REQUESTS: u64 = 60;
 
+#[test]
+fn a_look_at_2000_partitions_takes_few_requests_4_4_0() {
+    super::with_cluster("4.4.0", "scale", inspect_2000_partitions);
+}
+
 /// 2,000 partitions with three replicas each. How long it takes is printed and no claim: that is this machine's.
-pub(super) fn a_look_at_2000_partitions_takes_few_requests(trio: &mut Trio) {
+fn inspect_2000_partitions(trio: &mut Trio) {
     let begin = Instant::now();
     let before: Vec<u64> = (1..=3).map(|broker| held(trio, broker)).collect();
     trio.admin

@@ -36,7 +36,9 @@ fn address(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 
-pub(super) fn tls_scram_plain_and_certificates_let_in(trio: &Trio) {
+on_each_release!(tls_scram_plain_and_certificates_let_in);
+
+fn tls_scram_plain_and_certificates_let_in(trio: &mut Trio) {
     let (secured, folder) = (&trio.secured, &trio.secured.folder);
     let [sasl, mutual] = [secured.sasl[0], secured.mutual[0]].map(address);
     let ask = |address: &str, config: &str| asked(folder, address, config);

@@ -8,8 +8,10 @@ use super::acts::becomes;
 use crate::support::broker::PATIENCE;
 use crate::support::trio::{Told, Trio};
 
+on_each_release!(segments_are_judged_by_the_brokers);
+
 /// High watermark, log start and settings are the brokers' own, and the verdicts are what the next pass does.
-pub(super) fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
+fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
     trio.admin.run("create told 1,2,3 retention.ms=86400000");
     trio.admin.run("produce told 0 5000 1000");
     becomes(trio, "offset told 0 latest", "5000");
@@ -44,6 +46,7 @@ pub(super) fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
     let words = ["delete-records", "told-0", "--to-offset", "4500"];
     let apply = [&words[..], &["--apply", "--yes-to-all"]].concat();
     trio.krescue(&apply).exits(0);
+    super::acts::assert_audited(trio, 1);
     let told = log(&segments(trio, &[]));
     assert_eq!(told["log_start_offset"], 4500, "{told}");
 

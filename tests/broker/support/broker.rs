@@ -1,8 +1,7 @@
 //! A broker that is its own controller, on free ports of this machine.
 
-use std::collections::BTreeSet;
 use std::fs;
-use std::net::TcpListener;
+use std::net::{TcpListener, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -204,18 +203,23 @@ impl Broker {
     }
 }
 
-/// Returns `count` ports that nobody listens on now. None is given twice: a broker that was killed comes back to its own.
+/// Returns `count` free TCP ports that stay reserved until this process ends, so that a killed broker can bind its own again.
+///
+/// The ports are below the range that the kernel gives to outgoing connections. Holding the UDP port of the same number
+/// keeps other test processes from choosing it.
 pub(crate) fn free_ports(count: u32) -> Vec<u16> {
-    static GIVEN: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
-    let mut given = GIVEN.lock().unwrap_or_else(PoisonError::into_inner);
-    let (mut bound, mut ports) = (Vec::new(), Vec::new());
-    while ports.len() < count as usize {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
-        bound.push(listener);
-        if given.insert(port) {
-            ports.push(port);
-        }
-    }
+    static RESERVED: Mutex<Vec<UdpSocket>> = Mutex::new(Vec::new());
+    let mut reserved = RESERVED.lock().unwrap_or_else(PoisonError::into_inner);
+    let reserve = |port: &u16| {
+        let address = ("127.0.0.1", *port);
+        let socket = UdpSocket::bind(address).ok();
+        let socket = socket.filter(|_| TcpListener::bind(address).is_ok());
+        socket.map(|socket| reserved.push(socket)).is_some()
+    };
+    let ports: Vec<u16> = (24_000..32_000)
+        .filter(reserve)
+        .take(count as usize)
+        .collect();
+    assert_eq!(ports.len(), count as usize, "too few ports are free");
     ports
 }

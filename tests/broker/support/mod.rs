@@ -20,7 +20,10 @@ pub(crate) mod process;
 pub(crate) mod random;
 mod resident;
 pub(crate) mod secured;
+#[path = "../../it/support/skip.rs"]
+pub(crate) mod skip;
 pub(crate) mod source;
+pub(crate) mod startup_load;
 #[expect(dead_code, reason = "no terminal is resized here")]
 #[path = "../../it/support/terminal.rs"]
 pub(crate) mod terminal;

@@ -222,3 +222,25 @@ impl Told {
             .clone()
     }
 }
+
+/// Returns where a broker's `orders-0` ends, by the batches' headers: a JVM would start for longer than a look takes.
+pub(crate) fn end_of_files(folder: &Path) -> i64 {
+    let dirs = ["data1", "data2"].map(|dir| fs::read_dir(folder.join(dir).join("orders-0")));
+    let paths = dirs
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|entry| entry.unwrap().path());
+    let last = paths
+        .filter(|path| path.extension().is_some_and(|suffix| suffix == "log"))
+        .max()
+        .unwrap();
+    let mut end = last.file_stem().unwrap().to_str().unwrap().parse().unwrap();
+    let (bytes, mut position) = (fs::read(last).unwrap(), 0);
+    while let Some(header) = bytes.get(position..position + 27) {
+        let int = |at: usize| u32::from_be_bytes(*header[at..].first_chunk().unwrap());
+        end = i64::from_be_bytes(*header.first_chunk().unwrap()) + i64::from(int(23)) + 1;
+        position += 12 + int(8) as usize;
+    }
+    end
+}

@@ -1,6 +1,8 @@
 //! `preflight` against real boots: it names the cause before the boot, the boot goes as it said, `watch` names the cause
 //! with its file after it, and once that is mended a broker comes up.
 
+mod causes;
+
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -15,132 +17,11 @@ use crate::support::broker::{Broker, PATIENCE};
 use crate::support::process::Process;
 use crate::support::source::{SETTINGS, Source};
 
-const README: &str = include_str!("../../README.md");
+const README: &str = include_str!("../../../README.md");
 /// The log dirs: the metadata log lies in the first, the source has the first two.
 const DIRS: [&str; 7] = [
     "data1", "data2", "data3", "data4", "data5", "data6", "data7",
 ];
-
-#[test]
-fn each_cause_is_named_before_and_after_the_boot_and_mended_3_9_1() {
-    let mut bench = Bench::new("3.9.1");
-    let victim = bench.victim();
-
-    fs::create_dir(bench.path("data2/lost+found")).unwrap();
-    bench.dies("dir_names", "is not in the form of topic-partition");
-    bench.mend();
-
-    let epochs = victim.join("leader-epoch-checkpoint");
-    fs::write(&epochs, "0\n1\nx 0\n").unwrap();
-    bench.dies("leader_epochs", "For input string: \"x\"");
-    bench.mend();
-    assert!(fs::read_to_string(&epochs).unwrap().starts_with("0\n"));
-
-    let metadata = victim.join("partition.metadata");
-    let bytes = fs::read(&metadata).unwrap();
-    fs::write(&metadata, b"").unwrap();
-    bench.dies("partition_metadata", "NullPointerException");
-    bench.mend();
-    let mended = fs::read(&metadata).unwrap();
-    assert_eq!(mended, bytes, "the topic's id is that of the metadata log");
-
-    let quorum = bench.path("data1/__cluster_metadata-0/quorum-state");
-    let bytes = fs::read(&quorum).unwrap();
-    fs::write(&quorum, "garbage").unwrap();
-    bench.dies("metadata_log", "Quorum status");
-    fs::write(&quorum, bytes).unwrap();
-
-    let (port, of_controller) = bench.broker.seat.ports();
-    let other = TcpListener::bind(("127.0.0.1", port)).unwrap();
-    bench.dies("ports", "Address already in use");
-    drop(other);
-    bench.dies_before_the_load_of_a_taken(of_controller);
-
-    bench.dies_of_a_held_lock();
-    bench.has_no_topic_id(&victim);
-    bench.goes_offline();
-
-    // The empty copy goes, not "the one in the dir that failed recently".
-    let twin = bench.path("data1").join(victim.file_name().unwrap());
-    fs::create_dir(&twin).unwrap();
-    for (name, bytes) in [
-        (
-            "partition.metadata",
-            fs::read(victim.join("partition.metadata")).unwrap(),
-        ),
-        ("00000000000000000000.log", Vec::new()),
-    ] {
-        fs::write(twin.join(name), bytes).unwrap();
-    }
-    bench.dies("twice", "Duplicate log directories");
-    bench.mend();
-    fs::create_dir(bench.path("data2/lost+found")).unwrap();
-    bench.malformed("data2/recovery-point-offset-checkpoint");
-    bench.the_readmes_walk_works();
-    bench.comes_up();
-}
-
-#[test]
-fn each_cause_is_named_before_and_after_the_boot_and_mended_4_4_0() {
-    let mut bench = Bench::new("4.4.0");
-    let victim = bench.victim();
-
-    fs::write(bench.path("data2/meta.properties"), b"").unwrap();
-    bench.dies("meta_properties", "node ID not found");
-    bench.mend();
-
-    let bad = victim.join("x.log");
-    fs::write(&bad, b"").unwrap();
-    bench.dies("file_names", "For input string: \"x\"");
-    fs::remove_file(&bad).unwrap();
-
-    let meta = bench.path("data2/meta.properties");
-    let text = fs::read_to_string(&meta).unwrap();
-    fs::write(&meta, with(&text, "cluster.id", "AAAAAAAAAAAAAAAAAAAAAQ")).unwrap();
-    bench.dies("ids", "Invalid cluster.id");
-    fs::write(&meta, with(&text, "node.id", "7")).unwrap();
-    bench.dies("ids", "Stored node id 7");
-    let twin = fs::read_to_string(bench.path("data1/meta.properties")).unwrap();
-    fs::write(&meta, &twin).unwrap();
-    bench.dies("ids", "Duplicate directory ID");
-    fs::remove_file(&meta).unwrap();
-    bench.dies("meta_properties", "No `meta.properties` found");
-    fs::write(&meta, text).unwrap();
-
-    let log = victim.join("00000000000000000000.log");
-    let far = victim.join("00000000009000000000.log");
-    fs::copy(&log, &far).unwrap();
-    bench.dies_of_its_batches("00000000009000000000.log");
-    fs::remove_file(&far).unwrap();
-
-    let of_metadata = bench.path("data1/meta.properties");
-    let text = fs::read_to_string(&of_metadata).unwrap();
-    fs::write(&of_metadata, with(&text, "version", "9")).unwrap();
-    bench.dies(
-        "meta_properties",
-        "Encountered I/O error in metadata log directory",
-    );
-    fs::write(&of_metadata, text).unwrap();
-
-    let metadata = bench.path("data1/__cluster_metadata-0");
-    let second = bench.path("data2/__cluster_metadata-0");
-    fs::create_dir(&second).unwrap();
-    for entry in fs::read_dir(&metadata).unwrap() {
-        let path = entry.unwrap().path();
-        fs::copy(&path, second.join(path.file_name().unwrap())).unwrap();
-    }
-    bench.dies("metadata_log", "Found unexpected metadata location");
-    fs::remove_dir_all(&second).unwrap();
-
-    bench.dies_of_a_held_lock();
-    bench.has_no_topic_id(&victim);
-    bench.serves_half();
-    bench.mend();
-    bench.goes_offline();
-    bench.comes_up();
-    bench.empties(&victim);
-    bench.has_too_few_open_files();
-}
 
 /// A copy of a crashed broker that is damaged, booted and mended again and again.
 pub(crate) struct Bench {
@@ -156,10 +37,6 @@ pub(crate) struct Bench {
 }
 
 impl Bench {
-    fn new(version: &str) -> Self {
-        Self::named(version, "preflight")
-    }
-
     /// Makes one in a folder of this name.
     pub(crate) fn named(version: &str, name: &str) -> Self {
         let source = Source::shared(version);
