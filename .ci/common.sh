@@ -1,0 +1,56 @@
+# Shared by .ci/run and .ci/full: the tools that they need, their environment, and the list of smoke tests.
+# shellcheck shell=bash
+
+# The real-Kafka tests of .ci/run. .ci/full runs all others.
+# shellcheck disable=SC2034
+smoke_tests=(
+  fidelity::damaged_logs_come_out_as_from_kafka_3_9_1
+  fidelity::damaged_logs_come_out_as_from_kafka_4_4_0
+  watch::a_boot_is_watched_to_its_end_4_4_0
+  live::acts::retention_is_shortened_and_put_back::kafka_4_4_0
+)
+
+# A skipped test fails, and snapshots are compared but never written.
+export CI=true INSTA_UPDATE=no CARGO_TERM_COLOR=${CARGO_TERM_COLOR:-never}
+# Everything is built once, and a failed assertion names its own line.
+export CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=0
+
+# Installs the Debian package $2 unless the command $1 exists.
+need() {
+  command -v "$1" >/dev/null && return
+  if command -v apt-get >/dev/null && apt-get update -q && DEBIAN_FRONTEND=noninteractive apt-get install -qy "$2"; then
+    return
+  fi
+  echo "ci: $1 is missing and could not be installed. On Debian it is in the package $2." >&2
+  exit 1
+}
+
+prepare_machine() {
+  if ! command -v cargo >/dev/null; then
+    echo "ci: cargo is missing. Install Rust from https://rustup.rs." >&2
+    exit 1
+  fi
+  if [ "$(id -u)" != 0 ]; then
+    echo "ci: some tests act for other users and fail without root. Run this script as root, or run cargo test." >&2
+  fi
+  [ -x "${JAVA_HOME:-/nowhere}/bin/javac" ] || need javac default-jdk-headless
+  need mvn maven
+  need unshare util-linux
+  need chattr e2fsprogs
+}
+
+step() {
+  local begin=$SECONDS
+  echo "ci: $*"
+  "$@"
+  echo "ci: $((SECONDS - begin)) s"
+}
+
+# Without --nocapture the tests would not print how much they compared.
+broker_tests() {
+  step cargo test --features real-kafka --test broker -- --nocapture "$@"
+}
+
+finish() {
+  echo "ci: all passed in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+}
