@@ -1,10 +1,11 @@
 //! The ports that a broker will bind, and the controllers that it will ask.
 
-use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs as _};
+use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::mpsc::{Receiver, sync_channel};
 use std::time::{Duration, Instant};
 
+use crate::client::network;
 use crate::observe::listening_here;
 use crate::plan::preflight::{ControllerFacts, PortFacts};
 use crate::settings::BrokerConfig;
@@ -22,6 +23,16 @@ pub enum Ports {
     Look,
     /// They are left alone: the broker has them, or nobody asked.
     Leave,
+}
+
+impl Ports {
+    /// A demo's broker never starts, so the ports of this host and its controllers say nothing about it.
+    fn unless_demo(self) -> Self {
+        match network::disabled() {
+            Some(_) => Self::Leave,
+            None => self,
+        }
+    }
 }
 
 /// Says whether `process.roles` names a role.
@@ -70,7 +81,7 @@ fn listeners_of(broker: &BrokerConfig) -> Vec<Listener<'_>> {
 
 /// Looks at each port that the broker will bind.
 pub(super) fn listeners(broker: &BrokerConfig, ports: Ports) -> Vec<PortFacts> {
-    let taken = match ports {
+    let taken = match ports.unless_demo() {
         Ports::Leave => return Vec::new(),
         Ports::Try => Vec::new(),
         Ports::Look => listening_here(Path::new("/proc")),
@@ -109,7 +120,7 @@ fn parse(address: &str) -> Option<(IpAddr, u16)> {
 
 /// Returns why an address cannot be bound; names are not resolved.
 fn refused(address: &str) -> Option<String> {
-    let error = TcpListener::bind(parse(address)?).err()?;
+    let error = network::try_bind(parse(address)?).err()?;
     Some(error.to_string())
 }
 
@@ -127,7 +138,7 @@ fn is_taken(address: &str, taken: &[(IpAddr, u16)]) -> Option<String> {
 /// Asks each controller that the configuration names, but this node itself, for a connection; all at once. A name that
 /// is not resolved in time counts as one that cannot be reached.
 pub(super) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<ControllerFacts> {
-    if ports != Ports::Try {
+    if ports.unless_demo() != Ports::Try {
         return Vec::new();
     }
     let of = |key: &str| {
@@ -186,18 +197,9 @@ pub(super) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<Controller
 fn ask(address: String) -> Receiver<Option<String>> {
     let (sender, receiver) = sync_channel(1);
     std::thread::spawn(move || {
-        let connect = || -> std::io::Result<()> {
-            let mut last = std::io::Error::other("the name has no address");
-            for at in address.to_socket_addrs()? {
-                match TcpStream::connect_timeout(&at, ANSWER) {
-                    Ok(_) => return Ok(()),
-                    Err(error) => last = error,
-                }
-            }
-            Err(last)
-        };
+        let connection = network::connect_blocking(address, || Ok(ANSWER));
         // Nobody may listen any more.
-        let _ = sender.send(connect().err().map(|error| error.to_string()));
+        let _ = sender.send(connection.err().map(|error| error.to_string()));
     });
     receiver
 }

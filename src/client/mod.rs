@@ -14,6 +14,7 @@ mod error;
 mod frame;
 mod jaas;
 mod message;
+pub(crate) mod network;
 mod node;
 mod sasl;
 mod scram;

@@ -14,6 +14,7 @@ use tokio_rustls::rustls::pki_types::ServerName;
 
 use super::address::Address;
 use super::error::ClientError;
+use super::network;
 
 /// The bytes' way.
 pub(super) enum Stream {
@@ -31,7 +32,7 @@ impl Stream {
             address: address.to_string(),
             source,
         };
-        let stream = TcpStream::connect((address.host.as_str(), address.port))
+        let stream = network::connect(&address.host, address.port)
             .await
             .map_err(failed)?;
         stream.set_nodelay(true).map_err(failed)?;

@@ -11,6 +11,7 @@ use super::Recording;
 use super::dashboard::{dashboard, has_terminal};
 use crate::app::text;
 use crate::cli::args::{ClusterAt, ClusterPlace, DemoArgs, GlobalArgs, MirrorSources, Scenario};
+use crate::cli::context::demo_folder;
 use crate::cli::{CliError, Context, Exit, Whose};
 use crate::demo::{
     DemoError, DemoTree, FullVolume, LargeSpec, boot_recording, cluster_recording, write_crashed,
@@ -30,6 +31,7 @@ const DEFAULT_SIZE: u64 = 8 << 30;
 
 /// Runs `demo`.
 pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit, CliError> {
+    demo_folder::disable_network();
     if args.scenario != Scenario::Large && args.size.is_some() {
         return Err(CliError::usage("--size without the scenario \"large\"")
             .hint("krescue demo large --size 8GiB"));
@@ -50,6 +52,7 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     let folder = tempfile::Builder::new()
         .prefix(&format!("{PREFIX}{}-", std::process::id()))
         .tempdir_in(&parent)
+        .and_then(|folder| demo_folder::mark(folder.path()).map(|()| folder))
         .map_err(|error| {
             CliError::failed(format!("cannot make a folder in {}", parent.display()))
                 .because(&error)

@@ -1,10 +1,11 @@
 //! One question by HTTP: bounded in time and in bytes, without TLS.
 
 use std::io::{self, Read as _, Write as _};
-use std::net::{TcpStream, ToSocketAddrs as _};
+use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use super::agent::MetricsAgent;
+use crate::client::network;
 
 /// The most bytes of an answer: ten thousand partitions with all their beans are less.
 const MOST_BYTES: u64 = 64 << 20;
@@ -28,14 +29,8 @@ pub(super) fn get(agent: &MetricsAgent, path: &str, patience: Duration) -> Resul
 }
 
 fn exchange(agent: &MetricsAgent, path: &str, end: Instant) -> io::Result<Vec<u8>> {
-    let mut error = io::Error::other("its host has no address");
-    for address in (agent.host.as_str(), agent.port).to_socket_addrs()? {
-        match TcpStream::connect_timeout(&address, left(end)?) {
-            Ok(stream) => return ask(stream, agent, path, end),
-            Err(refused) => error = refused,
-        }
-    }
-    Err(error)
+    let stream = network::connect_blocking((agent.host.as_str(), agent.port), || left(end))?;
+    ask(stream, agent, path, end)
 }
 
 fn ask(

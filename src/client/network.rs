@@ -1,0 +1,53 @@
+//! The only place that resolves host names and opens sockets, so that one switch keeps a process off the network.
+
+use std::io;
+use std::net::{IpAddr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs};
+use std::sync::OnceLock;
+use std::time::Duration;
+
+static DISABLED: OnceLock<String> = OnceLock::new();
+
+/// Disables the network for the rest of this process. Every later attempt fails with `reason`.
+pub(crate) fn disable(reason: &str) {
+    DISABLED.get_or_init(|| reason.to_owned());
+}
+
+/// Returns the reason why the network is disabled, or `None` if it can be used.
+pub(crate) fn disabled() -> Option<&'static str> {
+    DISABLED.get().map(String::as_str)
+}
+
+fn check_enabled() -> io::Result<()> {
+    match disabled() {
+        Some(reason) => Err(io::Error::new(io::ErrorKind::PermissionDenied, reason)),
+        None => Ok(()),
+    }
+}
+
+/// Connects to the first socket address of `address` that accepts. `timeout` returns the limit for the next attempt.
+pub(crate) fn connect_blocking(
+    address: impl ToSocketAddrs,
+    timeout: impl Fn() -> io::Result<Duration>,
+) -> io::Result<TcpStream> {
+    check_enabled()?;
+    let mut last_error = io::Error::other("the host name has no address");
+    for socket in address.to_socket_addrs()? {
+        match TcpStream::connect_timeout(&socket, timeout()?) {
+            Ok(stream) => return Ok(stream),
+            Err(error) => last_error = error,
+        }
+    }
+    Err(last_error)
+}
+
+/// Connects to `host` without blocking the thread.
+pub(super) async fn connect(host: &str, port: u16) -> io::Result<tokio::net::TcpStream> {
+    check_enabled()?;
+    tokio::net::TcpStream::connect((host, port)).await
+}
+
+/// Binds a port and releases it at once, to find out whether a broker could bind it.
+pub(crate) fn try_bind(address: (IpAddr, u16)) -> io::Result<()> {
+    check_enabled()?;
+    TcpListener::bind(SocketAddr::from(address)).map(drop)
+}
