@@ -183,7 +183,8 @@ pub fn trouble(world: &World) -> Option<(Urgency, String)> {
 /// Returns which log dir failed worst, since when and why.
 pub fn failed(world: &World) -> Option<(Urgency, String)> {
     let report = &world.volumes.as_ref()?.report;
-    let is_failed = |row: &&VolumeRow| row.state > DirState::Cordoned;
+    let is_failed =
+        |row: &&VolumeRow| row.state > DirState::Cordoned && row.state != DirState::Unknown;
     let worst = report.rows.iter().filter(is_failed);
     let worst = worst.max_by_key(|row| row.state)?;
     let failed = report.rows.iter().filter(is_failed).count();
@@ -272,6 +273,7 @@ pub fn summary(world: &World, most: usize) -> Vec<(Urgency, String)> {
             let urgency = match row.state {
                 _ if row.is_full() => Urgency::Danger,
                 DirState::Online | DirState::Cordoned => Urgency::Fine,
+                DirState::Unknown => Urgency::Work,
                 _ => Urgency::Danger,
             };
             let space = row.facts.space;

@@ -9,7 +9,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::app::facts::{LogDirFacts, Presence};
 use crate::app::state::KilledJob;
 use crate::app::{Event, Level, PlanRequest};
-use crate::cli::boot_facts::{Ports, boot_facts};
+use crate::cli::boot_facts::{Ports, boot_facts, boot_problems};
 use crate::cli::target::{self, Candidate};
 use crate::cli::{BesideBroker, Context, Look, broker_facts, listed_facts};
 use crate::engine::{
@@ -17,7 +17,6 @@ use crate::engine::{
 };
 use crate::log::Severity;
 use crate::observe::History;
-use crate::plan::preflight::check_boot;
 use crate::terms::Timestamp;
 
 use super::listing::add_problems;
@@ -127,7 +126,9 @@ pub(super) fn look_at(
             && look.presence == target::Presence::Down
         {
             let boot = boot_facts(&context, &look, Ports::Look);
-            add_problems(&mut listed, &check_boot(&boot));
+            let mut problems = boot_problems(&look, &boot);
+            look.mark_unknown(&mut problems);
+            add_problems(&mut listed, &problems);
             tell(News::Event(Event::Listed(listed)));
         }
         if let (Some(unit), target::Presence::Down) = (&look.candidate.unit, &look.presence) {

@@ -18,11 +18,13 @@
 mod kafka_version;
 mod offset;
 mod partition;
+mod permission;
 mod producer;
 mod timestamp;
 
 pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};
 pub use partition::{TopicPartition, Uuid};
+pub(crate) use permission::permission_denied;
 pub use producer::{ProducerEpoch, ProducerId};
 pub use timestamp::Timestamp;

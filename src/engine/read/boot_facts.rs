@@ -124,7 +124,12 @@ fn read_dir(
     };
     let listed = match storage.list(path) {
         Ok(listed) => listed,
-        Err(error) => return empty(path, has_logs, DirState::Unreadable(error.sentence())),
+        Err(error) => {
+            return LogDirFacts {
+                access: access(&stat),
+                ..empty(path, has_logs, DirState::Unreadable(error.sentence()))
+            };
+        }
     };
     let mut facts = empty(path, has_logs, DirState::Listed);
     facts.access = access(&stat);

@@ -138,7 +138,10 @@ pub(super) fn owner(facts: &BootFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     // What is not there, or no dir, belongs to nobody, and another rule speaks of it.
     let is_dir = |dir: &&LogDirFacts| !matches!(dir.state, DirState::Missing | DirState::NotADir);
-    for dir in facts.dirs.iter().filter(is_dir) {
+    // A dir that could not even be examined has no known owner or mode.
+    let is_known =
+        |dir: &&LogDirFacts| dir.state == DirState::Listed || dir.access != Access::default();
+    for dir in facts.dirs.iter().filter(is_dir).filter(is_known) {
         let beside = refused_beside(user, dir);
         if let Some(first) = beside.first() {
             let at_boot = offline(facts, &dir.path);

@@ -6,10 +6,12 @@
 mod facts;
 mod growth;
 mod report;
+mod state;
 
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, HeldBytes, LogUsage, SpaceFacts, VolumeFacts,
     Written,
 };
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
-pub use report::{DirState, VolumeReport, VolumeRow};
+pub use report::{VolumeReport, VolumeRow};
+pub use state::DirState;

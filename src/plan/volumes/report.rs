@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
-use super::{DirProblem, Growth, HeldBytes, UsedSample, VolumeFacts, Written, growth};
+use super::{DirProblem, DirState, Growth, HeldBytes, UsedSample, VolumeFacts, Written, growth};
 use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
-use crate::terms::Timestamp;
+use crate::terms::{Timestamp, permission_denied};
 
 /// Free bytes below which a boot of Kafka does not come through: its first index page faults.
 const BOOT_NEEDS: u64 = 16 << 10;
@@ -15,53 +15,6 @@ const BOOT_NEEDS: u64 = 16 << 10;
 const GROWABLE_SHARE: u64 = 16;
 /// Reserved bytes and holes that are worth a line.
 const WORTH_TELLING: u64 = 1 << 20;
-
-/// The state of a log dir, in one word.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DirState {
-    /// It can be used.
-    Online,
-    /// No new replica is placed on it.
-    Cordoned,
-    /// Its file system can only be read.
-    ReadOnly,
-    /// The kernel reports I/O errors.
-    Failing,
-    /// The broker has given it up.
-    Offline,
-    /// It cannot be looked at.
-    Missing,
-    /// Its volume is not mounted.
-    NotMounted,
-}
-
-impl DirState {
-    /// Returns the word.
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Online => "online",
-            Self::Cordoned => "cordoned",
-            Self::ReadOnly => "read-only",
-            Self::Failing => "failing",
-            Self::Offline => "offline",
-            Self::Missing => "missing",
-            Self::NotMounted => "not mounted",
-        }
-    }
-
-    fn of(problems: &[DirProblem]) -> Self {
-        let state = |problem: &DirProblem| match problem {
-            DirProblem::Missing { .. } => Self::Missing,
-            DirProblem::NotMounted { .. } => Self::NotMounted,
-            DirProblem::Offline { .. } => Self::Offline,
-            DirProblem::ReadOnly => Self::ReadOnly,
-            DirProblem::Failing { .. } => Self::Failing,
-            DirProblem::Cordoned => Self::Cordoned,
-        };
-        problems.iter().map(state).max().unwrap_or(Self::Online)
-    }
-}
 
 /// A log dir and its volume.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,6 +43,12 @@ impl VolumeRow {
     /// Returns the dir's Kafka bytes, allocated.
     pub fn kafka(&self) -> u64 {
         self.kinds.kafka().allocated
+    }
+
+    /// Returns whether a part of the log dir could not be read, so that its usage is unknown.
+    pub(crate) fn has_unreadable_parts(&self) -> bool {
+        let mut logs = self.facts.usage.logs.iter();
+        self.state == DirState::Unknown || logs.any(|log| log.error.is_some())
     }
 
     /// Returns what its leftovers take.
@@ -328,7 +287,7 @@ fn share(rows: &mut [VolumeRow]) {
         .iter()
         .map(|row| {
             let usage = &row.facts.usage;
-            let is_known = usage.is_whole && !usage.logs.iter().any(|log| log.error.is_some());
+            let is_known = usage.is_whole && !row.has_unreadable_parts();
             (
                 row.facts.volume.clone(),
                 row.facts.dir.clone(),
@@ -386,7 +345,11 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
                 sum.minutes = sum.minutes.saturating_add(log.written.minutes);
                 sum.day = sum.day.saturating_add(log.written.day);
             }
-            (row.facts.volume.clone(), row.facts.usage.is_whole, sum)
+            (
+                row.facts.volume.clone(),
+                row.facts.usage.is_whole && row.state != DirState::Unknown,
+                sum,
+            )
         })
         .collect();
     for row in rows {
@@ -454,6 +417,10 @@ fn place(rows: &mut [VolumeRow]) {
 fn problem(problem: &DirProblem) -> Finding {
     let dir = |severity, text: String| Finding::new(FindingCode::LogDir, severity, text);
     match problem {
+        DirProblem::Missing { cause } if permission_denied(cause).is_some() => {
+            Finding::new(FindingCode::Unreadable, Severity::Warning, cause.clone())
+                .next("Run krescue as root or as the broker's user.")
+        }
         DirProblem::Missing { cause } => dir(Severity::Fatal, cause.clone())
             .next("Mount or repair it, or take it out of log.dirs."),
         DirProblem::NotMounted { mount_point } => dir(

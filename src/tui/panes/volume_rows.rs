@@ -97,7 +97,7 @@ pub(super) fn dir_columns(state: &State, facts: &VolumesFacts, room: u16) -> Vec
 fn state_style(row: &VolumeRow, theme: &Theme) -> Style {
     match row.state {
         DirState::Online => theme.good,
-        DirState::Cordoned => theme.warn,
+        DirState::Cordoned | DirState::Unknown => theme.warn,
         _ => theme.danger,
     }
 }
@@ -114,6 +114,9 @@ pub(super) fn dir_cell(state: &State, row: &VolumeRow, of: Of, theme: &Theme) ->
     };
     let is_whole = facts.usage.is_whole;
     let counted = |bytes: u64| {
+        if row.has_unreadable_parts() {
+            return unknown();
+        }
         let more = if is_whole { "" } else { "…" };
         format!("{}{more}", text::bytes(bytes))
     };

@@ -1,0 +1,57 @@
+//! The state of a log dir.
+
+use serde::{Deserialize, Serialize};
+
+use super::DirProblem;
+use crate::terms::permission_denied;
+
+/// The state of a log dir, in one word.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DirState {
+    /// It can be used.
+    Online,
+    /// No new replica is placed on it.
+    Cordoned,
+    /// Its file system can only be read.
+    ReadOnly,
+    /// The kernel reports I/O errors.
+    Failing,
+    /// The broker has given it up.
+    Offline,
+    /// It cannot be looked at.
+    Missing,
+    /// Its volume is not mounted.
+    NotMounted,
+    /// krescue's user may not read the log dir.
+    Unknown,
+}
+
+impl DirState {
+    /// Returns the word.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Online => "online",
+            Self::Cordoned => "cordoned",
+            Self::ReadOnly => "read-only",
+            Self::Failing => "failing",
+            Self::Offline => "offline",
+            Self::Missing => "missing",
+            Self::NotMounted => "not mounted",
+            Self::Unknown => "unknown",
+        }
+    }
+
+    pub(super) fn of(problems: &[DirProblem]) -> Self {
+        let state = |problem: &DirProblem| match problem {
+            DirProblem::Missing { cause } if permission_denied(cause).is_some() => Self::Unknown,
+            DirProblem::Missing { .. } => Self::Missing,
+            DirProblem::NotMounted { .. } => Self::NotMounted,
+            DirProblem::Offline { .. } => Self::Offline,
+            DirProblem::ReadOnly => Self::ReadOnly,
+            DirProblem::Failing { .. } => Self::Failing,
+            DirProblem::Cordoned => Self::Cordoned,
+        };
+        problems.iter().map(state).max().unwrap_or(Self::Online)
+    }
+}
