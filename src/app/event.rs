@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::engine::{JobEvent, Progress};
+use crate::observe::cluster::HiddenTopics;
 use crate::observe::{BootReport, History};
 use crate::plan::volumes::FileUsage;
 use crate::plan::{LivePlan, RecoveryPlan};
@@ -182,6 +183,8 @@ pub enum Event {
         /// When.
         at: Timestamp,
     },
+    /// The set of topics that ACLs hide changed. It applies to the [`Event::Cluster`] events that follow.
+    HiddenTopics(HiddenTopics),
     /// A plan for the living cluster was made.
     LivePlanned {
         /// The plan.

@@ -3,7 +3,7 @@
 use super::metadata_words::features;
 use super::state::{ClusterFacts, ClusterSums, ReplicaForecast};
 use super::text::{UNKNOWN, age, bytes, count, duration, offset, plural, rate};
-use crate::observe::cluster::{Cause, InSyncIn, Quorum, ReplicaRow};
+use crate::observe::cluster::{Cause, HiddenTopics, InSyncIn, Quorum, ReplicaRow};
 use crate::plan::CutCause;
 use crate::terms::Timestamp;
 
@@ -253,30 +253,75 @@ fn whole(per_second: f64) -> u64 {
 
 /// Returns the title of the table: whose replicas, how old, what is wrong.
 pub fn title(facts: &ClusterFacts, scope: &str, now: Timestamp) -> String {
+    title_with_hidden(facts, &HiddenTopics::default(), scope, now)
+}
+
+/// Returns the title of the table for a cluster in which ACLs may hide topics.
+pub(crate) fn title_with_hidden(
+    facts: &ClusterFacts,
+    hidden: &HiddenTopics,
+    scope: &str,
+    now: Timestamp,
+) -> String {
     let brokers = plural(facts.brokers.len() as u64, "broker", "brokers");
     let mut parts = vec![
         scope.to_owned(),
         format!("{brokers}, {}", age(facts.at, now)),
     ];
-    parts.extend(state_parts(facts));
+    parts.extend(state_parts(facts, hidden));
     parts.push(format!("{} requests, {} ms", facts.requests, facts.took_ms));
     parts.join(" · ")
 }
 
 /// Returns a look at a cluster in a line: its brokers and what is wrong.
 pub fn state(facts: &ClusterFacts) -> String {
+    state_with_hidden(facts, &HiddenTopics::default())
+}
+
+/// Returns the state of a cluster in which ACLs may hide topics, in one line.
+pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> String {
     let brokers = plural(facts.brokers.len() as u64, "broker", "brokers");
-    let all = std::iter::once(brokers).chain(state_parts(facts));
+    let all = std::iter::once(brokers).chain(state_parts(facts, hidden));
     all.collect::<Vec<_>>().join(" · ")
 }
 
-fn state_parts(facts: &ClusterFacts) -> Vec<String> {
+/// Describes the topics that ACLs hide; `None` if there are none.
+pub(crate) fn hidden_text(hidden: &HiddenTopics) -> Option<String> {
+    let Some(first) = hidden.topics.first() else {
+        let text = "UNKNOWN: ACLs may hide topics from this client";
+        return hidden.may_be_more.then(|| text.to_owned());
+    };
+    let at_least = if hidden.may_be_more { "at least " } else { "" };
+    let others = match hidden.topics.len() - 1 {
+        0 => String::new(),
+        count => format!(
+            " and {}",
+            plural(count as u64, "other topic", "other topics")
+        ),
+    };
+    Some(format!(
+        "UNKNOWN: ACLs hide {at_least}{} ({}{others})",
+        plural(hidden.partitions, "partition", "partitions"),
+        first.escape_debug()
+    ))
+}
+
+fn state_parts(facts: &ClusterFacts, hidden: &HiddenTopics) -> Vec<String> {
     let failed = facts.brokers.iter().filter(|(_, why)| why.is_some());
     let silent = failed.count() as u64;
     let silent = (silent > 0).then(|| plural(silent, "does not answer", "do not answer"));
-    let state = state_words(&facts.sums());
+    let sums = facts.sums();
+    let hidden = hidden_text(hidden);
+    let has_problems =
+        sums.out_of_sync + sums.under_min_isr + sums.without_leader + sums.only_here > 0;
+    let state = (has_problems || hidden.is_none()).then(|| state_words(&sums));
     let cut = cut_sentence(facts.forecasts.values());
-    silent.into_iter().chain([state]).chain(cut).collect()
+    silent
+        .into_iter()
+        .chain(hidden)
+        .chain(state)
+        .chain(cut)
+        .collect()
 }
 
 /// Returns who controls, who of the voters is gone, and how many more may fail.

@@ -217,7 +217,11 @@ impl LiveRun<'_> {
             JsonReport::new(self.out).line(&Line::LivePlan(Box::new(line)))?;
             return Ok(());
         }
-        for text in live_words::plan_lines(hash, plan) {
+        let mut lines = live_words::plan_lines(hash, plan);
+        // The dashboard shows the cluster in the title of its dialog instead.
+        let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
+        lines.insert(2, format!("  cluster    {}", cluster.escape_debug()));
+        for text in lines {
             writeln!(self.out, "{text}")?;
         }
         if let Some(words) = live_words::what_if_words(plan) {

@@ -1,5 +1,6 @@
 //! Carries out a plan on a living cluster, told apart from who asked for it: checks, keeps, does, reads back, audits.
 
+use super::live::confirm_cluster;
 use super::live_facts::{check_interval, follow_move, own_value, replica_sizes, topic_values};
 use super::live_plan::{is_another, topic_id};
 use super::{CliError, Context, clock};
@@ -173,9 +174,8 @@ impl LiveApply<'_> {
     async fn same_as_before(&self) -> Result<(), CliError> {
         let client = self.client;
         let metadata = client.metadata(Some(&[])).await?;
-        if metadata.cluster_id != self.plan.cluster_id {
-            return Err(CliError::refused("the plan is for another cluster"));
-        }
+        let planned = self.plan.cluster_id.as_deref();
+        confirm_cluster(client, planned, metadata.cluster_id.as_deref())?;
         let changed = |what: &str| {
             Err(
                 CliError::refused(format!("{what} was changed since the plan was made"))

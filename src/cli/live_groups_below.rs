@@ -47,6 +47,7 @@ pub(super) async fn groups_below(
         leaderless
             .map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")),
     );
+    found.unasked.extend(client.groups_may_be_hidden().await);
     for broker in client.brokers() {
         let groups = match client.groups(broker).await {
             Ok(groups) => groups,

@@ -29,6 +29,10 @@ pub(super) async fn mirrors_below(
         .filter(|mirror| mirror.partitions.contains_key(topic))
         .collect();
     let mut unread = unread(&facts, topic);
+    if may_be_mirrored(topic) && client.topics_may_be_hidden().await? {
+        let text = "ACLs may hide MirrorMaker 2's topics: this client may not describe every topic";
+        unread.push(text.to_owned());
+    }
     let Some(cuts) = cuts else {
         unread.extend(mirrors.iter().map(|mirror| {
             let mirror = &mirror.mirror;

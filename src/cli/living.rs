@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use super::live::{Live, client_of, runtime};
 use super::target::Identity;
 use super::{CliError, Context, clock};
-use crate::client::{Address, Client, ClientError, ClusterMetadata, Special};
+use crate::client::{Address, Client, ClientError, ClusterMetadata, Special, network};
 use crate::cluster::MetadataImage;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{EvidenceSource, ReplicaEvidence};
@@ -49,10 +49,13 @@ impl LivingCluster {
         let is_named = context.bootstrap.is_some();
         let peers = match (is_named, by.is_down, by.image, by.node_id) {
             (true, ..) => Vec::new(),
-            (false, true, Some(image), Some(node_id)) => peers(context, image, node_id),
+            // An address in the metadata may belong to another cluster by now. Only an id can show that.
+            (false, true, Some(image), Some(node_id)) if by.identity.cluster_id.is_some() => {
+                peers(context, image, node_id)
+            }
             _ => return Ok(None),
         };
-        if !is_named && peers.is_empty() {
+        if !is_named && (peers.is_empty() || network::disabled().is_some()) {
             return Ok(None);
         }
         let told = |severity, text: String| {
@@ -113,8 +116,12 @@ impl LivingCluster {
                 );
                 Err(told(Severity::Warning, text))
             }
-            // An address of the metadata may long be somebody else's.
-            (_, None) | (None, _) if !is_named => Ok(None),
+            (None, Some(theirs)) => {
+                let text = format!(
+                    "the answer of cluster {theirs} is not used: the cluster id of these log dirs is unknown"
+                );
+                Err(told(Severity::Warning, text))
+            }
             _ => Ok(Some(living)),
         }
     }

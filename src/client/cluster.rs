@@ -48,8 +48,10 @@ pub enum Whom {
 pub struct Client {
     config: ClientConfig,
     tls: Option<Arc<rustls::ClientConfig>>,
-    /// The only cluster whose brokers are spoken to; `None` for any.
-    cluster_id: Option<String>,
+    /// The clusters whose brokers the client talks to. An empty list accepts any cluster.
+    cluster_ids: Vec<String>,
+    /// Why the cluster cannot be confirmed as the intended one. Such a client must not be used for a change.
+    unconfirmed: Option<String>,
     known: Mutex<Known>,
     nodes: Mutex<BTreeMap<Key, Arc<AsyncMutex<Node>>>>,
     requests: AtomicU64,
@@ -85,7 +87,8 @@ impl Client {
         Ok(Self {
             config,
             tls,
-            cluster_id: None,
+            cluster_ids: Vec::new(),
+            unconfirmed: None,
             known: Mutex::default(),
             nodes: Mutex::default(),
             requests: AtomicU64::new(0),
@@ -94,9 +97,24 @@ impl Client {
 
     /// Returns a client that passes over brokers of any other cluster: an old address may be somebody else's by now.
     #[must_use]
-    pub fn only_of(mut self, cluster_id: String) -> Self {
-        self.cluster_id = Some(cluster_id);
-        self
+    pub fn only_of(self, cluster_id: String) -> Self {
+        self.restricted(vec![cluster_id], None)
+    }
+
+    /// Returns a client that refuses brokers of clusters other than `cluster_ids`, if there are any. `unconfirmed` gives
+    /// the reason why the id of the intended cluster is not known.
+    #[must_use]
+    pub(crate) fn restricted(self, cluster_ids: Vec<String>, unconfirmed: Option<String>) -> Self {
+        Self {
+            cluster_ids,
+            unconfirmed,
+            ..self
+        }
+    }
+
+    /// Returns why the cluster cannot be confirmed as the intended one, if that is the case.
+    pub(crate) fn unconfirmed(&self) -> Option<&str> {
+        self.unconfirmed.as_deref()
     }
 
     /// Returns the configuration.
@@ -254,7 +272,8 @@ impl Client {
                 Err(error) => tried.push(error),
             }
         }
-        if tried.len() == 1 {
+        let is_other_cluster = |error: &_| matches!(error, ClientError::OtherCluster { .. });
+        if tried.len() == 1 || !tried.is_empty() && tried.iter().all(is_other_cluster) {
             return Err(tried.remove(0));
         }
         let mut told: Vec<_> = tried.iter().map(ClientError::in_one_line).collect();
@@ -286,19 +305,19 @@ impl Client {
     /// Connects to a broker of the cluster that is meant.
     async fn open(&self, address: &Address) -> Result<Connection, ClientError> {
         let mut connection = Connection::open(address, &self.config, self.tls.as_ref()).await?;
-        let Some(ours) = &self.cluster_id else {
+        if self.cluster_ids.is_empty() {
             return Ok(connection);
-        };
+        }
         let no_topics = |_| MetadataRequest::default().with_topics(Some(Vec::new()));
         let (response, _) = connection.ask(no_topics).await?;
         let theirs = response.cluster_id.as_deref().unwrap_or("without an id");
-        if theirs == ours {
+        if self.cluster_ids.iter().any(|ours| ours == theirs) {
             return Ok(connection);
         }
         Err(ClientError::OtherCluster {
             address: address.to_string(),
             theirs: theirs.to_owned(),
-            ours: ours.clone(),
+            ours: self.cluster_ids.join(" or "),
         })
     }
 

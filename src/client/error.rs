@@ -146,7 +146,10 @@ impl KafkaError {
     pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
     /// `LEADER_NOT_AVAILABLE`.
     pub const LEADER_NOT_AVAILABLE: Self = Self(5);
-
+    /// `TOPIC_AUTHORIZATION_FAILED`.
+    pub(crate) const TOPIC_AUTHORIZATION_FAILED: Self = Self(29);
+    /// `CLUSTER_AUTHORIZATION_FAILED`.
+    pub(crate) const CLUSTER_AUTHORIZATION_FAILED: Self = Self(31);
     /// `SECURITY_DISABLED`: there is no authorizer.
     pub const SECURITY_DISABLED: Self = Self(54);
     /// `GROUP_ID_NOT_FOUND`.

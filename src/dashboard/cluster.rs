@@ -10,9 +10,12 @@ use tokio::sync::watch;
 use crate::app::Event;
 use crate::app::state::ClusterFacts;
 use crate::cli::target::Candidate;
-use crate::cli::{CliError, Context, LiveClient, forecast_truncations, live_client, runtime};
+use crate::cli::{
+    CliError, Context, HostBroker, LiveClient, forecast_truncations, live_client, runtime,
+};
 use crate::observe::cluster::{
-    BrokerVolume, CATCH_UP_PAUSE, Configs, ReplicaMeter, ReplicaRow, look_at_cluster, read_configs,
+    BrokerVolume, CATCH_UP_PAUSE, Configs, HiddenTopics, ReplicaMeter, ReplicaRow, look_at_cluster,
+    read_configs,
 };
 
 use super::look::{News, now};
@@ -80,14 +83,22 @@ fn ask(mut asker: Asker, news: &UnboundedSender<News>, mut wishes: watch::Receiv
         }
     };
     runtime.block_on(async {
+        let mut reported = HiddenTopics::default();
         // The screen has gone once either end of a channel has.
         while wishes.wait_for(|wish| wish.looks).await.is_ok() {
             wishes.mark_unchanged();
             let (pause, told) = match asker.look().await {
-                Ok(facts) => (
-                    pause_after(&facts.rows),
-                    News::Event(Event::Cluster(Box::new(facts))),
-                ),
+                Ok((facts, hidden)) => {
+                    // This goes first, so that no frame shows the visible replicas as all in sync.
+                    if hidden != reported {
+                        reported = hidden.clone();
+                        let _ = news.send(News::Event(Event::HiddenTopics(hidden)));
+                    }
+                    (
+                        pause_after(&facts.rows),
+                        News::Event(Event::Cluster(Box::new(facts))),
+                    )
+                }
                 Err(cause) => (PAUSE, lost(cause)),
             };
             if news.send(told).is_err() {
@@ -120,7 +131,7 @@ struct Asker {
 }
 
 impl Asker {
-    async fn look(&mut self) -> Result<ClusterFacts, String> {
+    async fn look(&mut self) -> Result<(ClusterFacts, HiddenTopics), String> {
         if self.live.is_none() {
             let none = || CliError::usage("no broker is open");
             let candidate = self.candidate.clone().ok_or_else(none);
@@ -150,6 +161,9 @@ impl Asker {
             Some(host) => forecast_truncations(&live.client, &sample, host).await,
             None => BTreeMap::new(),
         };
+        let hidden =
+            HostBroker::hidden_topics(live.host.as_ref(), &live.client, &sample, None).await;
+        let hidden = hidden.map_err(|error| error.in_one_line())?;
         // Not known to ZooKeeper's brokers, or not to us.
         let asked = tokio::time::timeout(QUORUM_PATIENCE, live.client.quorum()).await;
         let quorum = asked.ok().and_then(Result::ok);
@@ -165,7 +179,7 @@ impl Asker {
         let log_dirs = brokers
             .clone()
             .filter_map(|(id, broker)| Some((*id, broker.log_dirs.as_deref()?)));
-        Ok(ClusterFacts {
+        let facts = ClusterFacts {
             at: sample.at,
             took_ms: sample.took_ms,
             requests: sample.requests,
@@ -179,6 +193,7 @@ impl Asker {
             quorum,
             features,
             volumes: BrokerVolume::worst_first(log_dirs),
-        })
+        };
+        Ok((facts, hidden))
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{SettingsError, read_properties};
+use super::{BrokerConfig, SettingsError, read_properties};
 use crate::format::properties::Properties;
 
 /// A listener of a broker for its clients.
@@ -34,12 +34,20 @@ pub fn read_client_properties(path: &Path) -> Result<Properties, SettingsError> 
 ///
 /// As for [`read_client_properties`].
 pub fn broker_listeners(path: &Path) -> Result<Vec<BrokerListener>, SettingsError> {
-    Ok(listeners(&read_client_properties(path)?))
+    let file = read_client_properties(path)?;
+    Ok(listeners(|key| file.get(key)))
 }
 
-fn listeners(properties: &Properties) -> Vec<BrokerListener> {
+impl BrokerListener {
+    /// Returns the client listeners that are in effect: `--override` on the broker's command line wins over its file.
+    pub(crate) fn all_of(broker: &BrokerConfig) -> Vec<Self> {
+        listeners(|key| broker.properties.get(key).map(String::as_str))
+    }
+}
+
+fn listeners<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> Vec<BrokerListener> {
     let list = |key: &str| {
-        let text = properties.get(key).unwrap_or_default();
+        let text = value_of(key).unwrap_or_default();
         let entries = text.split(',').map(str::trim);
         entries
             .filter(|entry| !entry.is_empty())
@@ -105,7 +113,7 @@ mod tests {
 
     fn of(text: &str) -> Vec<(String, String, Vec<String>)> {
         let properties = Properties::parse(text.as_bytes()).unwrap();
-        let all = listeners(&properties).into_iter();
+        let all = listeners(|key| properties.get(key)).into_iter();
         all.map(|listener| (listener.name, listener.protocol, listener.addresses))
             .collect()
     }

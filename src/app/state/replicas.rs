@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::observe::cluster::{BrokerVolume, InSyncIn, Quorum, ReplicaRow};
+use crate::observe::cluster::{BrokerVolume, HiddenTopics, InSyncIn, Quorum, ReplicaRow};
 use crate::plan::TruncationForecast;
 use crate::terms::{Timestamp, TopicPartition};
 
@@ -17,6 +17,8 @@ pub struct ClusterView {
     pub facts: Option<ClusterFacts>,
     /// Since when and why there is no answer, if there is none now.
     pub lost: Option<(Timestamp, String)>,
+    /// The topics that are missing from `facts` because ACLs hide them.
+    pub hidden: HiddenTopics,
 }
 
 /// What one look found.

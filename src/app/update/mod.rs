@@ -89,6 +89,7 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
             state.world.cluster.lost = None;
             state.view.replicas.touch();
         }
+        Event::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
         Event::ClusterLost { cause, at } => {
             // Since when it is lost, and why it is now.
             let since = state

@@ -256,6 +256,10 @@ pub(crate) struct ReplicasSummaryLine {
     pub(crate) only_one_in_sync: u64,
     /// What this host's replicas cut when they meet their leaders; `null` while its broker serves.
     pub(crate) will_cut_records: Option<u64>,
+    /// The topics on disk that ACLs hide from this client. The other counts leave them out.
+    pub(crate) hidden_topics: Vec<String>,
+    /// The number of their partitions; `null` if more topics may be hidden.
+    pub(crate) hidden_partitions: Option<u64>,
     pub(crate) exit: u8,
     pub(crate) cause: Option<String>,
 }

@@ -12,6 +12,7 @@ use crate::client::error::{ClientError, KafkaError};
 use crate::terms::{ProducerId, Timestamp, TopicPartition};
 
 const TOPIC: i8 = 2;
+const CLUSTER: i8 = 4;
 const ANY: i8 = 1;
 const PREFIXED: i8 = 4;
 const ALLOW: i8 = 3;
@@ -92,6 +93,30 @@ impl Client {
             }));
         }
         Ok(Some(rules))
+    }
+
+    /// Returns why the brokers' lists of consumer groups may be incomplete, or `None` if they are complete.
+    ///
+    /// `ListGroups` silently leaves out groups unless the client has Describe on the cluster. `DescribeAcls` needs the same
+    /// permission and reports a refusal.
+    pub(crate) async fn groups_may_be_hidden(&self) -> Option<String> {
+        let build = |_| {
+            DescribeAclsRequest::default()
+                .with_resource_type_filter(CLUSTER)
+                .with_pattern_type_filter(ANY)
+                .with_operation(ANY)
+                .with_permission_type(ANY)
+        };
+        let answer = self.ask(Whom::Any, build).await;
+        let cause = match answer.map(|(response, _)| KafkaError::of(response.error_code)) {
+            Ok(None | Some(KafkaError::SECURITY_DISABLED)) => return None,
+            Ok(Some(KafkaError::CLUSTER_AUTHORIZATION_FAILED)) => {
+                "this client has no Describe permission on the cluster".to_owned()
+            }
+            Ok(Some(error)) => format!("the permission check failed with {error}"),
+            Err(error) => format!("the permission check failed: {}", error.in_one_line()),
+        };
+        Some(format!("ACLs may hide consumer groups: {cause}"))
     }
 
     /// Returns the producers with an id that wrote to `partitions`, as their leader `id` remembers them; partitions that it

@@ -1,6 +1,6 @@
 //! Topics, leaders and in-sync replicas; the eligible leader replicas where the brokers know them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use kafka_protocol::messages::describe_topic_partitions_request::{Cursor, TopicRequest};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
@@ -16,6 +16,8 @@ use crate::terms::{LeaderEpoch, TopicPartition, Uuid};
 
 /// Partitions that one answer describes at most; brokers cut it to their own limit.
 const PAGE: i32 = 2000;
+/// A topic name that no cluster has. Brokers answer "unknown topic" only to a client that may describe any topic.
+const PROBE_TOPIC: &str = "krescue.describe-permission-probe";
 
 /// What the brokers say of the cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -83,6 +85,25 @@ impl Client {
         let metadata = convert(response);
         self.learn(&metadata.brokers, metadata.controller);
         Ok(metadata)
+    }
+
+    /// Returns whether ACLs may keep topics out of the answer to a request for all topics.
+    pub(crate) async fn topics_may_be_hidden(&self) -> Result<bool, ClientError> {
+        let denied = self.denied_topics(&[PROBE_TOPIC.to_owned()]).await?;
+        Ok(!denied.is_empty())
+    }
+
+    /// Returns those of `topics` that this client may not describe, whether or not they exist.
+    pub(crate) async fn denied_topics(
+        &self,
+        topics: &[String],
+    ) -> Result<BTreeSet<String>, ClientError> {
+        if topics.is_empty() {
+            return Ok(BTreeSet::new());
+        }
+        let refused = self.metadata(Some(topics)).await?.refused.into_iter();
+        let denied = refused.filter(|(_, error)| *error == KafkaError::TOPIC_AUTHORIZATION_FAILED);
+        Ok(denied.map(|(topic, _)| topic).collect())
     }
 
     /// Asks for brokers and controller alone.

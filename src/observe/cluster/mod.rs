@@ -1,6 +1,7 @@
 //! The living cluster: what its brokers say of leaders, replicas and log dirs, look by look.
 
 mod configs;
+mod hidden;
 mod lag_time;
 mod meter;
 mod pace;
@@ -11,6 +12,8 @@ mod volumes;
 
 pub use crate::client::{Quorum, QuorumReplica};
 pub use configs::read_configs;
+pub use hidden::HiddenTopics;
+pub(crate) use hidden::{LocalPartitions, find_hidden_topics};
 pub use meter::{MoveMeter, ReplicaMeter};
 pub use pace::CATCH_UP_PAUSE;
 pub use poll::{LOOK_LIMIT, look_at_cluster};

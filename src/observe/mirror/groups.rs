@@ -18,6 +18,10 @@ pub(super) async fn read_groups(
 ) -> Result<(), ClientError> {
     let mut groups = BTreeMap::new();
     let mut whole = true;
+    if let Some(reason) = client.groups_may_be_hidden().await {
+        whole = false;
+        found(facts, "groups", reason);
+    }
     for broker in client.brokers() {
         let listed = match client.groups(broker).await {
             Ok(listed) => listed,

@@ -53,6 +53,10 @@ pub async fn read_live_facts(
         metadata: Some(metadata(&described, request.now)),
         ..ClusterFacts::default()
     };
+    if client.topics_may_be_hidden().await? {
+        let text = "ACLs may hide topics: this client may not describe every topic";
+        found(&mut facts, "topics", text);
+    }
     read_configs(client, &mut facts).await?;
     read_ends(client, &described, &mut facts).await?;
     read_contents(client, &described, request.thinning, &mut facts).await?;

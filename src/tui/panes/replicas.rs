@@ -238,8 +238,17 @@ fn draw_title(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
             )
         }
         (Some(facts), None) => (
-            replica_words::title(facts, scope_word(view.scope), state.now),
-            theme.title,
+            replica_words::title_with_hidden(
+                facts,
+                &cluster.hidden,
+                scope_word(view.scope),
+                state.now,
+            ),
+            if cluster.hidden.is_empty() {
+                theme.title
+            } else {
+                theme.warn
+            },
         ),
         (None, None) => ("replicas of the living cluster".to_owned(), theme.title),
     };
@@ -275,6 +284,9 @@ fn empty(state: &State, facts: &ClusterFacts) -> &'static str {
     let view = &state.view.replicas;
     match view.scope {
         _ if view.filter.is_active() => "The filter hides all replicas: Esc drops it.",
+        _ if !state.shown().cluster.hidden.is_empty() => {
+            "Use a principal with Describe on all topics: --command-config FILE."
+        }
         ReplicaScope::Cluster => "The cluster has no topic.",
         _ if facts.node_id.is_none() => {
             "No broker of this host is known: v shows the whole cluster."

@@ -2,4 +2,4 @@
 
 mod acts;
 mod replicas;
-mod scripted;
+pub(crate) mod scripted;

@@ -12,18 +12,22 @@ use crate::support::program::{Ran, run};
 
 const LIST_OFFSETS: i16 = 2;
 const METADATA: i16 = 3;
+const LIST_GROUPS: i16 = 16;
 const API_VERSIONS: i16 = 18;
 const DELETE_RECORDS: i16 = 21;
 const EPOCH_END: i16 = 23;
+const ACLS: i16 = 29;
 const CONFIGS: i16 = 32;
 const MOVE: i16 = 34;
 const LOG_DIRS: i16 = 35;
 const ALTER_CONFIGS: i16 = 44;
 const PARTITIONS: i16 = 75;
 /// The one version that is spoken of each API; all are flexible ones.
-const SPOKEN: [(i16, i16); 9] = [
+const SPOKEN: [(i16, i16); 11] = [
     (LIST_OFFSETS, 6),
     (METADATA, 10),
+    (LIST_GROUPS, 4),
+    (ACLS, 2),
     (DELETE_RECORDS, 2),
     (EPOCH_END, 4),
     (CONFIGS, 4),
@@ -33,8 +37,12 @@ const SPOKEN: [(i16, i16); 9] = [
     (PARTITIONS, 0),
 ];
 
-pub(super) const NOT_LEADER: i16 = 6;
-pub(super) const TIMED_OUT: i16 = 7;
+const UNKNOWN_TOPIC: i16 = 3;
+const TOPIC_DENIED: i16 = 29;
+const CLUSTER_DENIED: i16 = 31;
+const SECURITY_DISABLED: i16 = 54;
+pub(crate) const NOT_LEADER: i16 = 6;
+pub(crate) const TIMED_OUT: i16 = 7;
 
 /// Returns the fields of a structure without tagged ones.
 macro_rules! fields {
@@ -42,22 +50,29 @@ macro_rules! fields {
 }
 
 /// What the brokers say and do.
-pub(super) struct Script {
-    pub(super) cluster_id: &'static str,
-    pub(super) topic_id: &'static str,
-    pub(super) isr: Vec<i32>,
+pub(crate) struct Script {
+    /// An empty id is sent as null.
+    pub(crate) cluster_id: &'static str,
+    pub(crate) topic_id: &'static str,
+    pub(crate) isr: Vec<i32>,
     /// Where the logs of brokers 2 and 3 end.
-    pub(super) ends: [i64; 2],
+    pub(crate) ends: [i64; 2],
     /// The broker that accepts connections and answers nothing.
-    pub(super) frozen: Option<i32>,
+    pub(crate) frozen: Option<i32>,
     /// The requests that it got.
-    pub(super) unanswered: u32,
+    pub(crate) unanswered: u32,
     /// Returns the error code for each request that changes something.
-    pub(super) on_change: Box<dyn FnMut() -> i16 + Send>,
+    pub(crate) on_change: Box<dyn FnMut() -> i16 + Send>,
     /// The brokers that were asked to change something, in order.
-    pub(super) changes: Vec<i32>,
+    pub(crate) changes: Vec<i32>,
     /// What a move to `/d2` has left, look by look; it has arrived after the last.
-    pub(super) moving: Vec<i64>,
+    pub(crate) moving: Vec<i64>,
+    /// Whether ACLs let the client describe topics.
+    pub(crate) may_describe_topics: bool,
+    /// Whether ACLs let the client describe the cluster.
+    pub(crate) may_describe_cluster: bool,
+    /// The number of requests other than those for API versions and for the cluster id.
+    pub(crate) reads: u32,
     leader: i32,
     log_start: i64,
     retention: Option<&'static str>,
@@ -65,13 +80,13 @@ pub(super) struct Script {
 }
 
 /// The brokers, and the host of the one that is down.
-pub(super) struct Scripted {
-    pub(super) tree: Tree,
+pub(crate) struct Scripted {
+    pub(crate) tree: Tree,
     script: Arc<Mutex<Script>>,
 }
 
 impl Scripted {
-    pub(super) fn start() -> Self {
+    pub(crate) fn start() -> Self {
         let port = |listener: &TcpListener| listener.local_addr().unwrap().port();
         let mut listeners = [(); 2].map(|()| TcpListener::bind("127.0.0.1:0").unwrap());
         // Broker 2 comes first in a list that is sorted by address, too.
@@ -87,6 +102,9 @@ impl Scripted {
             on_change: Box::new(|| 0),
             changes: Vec::new(),
             moving: Vec::new(),
+            may_describe_topics: true,
+            may_describe_cluster: true,
+            reads: 0,
             leader: 3,
             log_start: 0,
             retention: None,
@@ -107,12 +125,17 @@ impl Scripted {
         }
     }
 
-    pub(super) fn script(&self) -> MutexGuard<'_, Script> {
+    pub(crate) fn script(&self) -> MutexGuard<'_, Script> {
         self.script.lock().unwrap()
     }
 
+    /// Returns the address of broker 2.
+    pub(crate) fn address(&self) -> String {
+        format!("127.0.0.1:{}", self.script().ports[0])
+    }
+
     /// Runs a line on the host; no cluster is named.
-    pub(super) fn run(&self, line: &str) -> Ran {
+    pub(crate) fn run(&self, line: &str) -> Ran {
         let line = format!("--config server.properties --kafka-version 4.4.0 {line}");
         run(&self.tree.path("."), &line.split(' ').collect::<Vec<_>>())
     }
@@ -200,8 +223,17 @@ impl Script {
         // What matters of a request stands at its end, before the empty lists of tagged fields.
         let tail = |len: usize| &request[request.len() - len..];
         let topic_settings = |code| [short(code), vec![0, 2], text("t")].concat();
+        let named = (key == METADATA).then(|| named_topics(request)).flatten();
+        self.reads += u32::from(named.as_ref().is_none_or(|names| !names.is_empty()));
         match key {
-            METADATA => self.metadata(request.windows(4).any(|name| name == b"typo")),
+            METADATA => self.metadata(named),
+            LIST_GROUPS => [short(0), list([])].concat(),
+            ACLS if self.may_describe_cluster => {
+                [short(SECURITY_DISABLED), vec![0], list([])].concat()
+            }
+            ACLS => [short(CLUSTER_DENIED), vec![0], list([])].concat(),
+            LOG_DIRS if !self.may_describe_cluster => list([]),
+            PARTITIONS if !self.may_describe_topics => [list([]), vec![0xff]].concat(),
             PARTITIONS => {
                 let partition = fields![self.partition(), list([int(1)]), list([]), list([])];
                 [list([self.topic(partition)]), vec![0xff]].concat()
@@ -246,22 +278,25 @@ impl Script {
         (self.on_change)()
     }
 
-    fn metadata(&self, with_typo: bool) -> Vec<u8> {
+    fn metadata(&self, named: Option<Vec<String>>) -> Vec<u8> {
         let broker = |(id, port)| fields![int(id), text("127.0.0.1"), int(i32::from(port)), [0]];
-        let topic = if with_typo {
-            fields![short(3), text("typo"), [0; 17], list([]), int(0)]
-        } else {
-            self.topic(fields![self.partition(), list([int(1)])])
+        let visible = Vec::from_iter(self.may_describe_topics.then(|| "t".to_owned()));
+        let topics = named.unwrap_or(visible).into_iter().map(|name| {
+            let error = |code| fields![short(code), text(&name), [0; 17], list([]), int(0)];
+            if !self.may_describe_topics {
+                error(TOPIC_DENIED)
+            } else if name == "t" {
+                self.topic(fields![self.partition(), list([int(1)])])
+            } else {
+                error(UNKNOWN_TOPIC)
+            }
+        });
+        let cluster_id = match self.cluster_id {
+            "" => vec![0],
+            id => text(id),
         };
         let brokers = list((2..).zip(self.ports).map(broker));
-        [
-            brokers,
-            text(self.cluster_id),
-            int(3),
-            list([topic]),
-            int(0),
-        ]
-        .concat()
+        [brokers, cluster_id, int(3), list(topics), int(0)].concat()
     }
 
     fn topic(&self, partition: Vec<u8>) -> Vec<u8> {
@@ -290,6 +325,21 @@ impl Script {
             fields![short(0), text("/d2"), second],
         ])
     }
+}
+
+/// Returns the topics that a metadata request names, or `None` if it asks for all.
+fn named_topics(request: &[u8]) -> Option<Vec<String>> {
+    let client_id_len = usize::from(u16::from_be_bytes([request[8], request[9]]));
+    let body = &request[10 + client_id_len + 1..];
+    let count = body[0].checked_sub(1)?;
+    let mut rest = &body[1..];
+    let names = (0..count).map(|_| {
+        // Each entry is a topic id, a name and an empty list of tagged fields.
+        let (name, after) = rest[17..].split_at(usize::from(rest[16]) - 1);
+        rest = &after[1..];
+        String::from_utf8(name.to_vec()).unwrap()
+    });
+    Some(names.collect())
 }
 
 /// Returns a list of topics with one partition of `t`.

@@ -15,6 +15,15 @@ impl FakeBroker {
 
     /// Starts one whose log goes to `out`.
     pub(crate) fn writing(config: &Path, out: impl Into<Stdio>) -> Self {
+        Self::spawn(config, &[], out.into())
+    }
+
+    /// Starts one with `--override SETTING` on its command line.
+    pub(crate) fn with_override(config: &Path, setting: &str) -> Self {
+        Self::spawn(config, &["--override", setting], Stdio::null())
+    }
+
+    fn spawn(config: &Path, arguments: &[&str], out: Stdio) -> Self {
         let child = Command::new("sh")
             .arg0("java")
             .args([
@@ -25,6 +34,7 @@ impl FakeBroker {
                 "kafka.Kafka",
             ])
             .arg(config)
+            .args(arguments)
             .stdin(Stdio::piped())
             .stdout(out)
             .spawn()

@@ -69,6 +69,14 @@ pub(super) fn connect(
     (alias, address): (&str, &str),
     mm2: Option<&Properties>,
 ) -> Result<Live, CliError> {
+    Live::of(client_for(context, (alias, address), mm2)?, "--cluster")
+}
+
+fn client_for(
+    context: &Context,
+    (alias, address): (&str, &str),
+    mm2: Option<&Properties>,
+) -> Result<Client, CliError> {
     let list = Address::parse_list(address)
         .map_err(|cause| CliError::usage(format!("--cluster {alias}={address}: {cause}")))?;
     let (properties, file) = match (&context.command_config, mm2) {
@@ -91,9 +99,7 @@ pub(super) fn connect(
         .hint("Name a file with the values themselves: --command-config FILE."));
     }
     let client: Result<Client, ClientError> = client_of(list, properties.as_ref());
-    let client =
-        client.map_err(|error| CliError::usage(format!("{file}: {}", error.in_one_line())))?;
-    Live::of(client, "--cluster")
+    client.map_err(|error| CliError::usage(format!("{file}: {}", error.in_one_line())))
 }
 
 /// Says whether a client's value stands elsewhere: `${PROVIDER:KEY}`.
@@ -110,10 +116,11 @@ fn is_indirect(entry: &Property) -> bool {
 ///
 /// # Errors
 ///
-/// An address or a setting that cannot be used.
+/// An address or a setting that cannot be used, or brokers of another cluster than `cluster_id`.
 pub(super) fn read(
     context: &Context,
     (place, address): (&ClusterPlace, &str),
+    cluster_id: Option<String>,
     mm2: Option<&Properties>,
     thinning: Thinning,
     (facts, patience): (&mut Facts, &mut Patience),
@@ -125,7 +132,9 @@ pub(super) fn read(
             return Ok(None);
         }
     };
-    let live = connect(context, (&place.alias, address), mm2)?;
+    let client = client_for(context, (&place.alias, address), mm2)?;
+    let client = client.restricted(Vec::from_iter(cluster_id), None);
+    let live = Live::of(client, "--cluster")?;
     let request = LiveRequest {
         address,
         now: context.now,
@@ -140,6 +149,9 @@ pub(super) fn read(
             facts.merge_cluster(&place.alias, cluster);
             Ok(Some(live))
         }
+        Ok(Err(ClientError::OtherCluster { theirs, ours, .. })) => {
+            Err(two_clusters(&place.alias, &ours, &theirs))
+        }
         failed => {
             let cause = match failed {
                 Ok(Err(error)) => error.in_one_line(),
@@ -149,6 +161,16 @@ pub(super) fn read(
             Ok(None)
         }
     }
+}
+
+/// Returns the refusal of an alias whose sources belong to different clusters.
+pub(super) fn two_clusters(alias: &str, first: &str, second: &str) -> CliError {
+    CliError::refused(format!(
+        "the sources of alias {alias} belong to different clusters: {first} and {second}"
+    ))
+    .hint(format!(
+        "Check each --cluster {alias}=... and each --facts file. All sources of one alias must have the same cluster id."
+    ))
 }
 
 /// Asks what only the flows make worth asking; a cluster that has died meanwhile leaves it unanswered.

@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::live;
 use crate::app::state::MirrorWorld;
 use crate::cli::args::{ClusterAt, ClusterPlace, MirrorSources};
+use crate::cli::context::demo_folder;
+use crate::cli::live::ExpectedCluster;
 use crate::cli::{CliError, Context};
 use crate::disk::RealStorage;
 use crate::engine::{FactsRequest, read_cluster_facts, read_copies, read_uncopied};
@@ -93,6 +95,8 @@ pub(super) fn read(context: &Context, sources: &MirrorSources) -> Result<Known, 
              ALIAS=HOST:PORT, or what `krescue mirror facts` printed with --facts FILE.",
         ));
     }
+    let log_dirs = sources.cluster.iter().flat_map(log_dirs_of);
+    demo_folder::disable_network_inside(log_dirs.chain(&sources.mm2));
     let mut facts = Facts::default();
     let mut settings = None;
     if let Some(path) = &sources.mm2 {
@@ -102,7 +106,11 @@ pub(super) fn read(context: &Context, sources: &MirrorSources) -> Result<Known, 
         settings = Some(properties);
     }
     for path in &sources.facts {
-        facts.merge(facts_file(path)?);
+        let more = facts_file(path)?;
+        for (alias, cluster) in &more.clusters {
+            check_same_cluster(&facts, alias, cluster)?;
+        }
+        facts.merge(more);
     }
     let thinning = sources
         .mm2_version
@@ -113,12 +121,14 @@ pub(super) fn read(context: &Context, sources: &MirrorSources) -> Result<Known, 
         match &place.at {
             ClusterAt::LogDirs(dirs) => {
                 let cluster = from_disk(context, &place.alias, dirs, thinning)?;
+                check_same_cluster(&facts, &place.alias, &cluster)?;
                 facts.merge_cluster(&place.alias, cluster);
             }
             ClusterAt::Live(address) => {
                 let settings = settings.as_ref();
+                let id = known_cluster_id(&facts, sources, &place.alias);
                 let known = (&mut facts, &mut patience);
-                let read = live::read(context, (place, address), settings, thinning, known)?;
+                let read = live::read(context, (place, address), id, settings, thinning, known)?;
                 clients.extend(read.map(|live| (place.alias.clone(), live)));
             }
         }
@@ -143,6 +153,41 @@ pub(super) fn read(context: &Context, sources: &MirrorSources) -> Result<Known, 
         settings,
         facts,
     })
+}
+
+fn log_dirs_of(place: &ClusterPlace) -> &[PathBuf] {
+    match &place.at {
+        ClusterAt::LogDirs(dirs) => dirs,
+        ClusterAt::Live(_) => &[],
+    }
+}
+
+/// Returns the cluster id of `alias` from the facts read so far, else from its log dirs, wherever they are named.
+///
+/// The broker of this host is not consulted: `mirror` talks to other clusters on purpose.
+fn known_cluster_id(facts: &Facts, sources: &MirrorSources, alias: &str) -> Option<String> {
+    let read = facts.clusters.get(alias);
+    read.and_then(|it| it.cluster_id.clone()).or_else(|| {
+        let mut places = sources.cluster.iter().filter(|place| place.alias == alias);
+        places.find_map(|place| {
+            let cluster = ExpectedCluster::of_log_dirs(log_dirs_of(place));
+            cluster.id().map(str::to_owned)
+        })
+    })
+}
+
+/// Refuses to merge the facts of two different clusters under one alias.
+fn check_same_cluster(facts: &Facts, alias: &str, more: &ClusterFacts) -> Result<(), CliError> {
+    let known = facts.clusters.get(alias);
+    match (
+        known.and_then(|it| it.cluster_id.as_ref()),
+        &more.cluster_id,
+    ) {
+        (Some(first), Some(second)) if first != second => {
+            Err(live::two_clusters(alias, first, second))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn from_disk(

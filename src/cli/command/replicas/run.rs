@@ -6,17 +6,18 @@ use std::time::Duration;
 
 use super::text::write_rows;
 use super::wait::wait_in_sync;
+use crate::app::replica_words;
 use crate::app::state::ReplicaForecast;
 use crate::cli::args::ReplicasArgs;
 use crate::cli::forecast::forecast_truncations;
-use crate::cli::live::Live;
+use crate::cli::live::{HostBroker, Live};
 use crate::cli::report::{
     BrokerLine, JsonReport, Line, LiveRunLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
 use crate::cli::{CliError, Context, Exit, clock};
 use crate::client::{ClientError, Quorum};
 use crate::observe::cluster::{
-    ClusterSample, Configs, ReplicaMeter, ReplicaRow, look_at_cluster, read_configs,
+    ClusterSample, Configs, HiddenTopics, ReplicaMeter, ReplicaRow, look_at_cluster, read_configs,
 };
 use crate::terms::TopicPartition;
 
@@ -31,6 +32,8 @@ pub(super) struct Seen {
     pub(super) forecasts: BTreeMap<TopicPartition, ReplicaForecast>,
     /// The controllers' quorum; `None` if nobody tells it.
     pub(super) quorum: Option<Quorum>,
+    /// The topics that are missing from `rows` because ACLs hide them.
+    pub(super) hidden: HiddenTopics,
 }
 
 impl Seen {
@@ -75,6 +78,12 @@ impl<'a> Looker<'a> {
             Some(host) => forecast_truncations(client, &sample, host).await,
             None => BTreeMap::new(),
         };
+        // A named topic that is hidden is an error of its own, see `check_named`.
+        let hidden = if topics.is_some() {
+            HiddenTopics::default()
+        } else {
+            HostBroker::hidden_topics(self.live.host.as_ref(), client, &sample, self.broker).await?
+        };
         // Not known to ZooKeeper's brokers, or not to us.
         let quorum = client.quorum().await.ok();
         let rows = self.meter.take(&sample).into_iter();
@@ -84,6 +93,7 @@ impl<'a> Looker<'a> {
             node_id: self.live.node_id,
             forecasts,
             quorum,
+            hidden,
             sample,
         })
     }
@@ -131,7 +141,7 @@ pub(super) fn check_named(
             "broker {broker} holds no replica of {}",
             args.topic.join(", ")
         )
-    } else if seen.sample.brokers.contains_key(&broker) {
+    } else if seen.sample.brokers.contains_key(&broker) || !seen.hidden.topics.is_empty() {
         return Ok(());
     } else {
         format!("broker {broker} holds no replica and is none of the living ones")
@@ -212,6 +222,7 @@ fn summary(seen: &Seen) -> ReplicasSummaryLine {
         partitions.iter().filter(|row| wanted(row)).count() as u64
     };
     let findings = seen.rows.iter().any(ReplicaRow::needs_attention)
+        || !seen.hidden.is_empty()
         || seen
             .sample
             .brokers
@@ -232,6 +243,8 @@ fn summary(seen: &Seen) -> ReplicasSummaryLine {
             .map(|forecast| forecast.forecast.records)
             .reduce(u64::saturating_add),
         exit: if findings { Exit::Findings } else { Exit::Ok }.code(),
-        cause: None,
+        hidden_topics: seen.hidden.topics.clone(),
+        hidden_partitions: (!seen.hidden.may_be_more).then_some(seen.hidden.partitions),
+        cause: replica_words::hidden_text(&seen.hidden),
     }
 }

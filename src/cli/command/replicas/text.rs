@@ -82,6 +82,13 @@ pub(super) fn write_rows(
     if let Some(cut) = cut_sentence(forecasts) {
         writeln!(out, "{cut}")?;
     }
+    if let Some(hidden) = replica_words::hidden_text(&seen.hidden) {
+        writeln!(out, "{hidden}")?;
+        writeln!(
+            out,
+            "  next: Use a principal with Describe on all topics: --command-config FILE."
+        )?;
+    }
     writeln!(out, "{}", sentence(seen, summary))
 }
 
@@ -149,6 +156,9 @@ fn sentence(seen: &Seen, summary: &ReplicasSummaryLine) -> String {
         if count > 0 {
             parts.push(format!("{count} {words}"));
         }
+    }
+    if !seen.hidden.is_empty() {
+        parts.push("the state of hidden topics is unknown".to_owned());
     }
     let state = if parts.is_empty() {
         "all in sync".to_owned()

@@ -1,17 +1,21 @@
 //! The living cluster, from the command line's words.
 
-use std::net::{TcpStream, ToSocketAddrs as _};
+mod hidden;
+mod identity;
+
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(super) use identity::{ExpectedCluster, confirm_cluster};
+
 use super::living::peers;
 use super::target::{Candidate, Identity, find_candidates, only_candidate, topic_settings};
 use super::{CliError, Context, Exit};
-use crate::client::{Address, Client, ClientConfig, ClientError};
+use crate::client::{Address, Client, ClientConfig, ClientError, network};
 use crate::format::properties::Properties;
 use crate::observe::cluster::LOOK_LIMIT;
-use crate::settings::{broker_listeners, read_client_properties};
+use crate::settings::{BrokerListener, read_client_properties};
 
 /// How long a listener on this host may take to accept a connection.
 const LISTENER_LIMIT: Duration = Duration::from_millis(500);
@@ -51,6 +55,8 @@ pub(super) struct Live {
 /// Returns a client of the cluster that `--bootstrap` names, else of this host's broker `candidate`; while that does not
 /// listen, of the other brokers that its metadata names too.
 ///
+/// The client refuses brokers whose cluster id differs from the one in the local log dirs.
+///
 /// # Errors
 ///
 /// Neither is there, or the client's configuration cannot be used.
@@ -58,6 +64,10 @@ pub fn live_client(
     context: &Context,
     candidate: Result<Candidate, CliError>,
 ) -> Result<LiveClient, CliError> {
+    if let Some(reason) = network::disabled() {
+        return Err(CliError::refused(reason));
+    }
+    let expected = ExpectedCluster::of(context, candidate.as_ref());
     let properties = match &context.command_config {
         Some(path) => Some(read_client_properties(path)?),
         None => None,
@@ -67,7 +77,6 @@ pub fn live_client(
     let listed = properties
         .as_ref()
         .and_then(|file| file.get("bootstrap.servers"));
-    let mut only_of = None;
     let (list, found_by) = match (&context.bootstrap, listed) {
         (Some(list), _) => (parse(list, "--bootstrap")?, "--bootstrap".to_owned()),
         (None, Some(list)) => (
@@ -83,18 +92,14 @@ pub fn live_client(
             {
                 list.extend(others);
                 found_by.push_str(", and the other brokers by its metadata");
-                only_of.clone_from(&host.cluster_id);
             }
             (list, found_by)
         }
     };
-    let mut client = client_of(list, properties.as_ref())
+    let client = client_of(list, properties.as_ref())
         .map_err(|error| config_error(&error, context.command_config.as_ref()))?;
-    if let Some(cluster_id) = only_of {
-        client = client.only_of(cluster_id);
-    }
     Ok(LiveClient {
-        client: Arc::new(client),
+        client: Arc::new(expected.restrict(client)),
         found_by,
         node_id,
         host,
@@ -195,9 +200,8 @@ fn host_broker(candidate: &Candidate) -> Option<HostBroker> {
 
 /// Says whether something accepts connections there; a broker that is down or loads its logs does not.
 fn listens(address: &Address) -> bool {
-    let sockets = (address.host.as_str(), address.port).to_socket_addrs();
-    let mut sockets = sockets.into_iter().flatten();
-    sockets.any(|socket| TcpStream::connect_timeout(&socket, LISTENER_LIMIT).is_ok())
+    let address = (address.host.as_str(), address.port);
+    network::connect_blocking(address, || Ok(LISTENER_LIMIT)).is_ok()
 }
 
 /// Returns where the other brokers listen; `None` if none is known, or no cluster id to tell them from strangers.
@@ -222,7 +226,7 @@ fn of_host(
             .hint("Name a broker with --bootstrap HOST:PORT.")
     };
     let path = candidate.broker.path.as_ref().ok_or_else(need)?;
-    let listeners = broker_listeners(path)?;
+    let listeners = BrokerListener::all_of(&candidate.broker);
     let wanted = properties
         .and_then(|file| file.get("security.protocol"))
         .unwrap_or("PLAINTEXT");
@@ -279,10 +283,14 @@ impl From<ClientError> for CliError {
             ClientError::Tls { .. } => {
                 "Check ssl.truststore.* and the name in the broker's certificate."
             }
+            ClientError::OtherCluster { .. } => {
+                "Nothing was read or changed. Name a broker of this host's cluster with --bootstrap HOST:PORT, or run the command on a host of the other cluster."
+            }
             _ => "",
         };
         let exit = match &error {
             ClientError::Config { .. } => Exit::Usage,
+            ClientError::OtherCluster { .. } => Exit::Refused,
             _ => Exit::Failed,
         };
         let mut this = Self::new(exit, error.to_string()).hint(hint);

@@ -1,0 +1,84 @@
+//! Finds topics that ACLs hide. A request for all topics silently leaves out those that the client may not describe;
+//! only a request that names a topic reports the refusal.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::sample::ClusterSample;
+use crate::client::{Client, ClientError};
+use crate::terms::TopicPartition;
+
+/// What ACLs keep out of a sample of the cluster.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HiddenTopics {
+    /// The topics that are on a broker's disk and that the client may not describe, sorted.
+    pub topics: Vec<String>,
+    /// The number of their partitions that were found.
+    pub partitions: u64,
+    /// Whether more topics may be hidden: the client may not describe every topic, and a broker's disk was not listed.
+    pub may_be_more: bool,
+}
+
+impl HiddenTopics {
+    /// Returns whether the sample is complete.
+    pub fn is_empty(&self) -> bool {
+        self.topics.is_empty() && !self.may_be_more
+    }
+}
+
+/// The partitions on this host's disks.
+pub(crate) struct LocalPartitions {
+    /// The id of this host's broker.
+    pub(crate) broker: i32,
+    /// The partitions of each log dir; `None` for a dir that cannot be listed.
+    pub(crate) log_dirs: Vec<Option<BTreeSet<TopicPartition>>>,
+}
+
+/// Compares a sample of all topics with the partitions that `broker`, or every broker, has on disk. These are known from
+/// `local` and from the brokers' own log dir reports, which topic ACLs do not filter.
+pub(crate) async fn find_hidden_topics(
+    client: &Client,
+    sample: &ClusterSample,
+    local: Option<LocalPartitions>,
+    broker: Option<i32>,
+) -> Result<HiddenTopics, ClientError> {
+    let mut unlisted: BTreeSet<i32> = match broker {
+        Some(id) => BTreeSet::from([id]),
+        None => sample.brokers.keys().copied().collect(),
+    };
+    let in_scope = |id: i32| broker.is_none_or(|wanted| wanted == id);
+    let mut on_disk: BTreeSet<&TopicPartition> = BTreeSet::new();
+    for (id, answer) in sample.brokers.iter().filter(|(id, _)| in_scope(**id)) {
+        // Before version 3 of DescribeLogDirs, a refusal is an empty list.
+        if let Some(dirs) = answer.log_dirs.as_ref().filter(|dirs| !dirs.is_empty()) {
+            let replicas = dirs.iter().flat_map(|dir| &dir.replicas);
+            on_disk.extend(replicas.map(|replica| &replica.partition));
+            // An offline dir reports no replicas.
+            if dirs.iter().all(|dir| dir.error.is_none()) {
+                unlisted.remove(id);
+            }
+        }
+    }
+    if let Some(local) = local.as_ref().filter(|local| in_scope(local.broker)) {
+        let mut partitions = local.log_dirs.iter().flatten().flatten().peekable();
+        // A new, empty disk does not show which replicas the broker is assigned.
+        if partitions.peek().is_some() && local.log_dirs.iter().all(Option::is_some) {
+            unlisted.remove(&local.broker);
+        }
+        on_disk.extend(partitions);
+    }
+    on_disk.retain(|partition| !sample.metadata.partitions.contains_key(partition));
+    let mut names: Vec<String> = on_disk.iter().map(|it| it.topic.clone()).collect();
+    names.dedup();
+    // A topic that was deleted while its files stayed is unknown to the brokers, not denied.
+    let denied = client.denied_topics(&names).await?;
+    let may_be_more = !unlisted.is_empty() && client.topics_may_be_hidden().await?;
+    on_disk.retain(|partition| denied.contains(&partition.topic));
+    Ok(HiddenTopics {
+        topics: denied.into_iter().collect(),
+        partitions: on_disk.len() as u64,
+        may_be_more,
+    })
+}

@@ -1,0 +1,109 @@
+//! Topics and consumer groups that ACLs hide are unknown, not absent.
+
+use serde_json::json;
+
+use crate::live::scripted::Scripted;
+
+/// Returns a cluster in which the client may describe neither topics nor the cluster.
+fn without_permissions() -> Scripted {
+    let cluster = Scripted::start();
+    cluster.script().may_describe_topics = false;
+    cluster.script().may_describe_cluster = false;
+    cluster
+}
+
+#[test]
+fn replicas_reports_the_hidden_partitions_on_disk() {
+    let out = without_permissions().run("replicas").exits(3).out;
+    assert!(out.contains("ACLs hide at least 1 partition (t)"), "{out}");
+    assert!(!out.contains("all in sync"), "{out}");
+}
+
+#[test]
+fn waiting_does_not_succeed_while_partitions_on_disk_are_hidden() {
+    let ran = without_permissions().run("replicas --wait-in-sync 1h --json");
+    let summary = ran.exits(3).summary();
+    assert_eq!(summary["hidden_topics"], json!(["t"]));
+    assert_eq!(summary["hidden_partitions"], 1);
+}
+
+#[test]
+fn hidden_partitions_of_another_broker_are_found_in_its_log_dir_report() {
+    let cluster = without_permissions();
+    cluster.script().may_describe_cluster = true;
+    let ran = cluster.run("replicas --broker 2 --wait-in-sync 1h --json");
+    let summary = ran.exits(3).summary();
+    assert_eq!(summary["hidden_topics"], json!(["t"]));
+    assert_eq!(summary["hidden_partitions"], 1);
+}
+
+#[test]
+fn a_broker_whose_disk_is_unknown_is_not_in_sync_for_a_restricted_client() {
+    let ran = without_permissions().run("replicas --broker 2 --wait-in-sync 1h --json");
+    let summary = ran.exits(3).summary();
+    assert_eq!(summary["hidden_topics"], json!([]));
+    assert_eq!(summary["hidden_partitions"], json!(null));
+}
+
+#[test]
+fn describe_on_all_topics_is_enough_to_be_in_sync() {
+    let cluster = Scripted::start();
+    cluster.script().may_describe_cluster = false;
+    let out = cluster
+        .run("replicas --broker 2 --wait-in-sync 1h")
+        .exits(0)
+        .out;
+    assert!(out.contains("all in sync"), "{out}");
+}
+
+#[test]
+fn the_files_of_a_deleted_topic_are_not_a_hidden_topic() {
+    let cluster = Scripted::start();
+    cluster.tree.add_partition("d1", "deleted-0", 1);
+    let summary = cluster.run("replicas --json").summary();
+    assert_eq!(summary["hidden_topics"], json!([]));
+    assert_eq!(summary["hidden_partitions"], 0);
+}
+
+/// Returns what the plan of `line` could not learn about consumer groups.
+fn unknown_groups(may_describe_cluster: bool, line: &str) -> serde_json::Value {
+    let cluster = Scripted::start();
+    cluster.script().may_describe_cluster = may_describe_cluster;
+    cluster.run(line).exits(3).lines()[0]["groups_unasked"].clone()
+}
+
+const HIDDEN_GROUPS: &str =
+    "ACLs may hide consumer groups: this client has no Describe permission on the cluster";
+
+#[test]
+fn delete_records_reports_that_groups_may_be_hidden() {
+    let unknown = unknown_groups(false, "delete-records t-0 --to-offset 100 --json");
+    assert_eq!(unknown, json!([HIDDEN_GROUPS]));
+}
+
+#[test]
+fn a_complete_list_of_groups_raises_no_doubt() {
+    let unknown = unknown_groups(true, "delete-records t-0 --to-offset 100 --json");
+    assert_eq!(unknown, json!([]));
+}
+
+#[test]
+fn mirror_reports_that_topics_may_be_hidden() {
+    let cluster = without_permissions();
+    let ran = cluster.run(&format!("mirror facts --cluster a={}", cluster.address()));
+    let findings = &ran.lines()[0]["facts"]["clusters"]["a"]["findings"];
+    assert_eq!(findings[0]["place"], "topics", "{findings}");
+}
+
+#[test]
+fn mirror_does_not_take_hidden_groups_for_none() {
+    let cluster = without_permissions();
+    let ran = cluster.run(&format!("mirror facts --cluster a={}", cluster.address()));
+    let facts = &ran.lines()[0]["facts"]["clusters"]["a"];
+    assert_eq!(facts["live_groups"], json!(null));
+    let finding = json!({"place": "groups", "text": HIDDEN_GROUPS});
+    assert!(
+        facts["findings"].as_array().unwrap().contains(&finding),
+        "{facts}"
+    );
+}
