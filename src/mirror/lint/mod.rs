@@ -3,6 +3,7 @@
 mod config;
 mod connectors;
 mod copies;
+mod factors;
 mod foreign;
 mod groups;
 mod keys;

@@ -111,6 +111,14 @@ fn errors(troubles: &[BootTrouble]) -> impl Iterator<Item = &BootTrouble> {
 /// Returns whether `fatal` only repeats an exception of `error`.
 fn has_same_exception(error: &BootTrouble, fatal: &BootTrouble) -> bool {
     let text = describe(error);
+    // Kafka 4 fails to rethrow a `java.lang.Error` and logs the failed cast instead.
+    let miscast = fatal.cause.as_deref().and_then(|cause| {
+        let rest = cause.strip_prefix("java.lang.ClassCastException: class ")?;
+        rest.split(' ').next()
+    });
+    if miscast.is_some_and(|class| text.contains(class)) {
+        return true;
+    }
     let mut exceptions = fatal.cause.iter().flat_map(|cause| cause.split(CAUSED_BY));
     exceptions.any(|exception| text.contains(message_of(exception)))
 }

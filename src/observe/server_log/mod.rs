@@ -7,6 +7,7 @@ mod dir_failure;
 mod event;
 mod failure;
 mod line;
+mod loader_event;
 mod metadata_log;
 mod named;
 mod older;

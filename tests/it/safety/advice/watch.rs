@@ -88,6 +88,16 @@ fn a_log_that_breaks_off_after_an_error_names_that_error() {
 }
 
 #[test]
+fn a_failed_rethrow_does_not_hide_the_original_error() {
+    let (text, _) = outcome(&logs()["4.4.0-fatal-oom.log"], 1);
+    assert!(
+        text.ends_with("OutOfMemoryError: Java heap space"),
+        "{text}"
+    );
+    assert!(!text.contains("ClassCastException"), "{text}");
+}
+
+#[test]
 fn a_fatal_error_of_another_distribution_names_the_setting() {
     let (text, next) = outcome(
         log(&[

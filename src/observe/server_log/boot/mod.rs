@@ -1,5 +1,7 @@
 //! The boots in a log: what each has done so far and how it ended.
 
+mod ending;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -7,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::terms::Offset;
 
 use super::event::{BootEvent, LOADING_FAULT};
-use super::failure::{Failure, add_exception};
+use super::failure::Failure;
 use super::line::LineTime;
 use super::named::LoadedLog;
 use super::reader::TimedEvent;
@@ -236,26 +238,6 @@ impl Boot {
         self.troubles.iter().filter(|trouble| trouble.is_loss())
     }
 
-    /// Returns why the startup hangs; `None` if the log shows no hang.
-    pub(crate) fn hang(&self) -> Option<String> {
-        let is_waiting = self.phase == BootPhase::Starting;
-        self.failure.hang(&self.troubles).filter(|_| is_waiting)
-    }
-
-    /// Returns the first fatal error, including one after the broker had started.
-    pub(crate) fn fatal_error(&self) -> Option<String> {
-        self.failure.fatal(&self.troubles)
-    }
-
-    /// Returns how the startup ended, given that its process is gone.
-    pub(crate) fn end_if_gone(&self) -> BootEnd {
-        self.end.clone().unwrap_or_else(|| {
-            let last_error = || self.failure.last_error(&self.troubles, self.last?);
-            let cause = self.hang().or_else(last_error);
-            cause.map_or(BootEnd::Killed, |cause| BootEnd::Died { cause })
-        })
-    }
-
     fn take(&mut self, timed: TimedEvent) {
         self.last = Some(timed.time);
         if let BootEvent::Cause(exception) = timed.event {
@@ -403,51 +385,6 @@ impl Boot {
         if phase > self.phase {
             self.phase = phase;
             self.failure.survived = self.troubles.len();
-        }
-    }
-
-    /// Ends the boot once: what follows is the life of a broker, or the way down.
-    fn close(&mut self, end: BootEnd) {
-        if self.end.is_none() {
-            if end == BootEnd::Up {
-                self.failure.survived = self.troubles.len();
-            }
-            self.end = Some(end);
-            self.phase = BootPhase::Ended;
-        }
-    }
-
-    fn stop(&mut self, signal: String) {
-        // Whoever ends a startup that hangs is not the reason why it failed.
-        let hang = self.hang().map(|cause| BootEnd::Died { cause });
-        self.close(hang.unwrap_or(BootEnd::Stopped { signal }));
-    }
-
-    fn die(&mut self, time: LineTime, text: String) {
-        self.trouble(time, BootEvent::Fatal(text.clone()));
-        let cause = self.fatal_error().unwrap_or(text);
-        self.close(BootEnd::Died { cause });
-    }
-
-    /// Keeps only the first fault: Kafka logs another one for each record that depends on the missing metadata.
-    fn loading_fault(&mut self, time: LineTime, what: String) {
-        self.failure.hangs |= what.contains("error initializing new publishers");
-        if self.failure.loading_fault.is_none() {
-            self.failure.loading_fault = Some(self.troubles.len());
-            self.trouble(time, BootEvent::MetadataNotApplied { what });
-        }
-    }
-
-    fn take_exception(&mut self, exception: String) {
-        let Some(trouble) = self.troubles.last_mut().filter(|_| self.accepts_exception) else {
-            return;
-        };
-        add_exception(trouble, exception);
-        if matches!(trouble.event, BootEvent::Fatal(_))
-            && let Some(BootEnd::Died { cause }) = &mut self.end
-            && let Some(fatal) = self.failure.fatal(&self.troubles)
-        {
-            *cause = fatal;
         }
     }
 

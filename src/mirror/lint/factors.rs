@@ -1,0 +1,73 @@
+//! The rule that no replication factor exceeds the number of brokers.
+
+use super::config::place;
+use super::rule::Rules;
+use crate::mirror::flow::{ConfigOrigin, Flow, FlowName};
+
+/// Replication factors of the worker's own topics (`DistributedConfig`).
+const WORKER_FACTORS: [&str; 3] = [
+    "config.storage.replication.factor",
+    "offset.storage.replication.factor",
+    "status.storage.replication.factor",
+];
+
+/// Replication factors that the cluster cannot have.
+pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
+    let FlowName { source, target } = &flow.name;
+    if flow.origin == ConfigOrigin::Defaults {
+        let missing = format!("the configuration of {}: --mm2 FILE", flow.name);
+        return rules.silent(&["E-RF"], missing);
+    }
+    let syncs_on = flow.offset_syncs_topic().0.to_owned();
+    let of_flow = |key| flow.number(key, if key == "replication.factor" { 2 } else { 3 });
+    let mut factors: Vec<(&str, Option<i64>, &str)> = [
+        ("replication.factor", target.as_str()),
+        ("checkpoints.topic.replication.factor", target),
+        ("heartbeats.topic.replication.factor", target),
+        ("offset-syncs.topic.replication.factor", &syncs_on),
+    ]
+    .map(|(key, alias)| (key, of_flow(key), alias))
+    .to_vec();
+    factors.retain(|(key, ..)| match *key {
+        "checkpoints.topic.replication.factor" => flow.emits_checkpoints(),
+        "heartbeats.topic.replication.factor" => flow.emits_heartbeats(),
+        _ => true,
+    });
+    // The worker's own topics, by the cluster's keys or the top level's; without the file nobody knows them.
+    if let Some(file) = &rules.facts.properties {
+        for key in WORKER_FACTORS {
+            let value = file
+                .get(&format!("{target}.{key}"))
+                .or_else(|| file.get(key));
+            let factor = value.map_or(Some(3), |it| it.value.trim().parse().ok());
+            factors.push((key, factor, target));
+        }
+    }
+    for (key, factor, alias) in factors {
+        let brokers = rules
+            .cluster(alias)
+            .and_then(|it| it.metadata.as_ref())
+            .map(|it| it.brokers.len());
+        let Some(brokers) = brokers.filter(|brokers| *brokers > 0) else {
+            rules.silent(
+                &["E-RF"],
+                format!("the brokers of {source} and {target}: their metadata log"),
+            );
+            continue;
+        };
+        // −1 leaves it to the brokers.
+        let too_many = factor.and_then(|factor| usize::try_from(factor).ok());
+        if let Some(factor) = too_many.filter(|factor| *factor > brokers) {
+            let at = place(rules, flow, key);
+            let text = format!(
+                "{key} is {factor}, {alias} has {brokers} brokers: its topics are not created, and the worker ends after 60 s"
+            );
+            rules.tell_flow(
+                "E-RF",
+                (flow, at),
+                text,
+                format!("set {key} = {brokers} or less"),
+            );
+        }
+    }
+}

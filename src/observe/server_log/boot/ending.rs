@@ -1,0 +1,73 @@
+//! How a startup ends: by a fatal error, a signal, a hang or a kill.
+
+use super::{Boot, BootEnd, BootPhase};
+use crate::observe::server_log::event::BootEvent;
+use crate::observe::server_log::failure::add_exception;
+use crate::observe::server_log::line::LineTime;
+
+impl Boot {
+    /// Returns why the startup hangs; `None` if the log shows no hang.
+    pub(crate) fn hang(&self) -> Option<String> {
+        let is_waiting = self.phase == BootPhase::Starting;
+        self.failure.hang(&self.troubles).filter(|_| is_waiting)
+    }
+
+    /// Returns the first fatal error, including one after the broker had started.
+    pub(crate) fn fatal_error(&self) -> Option<String> {
+        self.failure.fatal(&self.troubles)
+    }
+
+    /// Returns how the startup ended, given that its process is gone.
+    pub(crate) fn end_if_gone(&self) -> BootEnd {
+        self.end.clone().unwrap_or_else(|| {
+            let last_error = || self.failure.last_error(&self.troubles, self.last?);
+            let cause = self.hang().or_else(last_error);
+            cause.map_or(BootEnd::Killed, |cause| BootEnd::Died { cause })
+        })
+    }
+
+    /// Ends the boot once: what follows is the life of a broker, or the way down.
+    pub(super) fn close(&mut self, end: BootEnd) {
+        if self.end.is_none() {
+            if end == BootEnd::Up {
+                self.failure.survived = self.troubles.len();
+            }
+            self.end = Some(end);
+            self.phase = BootPhase::Ended;
+        }
+    }
+
+    pub(super) fn stop(&mut self, signal: String) {
+        // Whoever ends a startup that hangs is not the reason why it failed.
+        let hang = self.hang().map(|cause| BootEnd::Died { cause });
+        self.close(hang.unwrap_or(BootEnd::Stopped { signal }));
+    }
+
+    pub(super) fn die(&mut self, time: LineTime, text: String) {
+        self.trouble(time, BootEvent::Fatal(text.clone()));
+        let cause = self.fatal_error().unwrap_or(text);
+        self.close(BootEnd::Died { cause });
+    }
+
+    /// Keeps only the first fault: Kafka logs another one for each record that depends on the missing metadata.
+    pub(super) fn loading_fault(&mut self, time: LineTime, what: String) {
+        self.failure.hangs |= what.contains("error initializing new publishers");
+        if self.failure.loading_fault.is_none() {
+            self.failure.loading_fault = Some(self.troubles.len());
+            self.trouble(time, BootEvent::MetadataNotApplied { what });
+        }
+    }
+
+    pub(super) fn take_exception(&mut self, exception: String) {
+        let Some(trouble) = self.troubles.last_mut().filter(|_| self.accepts_exception) else {
+            return;
+        };
+        add_exception(trouble, exception);
+        if matches!(trouble.event, BootEvent::Fatal(_))
+            && let Some(BootEnd::Died { cause }) = &mut self.end
+            && let Some(fatal) = self.failure.fatal(&self.troubles)
+        {
+            *cause = fatal;
+        }
+    }
+}
