@@ -127,7 +127,8 @@ impl Rows<'_> {
             FlowState::Invalid => "INVALID",
         };
         let mut lag = self.number(told.then_some(behind));
-        if unknown > 0 && told {
+        let has_unknown_topic = status.topics.iter().any(|(_, it)| it.is_copied().is_none());
+        if (unknown > 0 || has_unknown_topic) && told {
             lag.text.push_str(" +?");
         }
         if behind > 0 {

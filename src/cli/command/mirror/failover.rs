@@ -5,7 +5,9 @@ use std::fmt::Write as _;
 use std::io::Write;
 use std::path::Path;
 
-use super::left_out::{LeftOut, policy_finding, unverified_finding};
+use super::left_out::{
+    LeftOut, policy_finding, unknown_groups_finding, unknown_topics_finding, unverified_finding,
+};
 use super::report::MirrorReport;
 use super::set;
 use super::sources::Known;
@@ -63,7 +65,12 @@ pub(super) fn failover(
         }
     }
     let left_out = LeftOut::of_positions(&positions).findings(flow);
-    for finding in left_out.into_iter().chain(policy_finding(known, flow)) {
+    let doubts = [
+        policy_finding(known, flow),
+        unknown_topics_finding(flow, &status),
+        unknown_groups_finding(known, flow),
+    ];
+    for finding in left_out.into_iter().chain(doubts.into_iter().flatten()) {
         report.finding(finding)?;
     }
     let is_on_target = |it: &&FailoverPosition| !it.notes.contains(&PositionNote::NotOnTarget);
@@ -202,7 +209,7 @@ fn table(report: &mut MirrorReport<'_>, positions: &[FailoverPosition]) -> Resul
     if positions.is_empty() {
         writeln!(
             report.out,
-            "no group has a commit or a checkpoint in this flow"
+            "no commit or checkpoint of any group was found for this flow"
         )?;
     }
     let mut columns = Columns::new(&[

@@ -2,6 +2,7 @@
 
 use std::io::Write;
 
+use super::left_out::unknown_topics_finding;
 use super::report::MirrorReport;
 use super::sources::Known;
 use crate::app::text::{self, UNKNOWN};
@@ -35,6 +36,12 @@ pub(super) fn flows(
         for (flow, status) in &all {
             details(&mut report, known, (flow, status), args.partitions)?;
         }
+    }
+    for finding in all
+        .iter()
+        .filter_map(|(flow, status)| unknown_topics_finding(flow, status))
+    {
+        report.finding(finding)?;
     }
     report.facts_findings(&known.facts)?;
     report.end()

@@ -1,10 +1,14 @@
-//! Findings about group offsets that cannot be used on the target, shared by `failover` and `translate`.
+//! Findings about the topics, partitions and groups that a `mirror` command leaves out of its answer.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::sources::Known;
+use crate::app::text::plural;
 use crate::cli::report::MirrorFindingLine;
-use crate::mirror::{FailoverPosition, Flow, POLICY_SPLIT, PositionNote, lint};
+use crate::mirror::{
+    ClusterFacts, FailoverPosition, Flow, FlowState, FlowStatus, POLICY_SPLIT, PolicyClass,
+    PositionNote, lint,
+};
 
 /// The partitions that do not exist on the target, by group and topic.
 #[derive(Debug, Default)]
@@ -87,6 +91,67 @@ pub(super) fn unverified_finding(
              Kafka's tool rejects such a file completely"
         ),
         next: Some(format!("name a broker of the target: --cluster {alias}=HOST:PORT")),
+    })
+}
+
+/// Warns that the totals leave out topics for which it is unknown whether the flow copies them.
+pub(super) fn unknown_topics_finding(
+    flow: &Flow,
+    status: &FlowStatus,
+) -> Option<MirrorFindingLine> {
+    if flow.state != FlowState::Active {
+        return None;
+    }
+    let text = if let PolicyClass::Other(class) = &flow.policy.class {
+        format!(
+            "the topic names of the replication policy {class:?} are unknown, so the lag and the group offsets are unknown too"
+        )
+    } else {
+        let mut unknown = status
+            .topics
+            .iter()
+            .filter(|(_, verdict)| verdict.is_copied().is_none());
+        let (first, _) = unknown.next()?;
+        format!(
+            "krescue cannot evaluate the topic filter for {} (such as {first:?}), so the lag leaves them out",
+            plural(unknown.count() as u64 + 1, "topic", "topics")
+        )
+    };
+    Some(MirrorFindingLine {
+        code: "lag_incomplete",
+        severity: "warning",
+        flow: Some(flow.name.to_string()),
+        place: None,
+        text,
+        next: Some(
+            "compare the log end offsets of both clusters with kafka-get-offsets.sh".to_owned(),
+        ),
+    })
+}
+
+/// Warns that neither the source's groups nor the checkpoints were read, so that an empty result means nothing.
+pub(super) fn unknown_groups_finding(known: &Known, flow: &Flow) -> Option<MirrorFindingLine> {
+    let (source, target) = (&flow.name.source, &flow.name.target);
+    let topic = flow.checkpoints_topic();
+    let groups = known
+        .facts
+        .clusters
+        .get(source)
+        .and_then(ClusterFacts::groups);
+    let checkpoints = known
+        .facts
+        .clusters
+        .get(target)
+        .and_then(|it| it.checkpoints(&topic));
+    (groups.is_none() && checkpoints.is_none()).then(|| MirrorFindingLine {
+        code: "groups_unknown",
+        severity: "warning",
+        flow: Some(flow.name.to_string()),
+        place: None,
+        text: format!(
+            "the groups of this flow are unknown: neither the groups of {source} nor {topic} on {target} could be read"
+        ),
+        next: Some(format!("name the log dirs of the source: --cluster {source}=DIR[,DIR]")),
     })
 }
 

@@ -2,12 +2,13 @@
 
 use std::io::Write;
 
+use super::left_out::{unknown_groups_finding, unknown_topics_finding};
 use super::report::MirrorReport;
 use super::sources::Known;
 use crate::cli::args::PromoteArgs;
 use crate::cli::report::{MirrorLine, PromoteStepLine};
 use crate::cli::{CliError, Context, Exit};
-use crate::mirror::promote_steps;
+use crate::mirror::{flow_status, promote_steps};
 
 /// Runs `mirror promote`.
 pub(super) fn promote(
@@ -38,6 +39,13 @@ pub(super) fn promote(
         for line in &step.lines {
             writeln!(report.out, "   $ {line}")?;
         }
+    }
+    let doubts = [
+        unknown_topics_finding(flow, &flow_status(&known.facts, flow)),
+        unknown_groups_finding(known, flow),
+    ];
+    for finding in doubts.into_iter().flatten() {
+        report.finding(finding)?;
     }
     report.facts_findings(&known.facts)?;
     report.end()

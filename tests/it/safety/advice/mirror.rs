@@ -252,3 +252,38 @@ fn lint_does_not_assume_replication_factors_without_a_configuration() {
     assert!(!has(&ran.codes(), "E-RF"));
     assert!(ran.kind("silent").iter().any(|it| it["code"] == "E-RF"));
 }
+
+#[test]
+fn a_custom_policy_is_no_all_clear() {
+    let mut clusters = Clusters::new();
+    for connector in ["Source", "Checkpoint"] {
+        clusters.connector(connector)[POLICY] = json!("com.example.Policy");
+    }
+    for command in [
+        &["flows"][..],
+        &["failover", "east->west"],
+        &["promote", "east->west"],
+    ] {
+        assert_eq!(clusters.run(command).exits(3).codes(), ["lag_incomplete"]);
+    }
+}
+
+#[test]
+fn topics_behind_a_custom_filter_are_reported_as_not_counted() {
+    let mut clusters = Clusters::corrected();
+    clusters.run(&["flows"]).exits(0);
+    clusters.connector("Source")["topic.filter.class"] = json!("com.example.Filter");
+    let finding = clusters.run(&["flows"]).exits(3).finding("lag_incomplete");
+    assert!(
+        finding["text"].as_str().unwrap().contains("orders"),
+        "{finding}"
+    );
+}
+
+#[test]
+fn a_failover_without_groups_and_checkpoints_is_no_all_clear() {
+    let mut clusters = Clusters::corrected();
+    remove(&mut clusters.facts["facts"]["clusters"], "east");
+    clusters.remove_topic("west", "east.checkpoints.internal");
+    assert_eq!(clusters.failover().0.exits(3).codes(), ["groups_unknown"]);
+}
