@@ -185,8 +185,15 @@ async fn why_the_rest_stays(
 
 /// Tells, from a thread, what waits for its old values.
 pub(super) fn list_in_force(context: &Arc<Context>, news: &UnboundedSender<News>) {
-    let context = Arc::clone(context);
-    tell_event(news, move || Event::InForce(kept_changes(&context)));
+    let (context, notices) = (Arc::clone(context), news.clone());
+    tell_event(news, move || {
+        let dir = context.settings.state_dir.iter();
+        for text in dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable()) {
+            let level = Level::Warn;
+            let _ = notices.send(News::Event(Event::Notice { level, text }));
+        }
+        Event::InForce(kept_changes(&context))
+    });
 }
 
 fn kept_changes(context: &Context) -> Vec<KeptChange> {

@@ -7,11 +7,12 @@ use super::again::named_options;
 use crate::app::lines::truncation_option;
 use crate::app::text::plural;
 use crate::cli::args::{JobArgs, JobsArgs, StopArgs};
-use crate::cli::report::{JobLine, JsonReport, Line, ProgressLine, time};
+use crate::cli::report::{BootFindingLine, JobLine, JsonReport, Line, ProgressLine, time};
 use crate::cli::{CliError, Context, Exit, clock};
 use crate::engine::{
     JobId, JobOutcome, JobSpec, JobState, JobSummary, PlanStore, list_jobs, request_stop, run_job,
 };
+use crate::log::Severity;
 use crate::plan::{PlanAct, RecoveryPlan, Verdict};
 use crate::terms::Timestamp;
 
@@ -23,6 +24,7 @@ pub(in crate::cli) fn jobs(
 ) -> Result<Exit, CliError> {
     let state_dir = context.state_dir()?;
     let jobs = list_jobs(&state_dir.value)?;
+    let unreadable = JobSummary::unreadable(&state_dir.value);
     if args.json {
         let mut report = JsonReport::new(out);
         for job in &jobs {
@@ -31,9 +33,9 @@ pub(in crate::cli) fn jobs(
                 report.line(&Line::Progress(progress))?;
             }
         }
-        return Ok(Exit::Ok);
+        return report_unreadable(&unreadable, true, out);
     }
-    if jobs.is_empty() {
+    if jobs.is_empty() && unreadable.is_empty() {
         writeln!(out, "no jobs in {}", state_dir.value.display())?;
     }
     for job in &jobs {
@@ -57,7 +59,35 @@ pub(in crate::cli) fn jobs(
             writeln!(out, "  {cause}")?;
         }
     }
-    Ok(Exit::Ok)
+    report_unreadable(&unreadable, false, out)
+}
+
+/// Prints a warning for each record of the state dir that cannot be read, and returns the exit status for them.
+pub(super) fn report_unreadable(
+    messages: &[String],
+    json: bool,
+    out: &mut dyn Write,
+) -> Result<Exit, CliError> {
+    for text in messages {
+        if json {
+            JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
+                code: "state_unreadable",
+                severity: Severity::Warning,
+                dir: None,
+                partition: None,
+                lost_bytes: None,
+                text,
+                next: "krescue audit",
+            }))?;
+        } else {
+            writeln!(out, "{text}")?;
+        }
+    }
+    Ok(if messages.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::Findings
+    })
 }
 
 /// Runs `stop`.

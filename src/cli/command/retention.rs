@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::time::Duration;
 
+use super::jobs::report_unreadable;
 use crate::app::live_words::reminder;
 use crate::cli::args::RetentionArgs;
 use crate::cli::freed::FreedWatch;
@@ -10,7 +11,7 @@ use crate::cli::freed_report::FreedReport;
 use crate::cli::live::Live;
 use crate::cli::live_act::run_wish;
 use crate::cli::live_facts::{key_change, topic_values};
-use crate::cli::live_plan::kept_of;
+use crate::cli::live_plan::{kept_of, unreadable_changes};
 use crate::cli::report::{ConfigLine, JsonReport, Line};
 use crate::cli::{CliError, Context, Exit, clock};
 use crate::plan::LiveWish;
@@ -58,8 +59,9 @@ pub(in crate::cli) fn retention(
         let text = reminder(&kept.plan, Timestamp(kept.since), clock::now());
         writeln!(out, "{text}")?;
     }
+    let exit = report_unreadable(&unreadable_changes(context), args.json, out)?;
     if kept.is_empty() {
-        return Ok(Exit::Ok);
+        return Ok(exit);
     }
     // The newest of them by which segments go.
     let mut watch = None;

@@ -37,8 +37,9 @@ pub(super) async fn restore(
     // The newest first: what it had changed is what is in force.
     let last = kept.iter().rfind(|kept| kept.plan.cluster_id == cluster_id);
     let last = last.ok_or_else(|| {
-        CliError::refused(format!("no old value of topic {topic} is kept here")).hint(
-            "krescue keeps what it changed itself, in the state dir of the host where it did.",
+        super::nothing_to_restore(
+            context,
+            format!("no old value of topic {topic} is kept here"),
         )
     })?;
     let Some(LiveAct::TopicConfigs { changes, .. }) = last.plan.inverse() else {

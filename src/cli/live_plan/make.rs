@@ -30,6 +30,10 @@ pub async fn make_live_plan(
         }
         LiveWish::Cordon { broker, dir, on } => cordon::plan(client, *broker, dir, *on).await?,
     };
+    if plan.restores.is_some() {
+        // The unreadable change may be newer than the one that this plan restores.
+        plan.notes.extend(super::unreadable_changes(context));
+    }
     if let Some(topic) = plan.topic().map(str::to_owned) {
         let id = topic_id(client, &topic).await?;
         // The old values are those of a topic that is gone where another id stands beside them.

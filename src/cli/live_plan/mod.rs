@@ -6,8 +6,10 @@ mod make;
 mod moves;
 mod quotas;
 mod records;
+mod saved;
 
 pub(super) use configs::kept_of;
 pub(super) use cordon::cordoned;
 pub use make::make_live_plan;
 pub(super) use make::{is_another, topic_id};
+pub(crate) use saved::{nothing_to_restore, unreadable_changes};

@@ -20,9 +20,7 @@ pub(super) async fn plan(
         Cap::None => (None, None),
         Cap::Restore => {
             let kept = kept(context, client_id, metadata.cluster_id.as_ref()).ok_or_else(|| {
-                CliError::refused("no old cap is kept here").hint(
-                    "krescue keeps what it changed itself, in the state dir of the host where it did.",
-                )
+                super::nothing_to_restore(context, "no old cap is kept here".to_owned())
             })?;
             let Some(LiveAct::ProducerQuota { bytes_per_s, .. }) = kept.plan.inverse() else {
                 return Err(CliError::failed("the kept plan has no inverse"));

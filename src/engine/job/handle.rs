@@ -291,6 +291,32 @@ fn is_interrupted(state: &JobState) -> bool {
     )
 }
 
+impl JobSummary {
+    /// Returns a message for each job that [`list_jobs`] leaves out because its record cannot be read.
+    pub(crate) fn unreadable(state_dir: &Path) -> Vec<String> {
+        let entries = std::fs::read_dir(jobs_dir(state_dir))
+            .into_iter()
+            .flatten()
+            .flatten();
+        let message = |entry: std::fs::DirEntry| {
+            let id: JobId = entry.file_name().to_str()?.parse().ok()?;
+            // A job whose spec was never written has not started.
+            match std::fs::metadata(entry.path().join("spec.json")) {
+                Ok(spec) if spec.len() == 0 => return None,
+                Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
+                _ => {}
+            }
+            let cause = summary(state_dir, id.clone()).err()?.sentence();
+            Some(format!(
+                "the state of job {id} is unknown: {cause}. Run krescue audit to see what the job changed"
+            ))
+        };
+        let mut messages: Vec<String> = entries.filter_map(message).collect();
+        messages.sort();
+        messages
+    }
+}
+
 /// Returns when a job was made, and what is known of it.
 fn summary(state_dir: &Path, id: JobId) -> Result<(SystemTime, JobSummary), EngineError> {
     let dir = JobDir::open(state_dir, &id)?;

@@ -158,6 +158,32 @@ impl LiveStore {
         all
     }
 
+    /// Returns a message for each record that [`Self::in_force`] leaves out because it cannot be read.
+    pub(crate) fn unreadable(&self) -> Vec<String> {
+        let dir = self.in_force_dir();
+        if let Err(error) = std::fs::read_dir(&dir)
+            && error.kind() != std::io::ErrorKind::NotFound
+        {
+            let cause = DiskError::new(DiskAction::List, &dir, error).sentence();
+            return vec![format!(
+                "unknown whether a change to a running cluster is still active: {cause}"
+            )];
+        }
+        let mut hashes = names(&dir);
+        hashes.sort();
+        let message = |hash: &String| match read::<InForce>(&dir.join(format!("{hash}.json"))) {
+            Ok(_) => None,
+            // Another process restored the change after the directory was listed.
+            Err(EngineError::Disk(error)) if error.is_not_found() => None,
+            Err(error) => Some(format!(
+                "a change to a running cluster may still be active, but its saved values cannot be read: {}. \
+                 Find the change with krescue audit, restore it by hand, then delete that file",
+                error.sentence()
+            )),
+        };
+        hashes.iter().filter_map(message).collect()
+    }
+
     fn plans(&self) -> PathBuf {
         self.state_dir.join("live").join("plans")
     }
@@ -230,7 +256,7 @@ fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
     let mut bytes = Vec::new();
     let file = File::open(path).map_err(failed)?;
     file.take(MAX_LEN).read_to_end(&mut bytes).map_err(failed)?;
-    serde_json::from_slice(&bytes).map_err(|error| EngineError::damaged("a live plan", &error))
+    serde_json::from_slice(&bytes).map_err(|error| EngineError::damaged(path, &error))
 }
 
 fn remove(path: &Path) -> Result<(), EngineError> {

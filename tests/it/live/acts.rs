@@ -145,3 +145,38 @@ fn a_move_tells_what_is_left_and_when_it_ends() {
     assert_eq!(told[1]["moving_left"], 3000);
     assert!(told[1]["moved_in_s"].as_u64() >= Some(3), "{told:?}");
 }
+
+/// Returns a cluster with a shortened retention whose saved values are damaged, and the name of that file.
+fn with_damaged_saved_values() -> (Scripted, String) {
+    let cluster = Scripted::start();
+    cluster.run(&format!("--state-dir kept {SHORTEN}")).exits(0);
+    let hash = LiveStore::new(&cluster.tree.path("kept"))
+        .in_force()
+        .remove(0)
+        .hash;
+    let file = format!("{hash}.json");
+    cluster
+        .tree
+        .write(&format!("kept/live/in-force/{file}"), "{");
+    (cluster, file)
+}
+
+#[test]
+fn retention_reports_saved_values_that_cannot_be_read() {
+    let (cluster, file) = with_damaged_saved_values();
+    let ran = cluster.run("--state-dir kept retention t --json").exits(3);
+    assert!(
+        ran.finding("state_unreadable")["text"]
+            .to_string()
+            .contains(&file)
+    );
+}
+
+#[test]
+fn a_restore_names_saved_values_that_cannot_be_read() {
+    let (cluster, file) = with_damaged_saved_values();
+    let ran = cluster
+        .run("--state-dir kept retention t --restore")
+        .exits(4);
+    assert!(ran.err.contains(&file), "{}", ran.err);
+}

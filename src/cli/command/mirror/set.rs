@@ -10,6 +10,7 @@ use crate::app::mirror_act::{FailoverAct, FailoverWish};
 use crate::cli::args::{ClusterAt, FailoverArgs, MirrorSources};
 use crate::cli::live::LiveClient;
 use crate::cli::live_act::LiveRun;
+use crate::cli::live_plan::{nothing_to_restore, unreadable_changes};
 use crate::cli::{CliError, Context, Exit};
 use crate::engine::LiveStore;
 use crate::mirror::{ClusterFacts, FailoverPosition, Flow, GroupFacts};
@@ -149,7 +150,10 @@ fn plan(
         },
         groups: vec![],
         groups_unasked: vec![],
-        notes: LeftOut::of_positions(positions.unwrap_or_default()).messages(flow),
+        notes: match positions {
+            Some(positions) => LeftOut::of_positions(positions).messages(flow),
+            None => unreadable_changes(context),
+        },
         mirrors: LiveMirrors::default(),
     };
     Ok(Some(plan))
@@ -254,9 +258,7 @@ fn kept(
         _ => None,
     });
     found.ok_or_else(|| {
-        CliError::refused(format!("no old position of {flow} is kept here")).hint(
-            "krescue keeps what it changed itself, in the state dir of the host where it did.",
-        )
+        nothing_to_restore(context, format!("no old position of {flow} is kept here"))
     })
 }
 

@@ -1,4 +1,5 @@
 //! The advice of `watch` and `mirror` does no harm.
 
 mod mirror;
+mod state;
 mod watch;
