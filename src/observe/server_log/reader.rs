@@ -17,6 +17,19 @@ pub struct TimedEvent {
     pub event: BootEvent,
 }
 
+/// Which exception lines belong to the last event.
+#[derive(Debug, Clone, Copy, Default)]
+enum Expected {
+    #[default]
+    Nothing,
+    /// Its first exception.
+    Exception,
+    /// Its first exception and that exception's causes, because the event is an error.
+    ExceptionAndCauses,
+    /// Only `Caused by:` lines, because the first exception was read.
+    Causes,
+}
+
 /// Reads a log as it grows; holds at most one line.
 #[derive(Debug, Default)]
 pub struct LogReader {
@@ -26,10 +39,7 @@ pub struct LogReader {
     cut_lines: u64,
     unknown: u64,
     last: Option<LineTime>,
-    /// Whether an exception now would belong to an event that was told.
-    wants_cause: bool,
-    /// Whether the last event is an error, whose `Caused by:` lines are reported too.
-    in_error: bool,
+    expected: Expected,
     truncation: TruncationFilter,
 }
 
@@ -107,8 +117,11 @@ impl LogReader {
             return;
         };
         let event = BootEvent::parse(&parsed);
-        self.wants_cause = event.is_some();
-        self.in_error = matches!(event, Some(BootEvent::Error(_) | BootEvent::Fatal(_)));
+        self.expected = match event {
+            None => Expected::Nothing,
+            Some(BootEvent::Error(_) | BootEvent::Fatal(_)) => Expected::ExceptionAndCauses,
+            Some(_) => Expected::Exception,
+        };
         let Some(time) = LineTime::parse(parsed.time) else {
             self.unknown += 1;
             return;
@@ -123,12 +136,16 @@ impl LogReader {
     /// Returns the event in a line without time and level.
     fn continuation(&mut self, text: &str) -> Option<BootEvent> {
         if let Some(failure) = jvm_failure(text) {
-            (self.wants_cause, self.in_error) = (false, true);
+            self.expected = Expected::Causes;
             return Some(BootEvent::Fatal(failure.to_owned()));
         }
-        let first = self.wants_cause.then(|| cause(text)).flatten();
-        let exception = first.or_else(|| self.in_error.then(|| nested_cause(text))?)?;
-        self.wants_cause = false;
+        let (exception, expected) = match self.expected {
+            Expected::Nothing => return None,
+            Expected::Exception => (cause(text)?, Expected::Nothing),
+            Expected::ExceptionAndCauses => (cause(text)?, Expected::Causes),
+            Expected::Causes => (nested_cause(text)?, Expected::Causes),
+        };
+        self.expected = expected;
         Some(BootEvent::Cause(exception.to_owned()))
     }
 }

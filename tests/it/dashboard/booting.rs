@@ -401,3 +401,20 @@ fn a_broker_that_is_up_is_not_back_before_it_is_in_sync() {
     session.event(Event::Boot(Box::new(up(0))));
     assert_eq!(Situation::of(&session.state).urgency, Urgency::Fine);
 }
+
+#[test]
+fn a_truncated_metadata_log_shows_what_to_do_at_once() {
+    let deleted = trouble(BootEvent::SegmentsDeleted {
+        log: "__cluster_metadata-0".to_owned(),
+        dir: dirs()[0].display().to_string(),
+        segments: Vec::new(),
+    });
+    let mut session = with(BootReport {
+        troubles: vec![deleted],
+        ..middle()
+    });
+    session.type_keys("2");
+    let screen = session.screen(200, 50);
+    assert!(screen.contains("METADATA LOG DAMAGED"), "{screen}");
+    assert!(screen.contains("Kill the node now"), "{screen}");
+}

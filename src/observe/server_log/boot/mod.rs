@@ -333,7 +333,7 @@ impl Boot {
             BootEvent::Signal(signal) => self.stop(signal),
             BootEvent::Fatal(text) => self.die(time, text),
             BootEvent::Error(text) if text.starts_with(LOADING_FAULT) => {
-                self.loading_fault(time, text)
+                self.loading_fault(time, text);
             }
             event @ (BootEvent::Cut { .. }
             | BootEvent::InvalidMessages { .. }
