@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::engine::JobEvent;
 use crate::log::Finding;
+use crate::observe::cluster::HiddenTopics;
 use crate::observe::{BootReport, History};
 use crate::terms::Timestamp;
 
@@ -104,10 +105,12 @@ pub enum Fact {
         /// Why.
         cause: String,
     },
+    /// The topics that ACLs hide from the following samples of the cluster.
+    HiddenTopics(HiddenTopics),
 }
 
 /// The kinds of [`Fact`] as lines name them.
-const KINDS: [&str; 9] = [
+const KINDS: [&str; 10] = [
     "broker",
     "listed",
     "boot",
@@ -117,6 +120,7 @@ const KINDS: [&str; 9] = [
     "verified",
     "cluster",
     "cluster_lost",
+    "hidden_topics",
 ];
 
 /// A line behind the first.
@@ -167,6 +171,7 @@ impl Recorded {
             }),
             Fact::Verified(verified) => Event::Verified(verified),
             Fact::Cluster(facts) => Event::Cluster(facts),
+            Fact::HiddenTopics(hidden) => Event::HiddenTopics(hidden),
             Fact::ClusterLost { cause } => Event::ClusterLost { cause, at: self.at },
         }
     }
@@ -207,6 +212,7 @@ impl Fact {
             },
             Event::Verified(verified) => Self::Verified(*verified),
             Event::Cluster(facts) => Self::Cluster(facts.clone()),
+            Event::HiddenTopics(hidden) => Self::HiddenTopics(hidden.clone()),
             Event::ClusterLost { cause, .. } => Self::ClusterLost {
                 cause: cause.clone(),
             },
@@ -236,7 +242,10 @@ pub fn known(world: &World) -> Vec<Fact> {
     let all = broker.into_iter().chain(listed).chain(boot);
     let past = world.past_boots.clone().map(Box::new).map(Fact::PastBoots);
     let volumes = world.volumes.as_deref().and_then(Fact::of_volumes);
-    all.chain(past).chain(volumes).chain(cluster).collect()
+    let hidden = Some(&world.cluster.hidden).filter(|hidden| !hidden.is_empty());
+    let hidden = hidden.cloned().map(Fact::HiddenTopics);
+    let all = all.chain(past).chain(volumes);
+    all.chain(hidden).chain(cluster).collect()
 }
 
 fn listing(logs: &Logs) -> Vec<LogDirFacts> {

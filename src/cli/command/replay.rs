@@ -8,6 +8,7 @@ use crate::app::recording::{Fact, Header, Recorded};
 use crate::app::{crash_loop, replica_words, text};
 use crate::cli::args::ReplayArgs;
 use crate::cli::{CliError, Exit};
+use crate::observe::cluster::HiddenTopics;
 
 /// The longest line: a look at a boot of tens of thousands of logs.
 const LINE_CAP: u64 = 64 << 20;
@@ -111,6 +112,7 @@ fn tell(recording: &Recording, out: &mut dyn Write) -> Result<Exit, CliError> {
     let header = &recording.header;
     let began = text::date_time(header.at, &zone);
     writeln!(out, "recording of {} from {began}", header.host)?;
+    let mut hidden = HiddenTopics::default();
     for Recorded { at, fact } in &recording.facts {
         let clock = text::clock(*at, &zone);
         match fact {
@@ -167,8 +169,13 @@ fn tell(recording: &Recording, out: &mut dyn Write) -> Result<Exit, CliError> {
                 )?;
             }
             Fact::Cluster(facts) => {
-                writeln!(out, "{clock} {}", replica_words::state(facts))?;
+                writeln!(
+                    out,
+                    "{clock} {}",
+                    replica_words::state_with_hidden(facts, &hidden)
+                )?;
             }
+            Fact::HiddenTopics(now) => hidden.clone_from(now),
             Fact::ClusterLost { cause } => writeln!(out, "{clock} no broker answers: {cause}")?,
         }
     }

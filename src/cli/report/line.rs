@@ -401,11 +401,14 @@ pub(crate) struct StatusLine {
     pub(crate) run: RunLine,
     /// The situation as a sentence.
     pub(crate) situation: String,
-    pub(crate) logs: u64,
-    pub(crate) segments: u64,
-    pub(crate) bytes: u64,
+    pub(crate) logs: Option<u64>,
+    pub(crate) segments: Option<u64>,
+    pub(crate) bytes: Option<u64>,
     /// Bytes that a boot reads in full.
-    pub(crate) scan_bytes: u64,
+    pub(crate) scan_bytes: Option<u64>,
+    /// The log dirs that this user cannot read completely. If there are any, the totals and the crash cost are `null`, and
+    /// `preflight` counts only what could be checked.
+    pub(crate) unreadable: Vec<String>,
     pub(crate) findings: u64,
     pub(crate) preflight: PreflightCounts,
     /// Bytes that a boot reads again: after a crash now, or after the one that was.

@@ -2,6 +2,7 @@
 //! each log are read, and only while no broker runs.
 
 use std::io::Write;
+use std::path::PathBuf;
 
 use super::asks::OpenAsks;
 use super::boot::{BootSeen, boot, status_boot};
@@ -27,7 +28,7 @@ use crate::engine::{JobState, LiveStore, Reading, list_jobs};
 use crate::log::{Finding, Severity};
 use crate::plan::preflight::{AtBoot, BootFacts, Problem, crash_cost};
 use crate::plan::{Ask, LogDirPlan, RecoveryPlan, StopState};
-use crate::terms::Timestamp;
+use crate::terms::{Timestamp, permission_denied};
 
 /// How many problems are named in the line.
 const WORST: usize = 5;
@@ -51,7 +52,8 @@ pub(in crate::cli) fn status(
         _ => Ports::Leave,
     };
     let facts = boot_facts(context, &look, ports);
-    let problems = boot_problems(&look, &facts);
+    let mut problems = boot_problems(&look, &facts);
+    look.mark_unknown(&mut problems);
     let mut status = status_line(context, &look, &plan, (&facts, &problems));
     let seen = boot(&look, &plan);
     status.booting = seen.is_booting();
@@ -61,7 +63,7 @@ pub(in crate::cli) fn status(
         status.boot = Some(status_boot(seen));
     }
     // Headers of every log are read only for who compares them.
-    if args.json {
+    if args.json && status.unreadable.is_empty() {
         (status.ends, status.vote) = (ends(&look, &facts), vote(&look, &facts));
     }
     let batches = if status.ends.is_none() {
@@ -105,7 +107,9 @@ fn findings(look: &Look, plan: &RecoveryPlan) -> Vec<(String, Finding)> {
         });
         own.chain(logs).collect::<Vec<_>>()
     });
-    host.chain(dirs).collect()
+    let all = host.chain(dirs);
+    all.map(|(place, finding)| (place, look.unknown_if_denied(finding)))
+        .collect()
 }
 
 fn status_line(
@@ -141,6 +145,8 @@ fn status_line(
         .map(|(log, ask)| (log.as_str(), ask))
         .collect();
     let danger = do_not_start(&mut open).filter(|_| !runs);
+    let unreadable = look.unreadable_dirs(facts);
+    let total = |sum: u64| unreadable.is_empty().then_some(sum);
     let exit = if beyond || danger.is_some() {
         Exit::Findings
     } else {
@@ -148,19 +154,26 @@ fn status_line(
     };
     StatusLine {
         run: look.run_line(context, "status", Reading::Structure),
-        situation: situation(look, plan, danger.as_deref(), &found, problems),
-        logs: plan.partitions().count() as u64,
-        segments: plan.partitions().map(|log| log.segments.len() as u64).sum(),
-        bytes: plan.partitions().map(log_bytes).sum(),
-        scan_bytes: plan.partitions().map(|log| log.scan_bytes).sum(),
+        situation: situation(look, plan, danger.as_deref(), &found, problems, &unreadable),
+        logs: total(plan.partitions().count() as u64),
+        segments: total(plan.partitions().map(|log| log.segments.len() as u64).sum()),
+        bytes: total(plan.partitions().map(log_bytes).sum()),
+        scan_bytes: total(plan.partitions().map(|log| log.scan_bytes).sum()),
         findings: found.len() as u64,
         preflight: counts(problems),
-        crash_cost_bytes: Some(crash_cost(facts, runs)),
+        crash_cost_bytes: total(crash_cost(facts, runs)),
         undecided_asks: asks.as_ref().and_then(OpenAsks::count),
         booting: None,
         boot: None,
         not_seen: not_seen(context, look, facts),
-        dirs: plan.log_dirs.iter().map(dir_line).chain(broken).collect(),
+        dirs: (plan.log_dirs.iter())
+            .map(|dir| dir_line(dir, !unreadable.contains(&dir.path)))
+            .chain(broken)
+            .collect(),
+        unreadable: unreadable
+            .iter()
+            .map(|dir| dir.display().to_string())
+            .collect(),
         metadata: metadata_line(look),
         in_force: in_force(context),
         ends: None,
@@ -219,19 +232,20 @@ fn in_force(context: &Context) -> Vec<String> {
         .collect()
 }
 
-fn dir_line(dir: &LogDirPlan) -> StatusLogDir {
+fn dir_line(dir: &LogDirPlan, is_readable: bool) -> StatusLogDir {
+    let known = |sum: u64| is_readable.then_some(sum);
     StatusLogDir {
         dir: dir.path.display().to_string(),
         state: state_name(dir.stop),
         logs: Some(dir.partitions.len() as u64),
-        segments: Some(
+        segments: known(
             dir.partitions
                 .iter()
                 .map(|log| log.segments.len() as u64)
                 .sum(),
         ),
-        bytes: Some(dir.partitions.iter().map(log_bytes).sum()),
-        scan_bytes: Some(dir.partitions.iter().map(|log| log.scan_bytes).sum()),
+        bytes: known(dir.partitions.iter().map(log_bytes).sum()),
+        scan_bytes: known(dir.partitions.iter().map(|log| log.scan_bytes).sum()),
         cause: None,
     }
 }
@@ -243,11 +257,20 @@ fn situation(
     danger: Option<&str>,
     found: &[(String, Finding)],
     problems: &[Problem],
+    unreadable: &[PathBuf],
 ) -> String {
+    let unknown = unreadable.first().map(|dir| {
+        format!(
+            "unknown: this user cannot read all of {}; run krescue as root or as the broker's user",
+            dir.display()
+        )
+    });
     match (&look.presence, danger) {
         (Presence::Running { how, .. }, _) => return format!("running: {how}"),
         (_, Some(danger)) => return format!("{danger}; decide: krescue recover"),
-        (Presence::Unknown { why }, None) => return format!("running or not: ? ({why})"),
+        (Presence::Unknown { why }, None) => {
+            return unknown.unwrap_or_else(|| format!("running or not: ? ({why})"));
+        }
         (Presence::Down, None) => {}
     }
     let first = problems
@@ -261,6 +284,9 @@ fn situation(
         .find(|(_, finding)| finding.severity == Severity::Fatal);
     if let Some((place, finding)) = fatal {
         return format!("down, a boot fails at {place}: {}", finding.text);
+    }
+    if let Some(unknown) = unknown {
+        return unknown;
     }
     let unclean = plan
         .log_dirs
@@ -381,17 +407,25 @@ fn write_text(
         writeln!(out, "{label}{line}")?;
     }
     let counts = &status.preflight;
-    if counts.fatal + counts.loss + counts.warning > 0 {
+    if !status.unreadable.is_empty() && counts.fatal + counts.loss == 0 {
+        writeln!(out, "preflight: unknown, because some files cannot be read")?;
+    } else if counts.fatal + counts.loss + counts.warning > 0 {
         writeln!(
             out,
             "preflight: {} fatal, {} loss, {} warnings; krescue preflight names each",
             counts.fatal, counts.loss, counts.warning
         )?;
     }
+    let mut is_denial_shown = false;
     for (place, finding) in found
         .iter()
         .filter(|(_, finding)| finding.severity > Severity::Routine)
     {
+        // One example is enough: a user without permissions fails on every file.
+        let is_denial = !status.unreadable.is_empty() && permission_denied(&finding.text).is_some();
+        if is_denial && std::mem::replace(&mut is_denial_shown, true) {
+            continue;
+        }
         writeln!(out, "{place}: {}", finding.text)?;
         if !finding.next.is_empty() {
             writeln!(out, "  next: {}", finding.next)?;

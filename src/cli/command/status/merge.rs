@@ -29,6 +29,9 @@ struct Host {
     undecided_asks: Option<u64>,
     #[serde(default)]
     preflight: Counts,
+    /// The log dirs that the host's user could not read. Its counts are incomplete if there are any.
+    #[serde(default)]
+    unreadable: Vec<String>,
     situation: Option<String>,
     #[serde(default)]
     exit: u64,
@@ -72,7 +75,7 @@ impl Host {
 
     /// How bad it is: a boot that deletes good records comes before one that fails; of equals the one that reads most
     /// is worse.
-    fn badness(&self) -> [u64; 6] {
+    fn badness(&self) -> [u64; 7] {
         let counts = &self.preflight;
         let reads = self.scan_bytes.unwrap_or(0);
         // What a plan asks is of no boot while the broker runs.
@@ -82,6 +85,7 @@ impl Host {
             asks,
             counts.fatal,
             counts.loss,
+            u64::from(!self.unreadable.is_empty()),
             self.exit,
             counts.warning,
             reads,
@@ -102,14 +106,18 @@ impl Host {
     fn cells(&self) -> [String; 7] {
         let text = |text: &Option<String>| text.clone().unwrap_or_else(|| "?".to_owned());
         let counts = &self.preflight;
+        let found = |count: u64| match count {
+            0 if !self.unreadable.is_empty() => "?".to_owned(),
+            count => count.to_string(),
+        };
         [
             text(&self.name),
             self.node_id
                 .map_or_else(|| "?".to_owned(), |id| id.to_string()),
             text(&self.broker),
-            counts.fatal.to_string(),
-            counts.loss.to_string(),
-            counts.warning.to_string(),
+            found(counts.fatal),
+            found(counts.loss),
+            found(counts.warning),
             self.scan_bytes.map_or_else(|| "?".to_owned(), bytes),
         ]
     }

@@ -85,20 +85,27 @@ fn text(status: &StatusLine, now_s: i64) -> String {
         &[(String::new(), running)],
     );
     let counts = &status.preflight;
+    // Unreadable files may hold any number of findings, so 0 is not known then.
+    let found = |count: u64| number(count).filter(|_| count > 0 || status.unreadable.is_empty());
     gauge(
         "preflight_findings",
         "What stands in the way of the next boot, by severity.",
         &[
-            ("severity=\"fatal\"".to_owned(), number(counts.fatal)),
-            ("severity=\"loss\"".to_owned(), number(counts.loss)),
-            ("severity=\"warning\"".to_owned(), number(counts.warning)),
-            ("severity=\"routine\"".to_owned(), number(counts.routine)),
+            ("severity=\"fatal\"".to_owned(), found(counts.fatal)),
+            ("severity=\"loss\"".to_owned(), found(counts.loss)),
+            ("severity=\"warning\"".to_owned(), found(counts.warning)),
+            ("severity=\"routine\"".to_owned(), found(counts.routine)),
         ],
     );
     gauge(
         "crash_cost_bytes",
         "Bytes that a boot reads again: after a crash now, or after the one that was.",
         &[(String::new(), status.crash_cost_bytes.and_then(number))],
+    );
+    gauge(
+        "unreadable_log_dirs",
+        "Log dirs that the user of krescue cannot read completely.",
+        &[(String::new(), number(status.unreadable.len() as u64))],
     );
     gauge(
         "undecided_asks",

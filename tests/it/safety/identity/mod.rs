@@ -2,9 +2,12 @@
 
 mod cluster_id;
 #[cfg(feature = "tui")]
+mod dashboard;
+#[cfg(feature = "tui")]
 mod demo;
 mod hidden;
 mod mirror;
+mod permissions;
 
 /// The cluster id in the `meta.properties` of every test tree.
 const OUR_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";

@@ -1,0 +1,142 @@
+//! Log dirs that krescue's user may not read are unknown. They are neither fatal nor empty.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use crate::support::fixture::Tree;
+use crate::support::program::{Ran, ran, run};
+
+const NOBODY: u32 = 65_534;
+
+/// A broker with the log dirs `d1` and `d2`, of which some paths are closed to the user who runs krescue.
+struct Host {
+    tree: Tree,
+    closed: &'static [&'static str],
+}
+
+fn is_root() -> bool {
+    nix::unistd::geteuid().is_root()
+}
+
+fn set_mode(path: &Path, mode: u32) {
+    fs::set_permissions(path, Permissions::from_mode(mode)).unwrap();
+}
+
+impl Host {
+    fn with_closed(closed: &'static [&'static str]) -> Self {
+        let tree = Tree::t4();
+        tree.add_log_dir("d2", 2);
+        tree.add_partition("d2", "u-0", 1);
+        fs::create_dir(tree.path("out")).unwrap();
+        set_mode(&tree.path("out"), 0o777);
+        set_mode(&tree.path("."), 0o755);
+        // The build directory may be closed to other users.
+        let (built, own) = (env!("CARGO_BIN_EXE_krescue"), tree.path("krescue"));
+        if fs::hard_link(built, &own).is_err() {
+            fs::copy(built, &own).unwrap();
+        }
+        for path in closed {
+            // Root's files stay open to root, who stands for the broker's user.
+            set_mode(&tree.path(path), if is_root() { 0o700 } else { 0o000 });
+        }
+        Self { tree, closed }
+    }
+
+    /// Runs krescue as a user who cannot read the closed paths. Root becomes `nobody` for that.
+    fn run(&self, line: &str) -> Ran {
+        let mut command = Command::new(self.tree.path("krescue"));
+        command.env_clear().current_dir(self.tree.path("."));
+        command.args("--log-dirs d1,d2 --state-dir out/state --kafka-version 4.4.0".split(' '));
+        if is_root() {
+            command.uid(NOBODY).gid(NOBODY);
+        }
+        ran(command.args(line.split(' ')).output().unwrap())
+    }
+
+    fn status(&self) -> Value {
+        self.run("status --json").exits(3).lines().remove(0)
+    }
+}
+
+impl Drop for Host {
+    fn drop(&mut self) {
+        for path in self.closed {
+            set_mode(&self.tree.path(path), 0o755);
+        }
+    }
+}
+
+#[track_caller]
+fn assert_unknown(status: &Value) {
+    assert_eq!(status["preflight"]["fatal"], 0, "{status}");
+    for field in [
+        "crash_cost_bytes",
+        "scan_bytes",
+        "bytes",
+        "segments",
+        "logs",
+        "ends",
+    ] {
+        assert_eq!(status[field], json!(null), "{field}");
+    }
+    let situation = status["situation"].as_str().unwrap();
+    assert!(situation.starts_with("unknown: "), "{situation}");
+}
+
+#[test]
+fn status_of_closed_log_dirs_is_unknown() {
+    let status = Host::with_closed(&["d1", "d2"]).status();
+    assert_unknown(&status);
+    assert_eq!(status["unreadable"].as_array().unwrap().len(), 2);
+}
+
+#[test]
+fn status_of_a_closed_partition_dir_is_unknown() {
+    let status = Host::with_closed(&["d1/t-0"]).status();
+    assert_unknown(&status);
+    assert_eq!(status["dirs"][0]["scan_bytes"], json!(null));
+    assert_ne!(status["dirs"][1]["scan_bytes"], json!(null));
+}
+
+#[test]
+fn volumes_reports_a_closed_log_dir_as_unknown() {
+    let ran = Host::with_closed(&["d2"]).run("volumes --json").exits(3);
+    assert_eq!(ran.kind("volume")[1]["state"], "unknown");
+    assert_eq!(ran.finding("unreadable")["severity"], "warning");
+}
+
+#[test]
+fn status_in_text_names_no_fatal_finding() {
+    let out = Host::with_closed(&["d1", "d2"]).run("status").exits(3).out;
+    assert!(out.contains("preflight: unknown"), "{out}");
+    assert!(out.contains("as root or as the broker's user"), "{out}");
+    assert!(!out.contains("fatal") && !out.contains("repair"), "{out}");
+}
+
+#[test]
+fn prometheus_leaves_out_what_is_unknown() {
+    let host = Host::with_closed(&["d1", "d2"]);
+    host.run("status --prometheus out/k.prom").exits(3);
+    let text = fs::read_to_string(host.tree.path("out/k.prom")).unwrap();
+    assert!(!text.contains("crash_cost_bytes"), "{text}");
+    assert!(!text.contains("severity=\"fatal\""), "{text}");
+    let mut lines = text.lines();
+    let gauge = lines.find(|line| line.starts_with("krescue_unreadable_log_dirs"));
+    assert!(gauge.unwrap().ends_with(" 2"), "{text}");
+}
+
+#[test]
+fn the_merged_table_shows_unknown_counts() {
+    let host = Host::with_closed(&["d1", "d2"]);
+    host.tree.write("lines", host.status().to_string());
+    let ran = run(&host.tree.path("."), &["status", "--merge", "lines"]);
+    let out = ran.exits(3).out;
+    let row: Vec<_> = out.lines().nth(1).unwrap().split_whitespace().collect();
+    // FATAL, LOSS and BOOT READS.
+    assert_eq!([row[3], row[4], row[6]], ["?"; 3], "{out}");
+}
