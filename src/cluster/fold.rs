@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use crate::cluster::image::MetadataImage;
+use crate::cluster::replay::{ReplayEvent, ReplayFault, ReplayTrace};
 use crate::format::FormatError;
 use crate::format::control_record::ControlType;
 use crate::format::metadata_record::{
@@ -120,6 +121,8 @@ pub struct ImageFold {
     deleted_topics: BTreeMap<Uuid, String>,
     voters: Option<Vec<Voter>>,
     kraft_version: Option<i16>,
+    /// Set for an inspection, which needs to know whether Kafka can replay the records.
+    trace: Option<ReplayTrace>,
 }
 
 impl ImageFold {
@@ -136,9 +139,39 @@ impl ImageFold {
         }
     }
 
+    /// Returns a fold that also collects [`ReplayEvent`]s.
+    pub(super) fn traced() -> Self {
+        Self {
+            trace: Some(ReplayTrace::default()),
+            ..Self::default()
+        }
+    }
+
+    /// Returns the events since the last call, each with the offset of its record.
+    pub(super) fn take_events(&mut self) -> Vec<(Offset, ReplayEvent)> {
+        self.trace
+            .as_mut()
+            .map(ReplayTrace::take)
+            .unwrap_or_default()
+    }
+
+    /// Returns whether a metadata transaction is open.
+    pub(super) fn is_in_transaction(&self) -> bool {
+        self.transaction.is_some()
+    }
+
+    /// Folds a batch of the log as if it began at `base_offset`, whatever its leader epoch is.
+    pub(super) fn replay_batch(&mut self, batch: &Batch<'_>, base_offset: Offset) {
+        let header = BatchHeader {
+            base_offset,
+            ..*batch.header()
+        };
+        self.append(&header, batch.payload());
+    }
+
     /// Folds a batch of a snapshot; all of one snapshot come first, if there is one.
     pub fn snapshot_batch(&mut self, batch: &Batch<'_>) {
-        self.records(batch, true);
+        self.records(batch.header(), batch.payload(), true);
     }
 
     /// Ends the snapshot of `end_offset` and `epoch`, as its name says.
@@ -170,7 +203,11 @@ impl ImageFold {
                 to: header.base_offset,
             });
         }
-        self.records(batch, false);
+        self.append(header, batch.payload());
+    }
+
+    fn append(&mut self, header: &BatchHeader, payload: &[u8]) {
+        self.records(header, payload, false);
         self.image.next_offset = header.next_offset();
         self.image.epoch = header.partition_leader_epoch;
         self.image.timestamp = self.image.timestamp.max(header.max_timestamp);
@@ -202,9 +239,8 @@ impl ImageFold {
         self.image
     }
 
-    fn records(&mut self, batch: &Batch<'_>, is_snapshot: bool) {
-        let header = batch.header();
-        let Ok(plain) = plain_records(header, batch.payload(), PLAIN_CAP) else {
+    fn records(&mut self, header: &BatchHeader, payload: &[u8], is_snapshot: bool) {
+        let Ok(plain) = plain_records(header, payload, PLAIN_CAP) else {
             return self.undecodable(header);
         };
         for record in Records::new(header, &plain) {
@@ -229,6 +265,9 @@ impl ImageFold {
     fn control(&mut self, record: &Record<'_>, is_snapshot: bool) {
         let kind = record.key.and_then(|key| ControlType::decode_key(key).ok());
         let value = record.value.unwrap_or_default();
+        if let Some(trace) = &mut self.trace {
+            trace.control(record.offset, kind, value);
+        }
         match kind {
             Some(ControlType::KRaftVoters) => match decode_voters(value) {
                 Ok(voters) => {
@@ -256,7 +295,11 @@ impl ImageFold {
 
     fn record(&mut self, record: &Record<'_>) {
         let offset = record.offset;
-        let decoded = match MetadataRecord::decode(record.value.unwrap_or_default()) {
+        let decoded = match &mut self.trace {
+            Some(trace) => trace.decode(record, self.transaction.is_some()),
+            None => MetadataRecord::decode(record.value.unwrap_or_default()),
+        };
+        let decoded = match decoded {
             Ok(decoded) => decoded,
             Err(error) => {
                 let error = Some(error);
@@ -277,6 +320,9 @@ impl ImageFold {
     }
 
     fn apply(&mut self, offset: Offset, record: MetadataRecord) {
+        if let Some(trace) = &mut self.trace {
+            trace.before_apply(offset, &record, &self.image);
+        }
         if let MetadataRecord::RemoveTopic { topic_id } = &record
             && let Some(name) = self.image.topic_name(*topic_id)
         {
@@ -292,6 +338,15 @@ impl ImageFold {
     }
 
     fn found(&mut self, finding: FoldFinding) {
+        match (&mut self.trace, &finding) {
+            (Some(trace), FoldFinding::Undecodable { offset, .. }) => {
+                trace.fault(*offset, ReplayFault::Malformed);
+            }
+            (Some(trace), FoldFinding::Dangling { offset }) => {
+                trace.fault(*offset, ReplayFault::UnknownTarget);
+            }
+            _ => {}
+        }
         if self.findings.len() < MAX_FINDINGS {
             self.findings.push(finding);
         } else {

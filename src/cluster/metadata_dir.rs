@@ -11,9 +11,9 @@ use crate::format::record_batch::{Batch, UncheckedBatch};
 use crate::terms::{Offset, Uuid};
 
 /// Bytes that are read at once.
-const WINDOW: usize = 4 << 20;
+pub(super) const WINDOW: usize = 4 << 20;
 /// The longest batch that is read; the controller writes at most 8 MiB.
-const MAX_BATCH: usize = 64 << 20;
+pub(super) const MAX_BATCH: usize = 64 << 20;
 
 /// What the files of `__cluster_metadata-0` gave.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,18 +48,32 @@ pub fn fold_dir<E>(
     let Some(whole) = fold_files(names, high_watermark, read)? else {
         return Ok(None);
     };
-    let (findings, findings_left_out) = whole.fold.findings();
-    let (voters, kraft_version) = whole.fold.quorum();
-    Ok(Some(FoldedDir {
-        snapshot: whole.snapshot,
-        findings: findings.to_vec(),
-        findings_left_out,
-        deleted_topics: whole.fold.deleted_topics().clone(),
-        voters: voters.map(<[Voter]>::to_vec),
-        kraft_version,
-        given_up: whole.given_up,
-        image: whole.fold.finish(),
-    }))
+    Ok(Some(FoldedDir::of(
+        whole.fold,
+        whole.snapshot,
+        whole.given_up,
+    )))
+}
+
+impl FoldedDir {
+    pub(super) fn of(
+        fold: ImageFold,
+        snapshot: Option<String>,
+        given_up: Vec<(String, FoldError)>,
+    ) -> Self {
+        let (findings, findings_left_out) = fold.findings();
+        let (voters, kraft_version) = fold.quorum();
+        Self {
+            snapshot,
+            findings: findings.to_vec(),
+            findings_left_out,
+            deleted_topics: fold.deleted_topics().clone(),
+            voters: voters.map(<[Voter]>::to_vec),
+            kraft_version,
+            given_up,
+            image: fold.finish(),
+        }
+    }
 }
 
 /// What was folded, and where that ends.

@@ -12,11 +12,14 @@ mod effective;
 mod fold;
 mod followed_dir;
 mod image;
+pub(crate) mod inspection;
 mod log_config;
 mod metadata_dir;
 mod misplaced;
 mod node_metadata;
 mod partitions;
+pub(crate) mod release_support;
+pub(crate) mod replay;
 
 pub use config_key::{ConfigKey, ConfigUnit};
 pub use effective::{EffectiveSetting, LeveledValue, SettingsTable};

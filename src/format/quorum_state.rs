@@ -67,14 +67,19 @@ impl QuorumState {
             0 => None,
             _ => Some(uuid(&value, "votedDirectoryId")?),
         };
-        Ok(Self {
+        let state = Self {
             data_version,
             leader_id: i32_field(&value, "leaderId")?,
             leader_epoch: LeaderEpoch(i32_field(&value, "leaderEpoch")?),
             voted_id: i32_field(&value, "votedId")?,
             voted_directory_id,
             current_voters: voters(&value)?,
-        })
+        };
+        // Kafka requires these fields in version 0, even those that it does not use.
+        let missing = ["clusterId", "appliedOffset", "currentVoters"]
+            .into_iter()
+            .find(|name| data_version == 0 && value.get(name).is_none());
+        missing.map_or(Ok(state), |name| Err(QuorumStateError::Field(name)))
     }
 }
 
@@ -139,6 +144,10 @@ mod tests {
                 QuorumStateError::DataVersion(Some(2)),
             ),
             (r#"{"data_version":0}"#, QuorumStateError::Field("leaderId")),
+            (
+                r#"{"clusterId":"","leaderId":1,"leaderEpoch":2,"votedId":-1,"currentVoters":[],"data_version":0}"#,
+                QuorumStateError::Field("appliedOffset"),
+            ),
         ] {
             assert_eq!(QuorumState::parse(text.as_bytes()), Err(error), "{text}");
         }

@@ -1,10 +1,16 @@
 //! The metadata of a node, read from its disk.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use super::dir_facts::read_whole;
+use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection, ReadFailure, inspect};
 use crate::cluster::{FoldedDir, FollowedDir, MetadataImage, fold_dir};
 use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
+use crate::plan::preflight::SmallFile;
 use crate::terms::Offset;
+
+const MAX_BOOTSTRAP_BYTES: u64 = 4 << 20;
 
 /// Folds `dir`, the `__cluster_metadata-0` of a node; `None` if it holds nothing to fold.
 ///
@@ -35,10 +41,62 @@ pub fn follow_metadata_dir<'a>(
     followed.advance(&names(storage, dir)?, reader(storage, dir))
 }
 
-fn names(storage: &dyn Storage, dir: &Path) -> Result<Vec<String>, DiskError> {
+/// The result of inspecting one `__cluster_metadata-0`.
+#[derive(Debug, Clone)]
+pub(crate) struct InspectedDir {
+    /// The directory that was read.
+    pub(crate) path: PathBuf,
+    /// What was found, or why the directory could not be read.
+    pub(crate) result: Result<Arc<LogInspection>, ReadFailure>,
+}
+
+/// Inspects `dir` for damage, and also returns what [`read_metadata_dir`] would return.
+///
+/// An undamaged log is read once for both results. A damaged log is folded a second time, because
+/// [`read_metadata_dir`] falls back to older snapshots and Kafka does not.
+pub(crate) fn inspect_metadata_dir(
+    storage: &dyn Storage,
+    dir: &Path,
+) -> (InspectedDir, Result<Option<FoldedDir>, DiskError>) {
+    let inspected = files(storage, dir).and_then(|files| inspect(&files, reader(storage, dir)));
+    let (result, folded) = match inspected {
+        Ok((inspection, folded)) => (Ok(Arc::new(inspection)), folded),
+        Err(error) => {
+            let failure = ReadFailure {
+                message: error.sentence(),
+                is_device_error: error.source.raw_os_error()
+                    == Some(rustix::io::Errno::IO.raw_os_error()),
+            };
+            (Err(failure), None)
+        }
+    };
+    let folded = match folded {
+        Some(folded) => Ok(Some(folded)),
+        None => read_metadata_dir(storage, dir, None),
+    };
+    let path = dir.to_owned();
+    (InspectedDir { path, result }, folded)
+}
+
+/// Reads `bootstrap.checkpoint` of the log dir `dir`.
+pub(crate) fn read_bootstrap_file(storage: &dyn Storage, dir: &Path) -> SmallFile {
+    match read_whole(storage, &dir.join(BOOTSTRAP_FILE), MAX_BOOTSTRAP_BYTES) {
+        Ok(bytes) => SmallFile::Bytes(bytes),
+        Err(error) if error.is_not_found() => SmallFile::Missing,
+        Err(error) => SmallFile::Unreadable(error.sentence()),
+    }
+}
+
+/// Returns the name and the size of each regular file in `dir`.
+fn files(storage: &dyn Storage, dir: &Path) -> Result<Vec<(String, u64)>, DiskError> {
     let listed = storage.list(dir)?.into_iter();
     let files = listed.filter(|entry| entry.is_utf8 && entry.stat.kind == EntryKind::File);
-    Ok(files.map(|entry| entry.name).collect())
+    Ok(files.map(|entry| (entry.name, entry.stat.len)).collect())
+}
+
+fn names(storage: &dyn Storage, dir: &Path) -> Result<Vec<String>, DiskError> {
+    let files = files(storage, dir)?.into_iter();
+    Ok(files.map(|(name, _)| name).collect())
 }
 
 /// Reads windows of the files of `dir`; keeps the last one open.

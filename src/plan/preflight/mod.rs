@@ -36,6 +36,8 @@ pub use facts::{
 pub use failed::{check_failed, failed_verdict};
 pub use fixes::{FixInputs, plan_fixes};
 pub use leader_epochs::needs_log_epochs;
+pub(crate) use metadata_log::{LogContents, METADATA_LOG_DIR, MetadataLogFacts, QuorumConfig};
 pub use problem::{AtBoot, Fix, Problem, Rule};
 pub use rules::{RULES, check_boot};
+pub(crate) use rules::{check_boot_with_metadata, metadata_log_problems};
 pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verdict};

@@ -1,11 +1,15 @@
 //! All rules, in the order in which their problems are told.
 
 use super::facts::BootFacts;
+use super::metadata_log::{MetadataLogFacts, check_metadata_log};
 use super::problem::{Problem, Rule};
 use super::{
     access, checkpoints, identity, leader_epochs, limits, metadata_log, names, partitions, ports,
     space, stray, twice, volumes,
 };
+
+const METADATA_LOG: &str = "metadata_log";
+const STRAY: &str = "stray";
 
 /// All rules.
 pub const RULES: &[Rule] = &[
@@ -62,7 +66,7 @@ pub const RULES: &[Rule] = &[
         check: identity::ids,
     },
     Rule {
-        name: "metadata_log",
+        name: METADATA_LOG,
         check: metadata_log::metadata_log,
     },
     Rule {
@@ -102,7 +106,7 @@ pub const RULES: &[Rule] = &[
         check: ports::controllers,
     },
     Rule {
-        name: "stray",
+        name: STRAY,
         check: stray::stray,
     },
     Rule {
@@ -120,10 +124,37 @@ pub const RULES: &[Rule] = &[
 ];
 
 /// Returns the problems of all rules, the worst first; of equals the order of [`RULES`] counts.
+///
+/// `facts` holds no batches, so the segments and snapshots of the metadata log are not checked.
+/// `cli::boot_facts::boot_problems` checks them too.
 pub fn check_boot(facts: &BootFacts) -> Vec<Problem> {
+    check_boot_with_metadata(facts, &MetadataLogFacts::default())
+}
+
+/// Returns the problems of the metadata log alone, the worst first.
+pub(crate) fn metadata_log_problems(
+    facts: &BootFacts,
+    metadata: &MetadataLogFacts,
+) -> Vec<Problem> {
+    let mut problems = check_metadata_log(facts, metadata).problems;
+    problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems
+}
+
+/// Returns what [`check_boot`] returns, with the contents of the metadata log taken into account.
+pub(crate) fn check_boot_with_metadata(
+    facts: &BootFacts,
+    metadata: &MetadataLogFacts,
+) -> Vec<Problem> {
+    let mut checked = check_metadata_log(facts, metadata);
     let mut problems: Vec<Problem> = Vec::new();
     for rule in RULES {
-        let found = (rule.check)(facts).into_iter();
+        let found = match rule.name {
+            METADATA_LOG => std::mem::take(&mut checked.problems),
+            STRAY => std::mem::take(&mut checked.strays),
+            _ => (rule.check)(facts),
+        };
+        let found = found.into_iter();
         problems.extend(found.map(|problem| Problem {
             rule: rule.name,
             ..problem

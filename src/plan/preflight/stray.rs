@@ -3,20 +3,45 @@
 use super::facts::{BootFacts, PartitionFacts, SmallFile};
 use super::partitions::{expected_topic_id, write_metadata};
 use super::problem::{AtBoot, Problem};
+use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::FindingCode;
-use crate::terms::{KafkaVersion, TopicPartition};
+use crate::terms::{KafkaVersion, TopicPartition, Uuid};
 
 /// From here on a log without a topic id is taken for stray rather than failing the boot.
 const MISSING_ID_IS_STRAY: KafkaVersion = KafkaVersion::new(3, 7, 1);
 
 /// Each dir that a boot renames `-stray`, by the metadata log of this host; a log without a topic id is one whatever that says.
 pub(super) fn stray(facts: &BootFacts) -> Vec<Problem> {
+    stray_except(facts, facts.image.as_deref(), &|_| false)
+}
+
+/// Returns the topic id of a partition dir whose topic or partition `image` does not have.
+pub(super) fn unknown_topic_id(image: &MetadataImage, log: &PartitionFacts) -> Option<Uuid> {
+    let DirName::Normal(partition) = &log.parsed else {
+        return None;
+    };
+    let topic_id = PartitionMetadata::parse(log.metadata.bytes()?)
+        .ok()?
+        .topic_id;
+    let is_unknown = match image.topic_name(topic_id) {
+        Some(name) => name == partition.topic && image.partition(partition).is_none(),
+        None => true,
+    };
+    is_unknown.then_some(topic_id)
+}
+
+/// Returns the dirs that are stray according to `image`, except those for which `skip` is true.
+pub(super) fn stray_except(
+    facts: &BootFacts,
+    image: Option<&MetadataImage>,
+    skip: &dyn Fn(&PartitionFacts) -> bool,
+) -> Vec<Problem> {
     if !facts.config.is_kraft() {
         return Vec::new();
     }
-    let as_of = match &facts.image {
+    let as_of = match image {
         Some(image) => format!(
             "metadata up to offset {}, {}",
             image.next_offset,
@@ -30,7 +55,7 @@ pub(super) fn stray(facts: &BootFacts) -> Vec<Problem> {
             let DirName::Normal(partition) = &log.parsed else {
                 continue;
             };
-            let Some(why) = why(facts, log, partition) else {
+            let Some(why) = why(facts, image, log, partition).filter(|_| !skip(log)) else {
                 continue;
             };
             let is_missing = log.metadata == SmallFile::Missing;
@@ -75,13 +100,18 @@ pub(super) fn stray(facts: &BootFacts) -> Vec<Problem> {
     problems
 }
 
-fn why(facts: &BootFacts, log: &PartitionFacts, partition: &TopicPartition) -> Option<String> {
+fn why(
+    facts: &BootFacts,
+    image: Option<&MetadataImage>,
+    log: &PartitionFacts,
+    partition: &TopicPartition,
+) -> Option<String> {
     let topic_id = match &log.metadata {
         SmallFile::Missing => return Some("there is no partition.metadata".to_owned()),
         SmallFile::Bytes(bytes) => PartitionMetadata::parse(bytes).ok()?.topic_id,
         SmallFile::Unreadable(_) => return None,
     };
-    let image = facts.image.as_ref()?;
+    let image = image?;
     let Some(name) = image.topic_name(topic_id) else {
         return Some(format!("no topic of the cluster has the id {topic_id}"));
     };

@@ -1,7 +1,11 @@
 //! Puts together what a preflight looks at: the configuration, the broker's user, its log dirs, the host.
 
+mod metadata;
+
 use std::path::{Path, PathBuf};
 
+use self::metadata::configured_metadata_dir;
+pub(in crate::cli) use self::metadata::{WhileRunning, metadata_log_facts};
 use crate::cli::Context;
 use crate::cli::boot_config::check_config;
 pub use crate::cli::boot_ports::Ports;
@@ -18,8 +22,8 @@ use crate::observe::{
     unit_setting,
 };
 use crate::plan::preflight::{
-    AtBoot, BootFacts, BootUser, ConfigFacts, DirState, ExpectedMount, Grace, HostFacts, Limit,
-    LogDirFacts, MetadataKept, PartitionFacts, Problem, StopFacts, check_boot,
+    AtBoot, BootFacts, BootUser, ConfigFacts, ExpectedMount, Grace, HostFacts, Limit, LogDirFacts,
+    MetadataKept, PartitionFacts, Problem, StopFacts, check_boot_with_metadata,
 };
 use crate::settings::{BrokerConfig, Source};
 use crate::terms::KafkaVersion;
@@ -40,10 +44,7 @@ pub fn boot_facts_counted(
     read: &BootDirsRead,
 ) -> BootFacts {
     let broker = &look.candidate.broker;
-    let metadata_dir = broker
-        .metadata_log_dir
-        .as_ref()
-        .map(|dir| dir.value.clone());
+    let metadata_dir = configured_metadata_dir(look);
     let dirs = read_boot_dirs(
         &RealStorage,
         &broker.log_dirs.value,
@@ -62,9 +63,16 @@ pub fn boot_facts_counted(
         let meta = dir.meta.bytes().map(MetaProperties::parse);
         matches!(meta, Some(Ok(meta)) if meta.version == MetaPropertiesVersion::V1)
     };
-    let is_kraft = look.version.version >= KafkaVersion::new(4, 0, 0)
-        || metadata_dir.is_some() && broker.path.is_none()
-        || dirs.iter().any(is_v1);
+    let has_roles = !broker
+        .process_roles
+        .as_deref()
+        .unwrap_or_default()
+        .is_empty();
+    let uses_zookeeper = !has_roles && broker.properties.contains_key("zookeeper.connect");
+    let is_kraft = !uses_zookeeper
+        && (look.version.version >= KafkaVersion::new(4, 0, 0)
+            || metadata_dir.is_some() && broker.path.is_none()
+            || dirs.iter().any(is_v1));
     let root = Path::new("/");
     let unit = look.candidate.unit.as_deref();
     let heap = match (unit, look.candidate.pid) {
@@ -262,8 +270,10 @@ fn mounts(root: &Path, dirs: &[LogDirFacts]) -> Vec<ExpectedMount> {
 
 /// Returns the problems of all rules; over a running broker those of a next boot.
 pub fn boot_problems(look: &Look, facts: &BootFacts) -> Vec<Problem> {
-    let mut problems = check_boot(facts);
+    let metadata = metadata_log_facts(look, facts, WhileRunning::Skip);
+    let mut problems = check_boot_with_metadata(facts, &metadata);
     check_config(look, facts, &mut problems);
+    look.mark_unknown(&mut problems);
     if let Presence::Running { how, pid, locked } = &look.presence
         && (locked.is_empty() || pid.is_none_or(may_be_broker))
     {
@@ -285,11 +295,6 @@ fn may_be_broker(pid: u32) -> bool {
     let proc = Path::new("/proc");
     let line = std::fs::read(proc.join(format!("{pid}/cmdline")));
     is_broker(proc, pid) || line.map_or(true, |line| line.is_empty())
-}
-
-/// Says whether every log dir could be listed.
-pub(super) fn is_listed(facts: &BootFacts) -> bool {
-    facts.dirs.iter().all(|dir| dir.state == DirState::Listed)
 }
 
 /// Gathers what a stop depends on beside the log dirs.

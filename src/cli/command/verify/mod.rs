@@ -1,11 +1,14 @@
 //! `verify`: every batch and index entry of every segment, below the recovery point too; `--fix` makes wrong indexes again.
 
+mod metadata;
+
 use std::collections::{BTreeSet, HashMap};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
+use self::metadata::{MetadataResult, is_metadata_log, verify_metadata_log};
 use super::plan_run::{PlanRun, check_act};
 use super::preconditions::{check_allowed, check_down};
 use super::stored_flags::check_quarantine;
@@ -60,7 +63,7 @@ pub(in crate::cli) fn verify(
     let mut structure = look.spec(context);
     structure.reading = Reading::Structure;
     let names = look::make_plan(structure, |_| Ok(()))?.plan;
-    look::check_selection(&args.partition, &names)?;
+    let metadata = run.check_metadata_and_selection(context, &look, &args.partition, &names)?;
     let mut store = open_store(context, &look, args.resume)?;
     let wanted = wanted(&names, &args.partition);
     let mut left = BTreeSet::new();
@@ -94,7 +97,9 @@ pub(in crate::cli) fn verify(
             .collect();
         stopped = run.read(spec, &stamps, store.as_mut(), &mut verified)?;
     }
-    let exit = run.tell(&mut verified, wanted.len(), stopped)?;
+    let wanted = wanted.len() + usize::from(metadata.is_some());
+    verified.extend(metadata);
+    let exit = run.tell(&mut verified, wanted, stopped)?;
     if fixes && !stopped {
         let wrong = wrong_indexes(&verified);
         if !wrong.is_empty() {
@@ -199,6 +204,30 @@ struct VerifyRun<'a> {
 type Named<'a> = HashMap<(PathBuf, String), &'a PartitionPlan>;
 
 impl VerifyRun<'_> {
+    /// Verifies the metadata log if it is selected, and checks that the selected partitions exist.
+    fn check_metadata_and_selection(
+        &mut self,
+        context: &Context,
+        look: &Look,
+        selected: &[TopicPartition],
+        names: &RecoveryPlan,
+    ) -> Result<Option<VerifiedLog>, CliError> {
+        let is_wanted = selected.is_empty() || selected.iter().any(is_metadata_log);
+        let metadata = match is_wanted.then(|| verify_metadata_log(context, look)) {
+            Some(MetadataResult::Checked(log)) => Some(log),
+            Some(MetadataResult::NotFound(text)) => {
+                self.note(&text)?;
+                None
+            }
+            Some(MetadataResult::NotApplicable) | None => None,
+        };
+        // The metadata log may be in metadata.log.dir, which `names` does not cover.
+        let mut in_log_dirs = selected.to_vec();
+        in_log_dirs.retain(|partition| metadata.is_none() || !is_metadata_log(partition));
+        look::check_selection(&in_log_dirs, names)?;
+        Ok(metadata)
+    }
+
     /// Reads what is left; what was found in a log is kept as soon as the log is through. Returns whether it was stopped.
     fn read(
         &mut self,

@@ -1,0 +1,52 @@
+//! Verifies the KRaft metadata log, with the same checks as `preflight`.
+
+use crate::cli::Context;
+use crate::cli::boot_facts::{Ports, WhileRunning, boot_facts, metadata_log_facts};
+use crate::cli::look::Look;
+use crate::engine::VerifiedLog;
+use crate::format::file_name::DirName;
+use crate::log::Finding;
+use crate::plan::preflight::{LogContents, METADATA_LOG_DIR, metadata_log_problems};
+use crate::terms::TopicPartition;
+
+/// What `verify` knows about the metadata log.
+pub(super) enum MetadataResult {
+    /// The node has no metadata log and needs none.
+    NotApplicable,
+    /// krescue does not know where the log is. The text says so.
+    NotFound(String),
+    Checked(VerifiedLog),
+}
+
+/// Returns whether `partition` is the metadata log.
+pub(super) fn is_metadata_log(partition: &TopicPartition) -> bool {
+    DirName::parse(&partition.to_string()).is_cluster_metadata()
+}
+
+/// Checks the metadata log. `--resume` never skips it, because `look` has already read it.
+pub(super) fn verify_metadata_log(context: &Context, look: &Look) -> MetadataResult {
+    let facts = boot_facts(context, look, Ports::Leave);
+    let metadata = metadata_log_facts(look, &facts, WhileRunning::Read);
+    let problems = metadata_log_problems(&facts, &metadata).into_iter();
+    let findings: Vec<Finding> = problems.map(|problem| problem.finding).collect();
+    let Some(log_dir) = facts.config.metadata_dir else {
+        let text = findings
+            .first()
+            .map(|finding| format!("{} {}", finding.text, finding.next));
+        return text.map_or(MetadataResult::NotApplicable, MetadataResult::NotFound);
+    };
+    let (segments, snapshot) = match &metadata.contents {
+        LogContents::Inspected(log) => (&log.segments[..], log.snapshots.last()),
+        _ if findings.is_empty() => return MetadataResult::NotApplicable,
+        _ => (&[][..], None),
+    };
+    let segment_bytes: u64 = segments.iter().map(|segment| segment.bytes).sum();
+    MetadataResult::Checked(VerifiedLog {
+        log_dir,
+        dir_name: METADATA_LOG_DIR.to_owned(),
+        stamp: String::new(),
+        findings,
+        bytes: segment_bytes + snapshot.map_or(0, |snapshot| snapshot.bytes),
+        segments: segments.len() as u64,
+    })
+}

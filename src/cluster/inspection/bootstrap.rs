@@ -1,0 +1,81 @@
+//! Reads `bootstrap.checkpoint` as Kafka does at every startup: without comparing checksums.
+
+use crate::cluster::release_support::METADATA_VERSION;
+use crate::format::batch::{FrameEnd, frame};
+use crate::format::metadata_record::MetadataRecord;
+use crate::format::record::{Records, plain_records};
+use crate::format::record_batch::{HEADER_LEN, UncheckedBatch};
+
+/// The file in which `kafka-storage.sh format` stores the initial feature levels, up to Kafka 4.3.
+pub(crate) const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
+
+const MAX_PLAIN_BYTES: usize = 4 << 20;
+
+/// What Kafka reads from `bootstrap.checkpoint`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BootstrapContents {
+    /// Kafka can read the file.
+    Readable {
+        metadata_version: i16,
+        /// The position of the first batch whose checksum is wrong.
+        corrupt_at: Option<u64>,
+    },
+    /// Kafka cannot parse the batch at this position.
+    Malformed { position: u64 },
+    /// No record sets `metadata.version`.
+    NoMetadataVersion,
+}
+
+/// Inspects the bytes of `bootstrap.checkpoint`.
+pub(crate) fn inspect_bootstrap(bytes: &[u8]) -> BootstrapContents {
+    let (mut metadata_version, mut corrupt_at) = (None, None);
+    let mut rest = bytes;
+    loop {
+        let position = (bytes.len() - rest.len()) as u64;
+        let malformed = BootstrapContents::Malformed { position };
+        match frame(rest, rest.len() as u64) {
+            Err(FrameEnd::EndOfLog) => break,
+            Ok(frame) if !frame.is_legacy() => {}
+            _ => return malformed,
+        }
+        let Ok((batch, after)) = UncheckedBatch::split_first(rest) else {
+            return malformed;
+        };
+        let payload = rest.get(HEADER_LEN..rest.len() - after.len());
+        if read_batch(&batch, payload.unwrap_or_default(), &mut metadata_version).is_none() {
+            return malformed;
+        }
+        if batch.check_crc().is_err() {
+            corrupt_at.get_or_insert(position);
+        }
+        rest = after;
+    }
+    metadata_version.map_or(BootstrapContents::NoMetadataVersion, |metadata_version| {
+        BootstrapContents::Readable {
+            metadata_version,
+            corrupt_at,
+        }
+    })
+}
+
+/// Decodes each record of a batch. Returns `None` if one is malformed.
+fn read_batch(
+    batch: &UncheckedBatch<'_>,
+    payload: &[u8],
+    metadata_version: &mut Option<i16>,
+) -> Option<()> {
+    let header = batch.header();
+    let plain = plain_records(header, payload, MAX_PLAIN_BYTES).ok()?;
+    for record in Records::new(header, &plain) {
+        let value = record.ok()?.value?;
+        if header.attributes.is_control() {
+            continue;
+        }
+        if let MetadataRecord::FeatureLevel { name, level } = MetadataRecord::decode(value).ok()?
+            && name == METADATA_VERSION
+        {
+            *metadata_version = Some(level);
+        }
+    }
+    Some(())
+}

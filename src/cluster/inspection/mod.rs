@@ -1,0 +1,268 @@
+//! Inspects `__cluster_metadata-0` in the order in which a starting node reads it.
+//!
+//! 1. Kafka recovers every segment, including those that a snapshot covers. At the first invalid
+//!    batch it truncates the log and deletes all later segments.
+//! 2. If the log now ends below the newest snapshot, Kafka empties the log.
+//! 3. Kafka loads the newest snapshot and replays the log after it. It never falls back to an older
+//!    snapshot, does not require the footer, and does not notice missing offsets.
+//!
+//! The result holds facts about the files. What they mean for a node depends on its role and its
+//! release, and is decided in `plan::preflight`.
+
+mod bootstrap;
+mod files;
+mod index_order;
+mod loader;
+mod segments;
+mod snapshot;
+mod walk;
+
+use std::collections::BTreeMap;
+
+pub(crate) use bootstrap::{BOOTSTRAP_FILE, BootstrapContents, inspect_bootstrap};
+pub(crate) use files::{SegmentFile, SnapshotFile};
+pub(crate) use snapshot::{SnapshotDamage, SnapshotFault};
+pub(crate) use walk::{BadBytes, BadKind};
+
+use self::files::Files;
+use self::loader::Loader;
+use super::replay::ReplayFault;
+use super::{FoldedDir, MetadataImage};
+use crate::format::metadata_record::Voter;
+use crate::terms::{LeaderEpoch, Offset, Uuid};
+
+/// The most snapshots that are tried in place of a damaged one. Each try reads the whole log.
+const MAX_FALLBACKS: usize = 3;
+
+/// The location of a batch or a record.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Place {
+    /// The file's name.
+    pub(crate) file: String,
+    /// The byte at which the batch begins.
+    pub(crate) position: u64,
+    /// The offset. A snapshot counts its own offsets from 0.
+    pub(crate) offset: Offset,
+}
+
+/// One damaged range of the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Damage {
+    /// Where the range begins. The offset follows from the batches before it.
+    pub(crate) place: Place,
+    /// The first offset after the range, or `None` if nothing valid follows.
+    pub(crate) next_offset: Option<Offset>,
+    pub(crate) kind: DamageKind,
+}
+
+/// What is wrong with a range of the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DamageKind {
+    /// The bytes are not a valid batch, so Kafka's recovery truncates here.
+    Bytes(BadBytes),
+    /// Offsets are missing.
+    Gap,
+    /// The last segment is empty, and offsets are missing before it.
+    GapAtEnd,
+    /// The base offset does not continue the batch before it.
+    BaseOffset {
+        found: Offset,
+        /// Kafka's recovery rejects an offset that the segment's index cannot hold.
+        fits_segment: bool,
+        /// Whether Kafka reads this batch when it replays the log.
+        is_replayed: bool,
+    },
+    /// The magic is above 2. Kafka's recovery accepts that, but its replay does not.
+    NewerMagic(i8),
+    /// The leader epoch is out of order.
+    LeaderEpoch(LeaderEpoch),
+}
+
+/// What Kafka's recovery removes from the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Truncation {
+    /// The index of the cause in [`LogInspection::damage`].
+    pub(crate) cause: usize,
+    /// The number of later segments that Kafka deletes.
+    pub(crate) later_segments: usize,
+    /// Whether no valid batch follows the cause.
+    pub(crate) is_at_end: bool,
+    /// The number of valid records that are removed, are not in the snapshot, and are not no-ops.
+    pub(crate) lost_changes: u64,
+    /// The topics that those records create.
+    pub(crate) lost_topics: Vec<String>,
+    /// Whether more changes may be lost that could not be counted.
+    pub(crate) may_lose_more: bool,
+}
+
+/// What Kafka replays: the newest snapshot, then the log up to the truncation.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Replayed {
+    /// The first record that sets each feature to each level.
+    pub(crate) feature_records: BTreeMap<(String, i16), Place>,
+    /// The feature levels after the last record.
+    pub(crate) features: BTreeMap<String, i16>,
+    /// The first record of each type and version.
+    pub(crate) record_types: BTreeMap<(u32, u32), Place>,
+    /// The first record that Kafka cannot apply.
+    pub(crate) fault: Option<(Place, ReplayFault)>,
+    /// Whether the log has a data record after the snapshot.
+    pub(crate) has_log_records: bool,
+    pub(crate) has_topics: bool,
+    /// The voters of a dynamic quorum.
+    pub(crate) voters: Option<Vec<Voter>>,
+    /// The ids of the registered brokers.
+    pub(crate) brokers: Vec<i32>,
+    /// The topics that were deleted after the snapshot.
+    pub(crate) deleted_topics: BTreeMap<Uuid, String>,
+    /// The image that Kafka ends up with. It is kept only if the log is not intact.
+    pub(crate) image: Option<MetadataImage>,
+}
+
+/// What the files of a metadata log hold.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct LogInspection {
+    /// The segments, oldest first.
+    pub(crate) segments: Vec<SegmentFile>,
+    /// The snapshots, oldest first.
+    pub(crate) snapshots: Vec<SnapshotFile>,
+    /// What is wrong with the newest snapshot.
+    pub(crate) snapshot_damage: Option<SnapshotDamage>,
+    /// How many of the newest snapshots must be removed so that Kafka loads all metadata from an
+    /// older snapshot and the log. It is `None` if the newest is intact or if removal does not help.
+    pub(crate) snapshots_to_remove: Option<usize>,
+    /// The damaged ranges of the log, in order.
+    pub(crate) damage: Vec<Damage>,
+    /// Whether the log has too many damaged ranges to list them all.
+    pub(crate) has_more_damage: bool,
+    pub(crate) truncation: Option<Truncation>,
+    /// The batch that begins at the end offset of the newest snapshot.
+    pub(crate) first_after_snapshot: Option<Place>,
+    /// The first batch with the highest leader epoch, among those that recovery keeps.
+    pub(crate) highest_epoch: Option<(LeaderEpoch, Place)>,
+    /// The offset after the last valid batch, or the end of the newest snapshot if that is higher.
+    pub(crate) end_offset: Offset,
+    /// A producer snapshot or an index whose offset shows that the log once was longer.
+    pub(crate) file_beyond_end: Option<(String, Offset)>,
+    pub(crate) replayed: Replayed,
+}
+
+/// Why a metadata log could not be read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReadFailure {
+    pub(crate) message: String,
+    /// Whether the device failed. Kafka would get the same error, whichever user it runs as.
+    pub(crate) is_device_error: bool,
+}
+
+impl LogInspection {
+    /// Returns the end offset of the newest snapshot, or 0 without one.
+    pub(crate) fn snapshot_end(&self) -> Offset {
+        self.snapshots
+            .last()
+            .map_or(Offset::ZERO, |newest| newest.end_offset)
+    }
+
+    /// Returns whether the newest snapshot covers all offsets of `damage`.
+    pub(crate) fn is_covered(&self, damage: &Damage) -> bool {
+        damage
+            .next_offset
+            .is_some_and(|next| next <= self.snapshot_end())
+    }
+
+    /// Returns the first segment if it begins after the end of the newest snapshot.
+    pub(crate) fn start_without_snapshot(&self) -> Option<&SegmentFile> {
+        let first = self.segments.first();
+        first.filter(|first| first.base_offset > self.snapshot_end())
+    }
+
+    fn is_intact(&self) -> bool {
+        self.snapshot_damage.is_none()
+            && self.damage.is_empty()
+            && self.start_without_snapshot().is_none()
+            && self.replayed.fault.is_none()
+    }
+
+    /// Returns whether Kafka loads every change up to `end_offset` and after it.
+    fn loads_all_up_to(&self, end_offset: Offset) -> bool {
+        let is_harmless = |damage: &Damage| match damage.kind {
+            DamageKind::Gap => self.is_covered(damage),
+            DamageKind::Bytes(bad) => {
+                bad.kind == BadKind::Incomplete && damage.next_offset.is_none()
+            }
+            _ => false,
+        };
+        self.snapshot_damage.is_none()
+            && self.damage.iter().all(is_harmless)
+            && !self.has_more_damage
+            && self.start_without_snapshot().is_none()
+            && self.replayed.fault.is_none()
+            && self.end_offset >= end_offset
+    }
+}
+
+/// Inspects a metadata log whose regular files have these names and sizes.
+///
+/// `read` returns the bytes of a file from a position on, as many as requested unless the file
+/// ends. An intact log is read once, and the second result is then what
+/// [`fold_dir`](super::fold_dir) would return.
+pub(crate) fn inspect<E>(
+    names_and_sizes: &[(String, u64)],
+    mut read: impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+) -> Result<(LogInspection, Option<FoldedDir>), E> {
+    let mut files = Files::sort(names_and_sizes);
+    let (mut inspection, folded) = inspect_files(&files, &mut read)?;
+    if inspection.snapshot_damage.is_some() {
+        for count in 1..=files.snapshots.len().min(MAX_FALLBACKS) {
+            files.snapshots.pop();
+            let (without, _) = inspect_files(&files, &mut read)?;
+            if without.loads_all_up_to(inspection.snapshot_end()) {
+                inspection.snapshots_to_remove = Some(count);
+            }
+            if without.snapshot_damage.is_none() {
+                break;
+            }
+        }
+    }
+    Ok((inspection, folded))
+}
+
+fn inspect_files<E>(
+    files: &Files,
+    read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+) -> Result<(LogInspection, Option<FoldedDir>), E> {
+    let mut inspection = LogInspection {
+        segments: files.segments.clone(),
+        snapshots: files.snapshots.clone(),
+        ..LogInspection::default()
+    };
+    let newest = files.snapshots.last();
+    let mut loader = Loader::new();
+    if let Some(newest) = newest {
+        inspection.snapshot_damage = snapshot::load(newest, &mut loader, read)?;
+    }
+    segments::scan(&files.segments, &mut inspection, &mut loader, read)?;
+    if let (Some(newest), Some((epoch, _))) = (newest, &inspection.highest_epoch)
+        && inspection.truncation.is_none()
+        && *epoch < newest.epoch
+        && inspection.end_offset > newest.end_offset
+    {
+        // A follower stopped between downloading a snapshot and emptying its outdated log. Kafka
+        // empties that log at startup.
+        let without_log = Files {
+            snapshots: files.snapshots.clone(),
+            ..Files::default()
+        };
+        return inspect_files(&without_log, read);
+    }
+    inspection.file_beyond_end = files.beyond(inspection.end_offset);
+    let (replayed, fold) = loader.finish();
+    inspection.replayed = replayed;
+    let is_empty = newest.is_none() && files.segments.is_empty();
+    if is_empty || !inspection.is_intact() || inspection.replayed.has_unknown_records() {
+        inspection.replayed.image = Some(fold.finish());
+        return Ok((inspection, None));
+    }
+    let folded = FoldedDir::of(fold, newest.map(|newest| newest.name.clone()), Vec::new());
+    Ok((inspection, Some(folded)))
+}

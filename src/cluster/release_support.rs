@@ -1,0 +1,149 @@
+//! The feature levels and metadata record types that each Kafka release can load.
+//!
+//! The values are those of `QuorumFeatures` and `MetadataRecordType` in the releases' jars.
+//! `tests/golden/metadata-support/` holds the jars' output and the program that printed it.
+
+use std::ops::RangeInclusive;
+
+use crate::terms::KafkaVersion;
+
+/// The feature that versions the metadata records.
+pub(crate) const METADATA_VERSION: &str = "metadata.version";
+/// The feature that versions the quorum protocol. Level 1 is a dynamic quorum.
+pub(crate) const KRAFT_VERSION: &str = "kraft.version";
+
+/// The major and minor number of a release. Patch releases add no feature level.
+type Series = (u16, u16);
+
+/// For each feature, the first release that supports a new highest level, and that level.
+const HIGHEST_LEVELS: &[(&str, &[(Series, i16)])] = &[
+    (
+        METADATA_VERSION,
+        &[
+            ((3, 0), 1),
+            ((3, 1), 2),
+            ((3, 2), 3),
+            ((3, 3), 7),
+            ((3, 4), 8),
+            ((3, 5), 11),
+            ((3, 6), 14),
+            ((3, 7), 19),
+            ((3, 8), 20),
+            ((3, 9), 21),
+            ((4, 0), 25),
+            ((4, 1), 27),
+            ((4, 2), 29),
+            ((4, 3), 30),
+            ((4, 4), 33),
+        ],
+    ),
+    (KRAFT_VERSION, &[((3, 9), 1)]),
+    ("eligible.leader.replicas.version", &[((4, 0), 1)]),
+    ("group.version", &[((4, 0), 1)]),
+    ("transaction.version", &[((4, 0), 2)]),
+    ("share.version", &[((4, 1), 1), ((4, 4), 2)]),
+    ("streams.version", &[((4, 2), 1)]),
+];
+
+fn series(version: KafkaVersion) -> Series {
+    (version.major, version.minor)
+}
+
+fn highest_levels(feature: &str) -> &'static [(Series, i16)] {
+    let found = HIGHEST_LEVELS.iter().find(|(name, _)| *name == feature);
+    found.map_or(&[], |(_, levels)| levels)
+}
+
+/// Returns whether `version` is newer than every release in these tables.
+pub(crate) fn is_newer_than_known(version: KafkaVersion) -> bool {
+    series(version) > series(KafkaVersion::NEWEST_KNOWN)
+}
+
+/// Returns the levels of `feature` that `version` supports. Level 0 means that a feature is off.
+pub(crate) fn supported_levels(version: KafkaVersion, feature: &str) -> RangeInclusive<i16> {
+    let mut levels = highest_levels(feature).iter();
+    let highest = levels.rfind(|(since, _)| *since <= series(version));
+    let lowest = match feature {
+        METADATA_VERSION if version.major >= 4 => 7,
+        METADATA_VERSION => 1,
+        _ => 0,
+    };
+    lowest..=highest.map_or(0, |(_, level)| *level)
+}
+
+/// Returns the first release that supports `level` of `feature`, if krescue knows one.
+pub(crate) fn first_release_with(feature: &str, level: i16) -> Option<Series> {
+    let mut levels = highest_levels(feature).iter();
+    let first = levels.find(|(_, highest)| (1..=*highest).contains(&level));
+    first.map(|(since, _)| *since)
+}
+
+/// Returns the newest version of the record type `key` that `version` knows, or `None` if that
+/// release does not know the type.
+pub(crate) fn newest_record_version(version: KafkaVersion, key: u32) -> Option<u8> {
+    let since = |first: Series| series(version) >= first;
+    match key {
+        0 => Some(if since((4, 3)) { 4 } else { 3 }),
+        17 => Some(if since((4, 3)) { 3 } else { 2 }),
+        3 | 5 => Some(2),
+        1 | 2 | 4 | 7..=12 | 14 | 15 | 18..=27 => Some(0),
+        28 if since((4, 0)) => Some(0),
+        29 if since((4, 4)) => Some(0),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    /// Returns the lines of one kind that the jars printed, by release and then by name.
+    fn printed(kind: &str) -> BTreeMap<KafkaVersion, BTreeMap<String, (i16, i16)>> {
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/golden/metadata-support/releases.txt"
+        );
+        let mut releases = BTreeMap::<_, BTreeMap<_, _>>::new();
+        for line in std::fs::read_to_string(path).unwrap().lines() {
+            let [release, of_kind, name, low, high] = line.split(' ').collect::<Vec<_>>()[..]
+            else {
+                panic!("malformed line: {line}");
+            };
+            if of_kind == kind {
+                let range = (low.parse().unwrap(), high.parse().unwrap());
+                let entries = releases.entry(release.parse().unwrap()).or_default();
+                entries.insert(name.to_owned(), range);
+            }
+        }
+        assert_eq!(releases.len(), 8);
+        releases
+    }
+
+    #[test]
+    fn feature_levels_are_those_of_the_real_jars() {
+        let releases = printed("feature");
+        for (release, features) in &releases {
+            for name in releases[&KafkaVersion::NEWEST_KNOWN].keys() {
+                let (low, high) = features.get(name).copied().unwrap_or((0, 0));
+                assert_eq!(
+                    supported_levels(*release, name),
+                    low..=high,
+                    "{release} {name}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn record_versions_are_those_of_the_real_jars() {
+        for (release, records) in printed("record") {
+            for key in 0..100_u32 {
+                let expected = records.get(&key.to_string()).map(|(_, high)| *high);
+                let actual = newest_record_version(release, key).map(i16::from);
+                assert_eq!(actual, expected, "{release} type {key}");
+            }
+        }
+    }
+}

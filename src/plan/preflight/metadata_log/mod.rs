@@ -1,0 +1,121 @@
+//! Predicts what a KRaft node does with its metadata log at startup.
+//!
+//! `cluster::inspection` reads the log. `node` works out the node's role. `files`, `damage` and
+//! `compatibility` decide on a `Prediction` for each cause. `report` turns it into a problem, with
+//! the texts of `wording` and `remedy`.
+
+mod compatibility;
+mod damage;
+mod files;
+mod node;
+mod prediction;
+mod remedy;
+mod report;
+mod wording;
+
+pub(crate) use node::{LogContents, MetadataLogFacts, QuorumConfig};
+
+use self::node::Node;
+use self::prediction::{Outcome, Prediction};
+use super::facts::{BootFacts, PartitionFacts, SmallFile};
+use super::problem::{AtBoot, Problem};
+use super::stray::{stray_except, unknown_topic_id};
+use crate::log::FindingCode;
+
+/// The name of the metadata log's directory.
+pub(crate) const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
+
+/// Returns the problems that names and small files show. No batch is examined.
+pub(super) fn metadata_log(facts: &BootFacts) -> Vec<Problem> {
+    check_metadata_log(facts, &MetadataLogFacts::default()).problems
+}
+
+/// The problems of the metadata log, and the stray partitions that it does not explain.
+pub(super) struct Checked {
+    pub(super) problems: Vec<Problem>,
+    pub(super) strays: Vec<Problem>,
+}
+
+/// Checks the metadata log. Partitions that become stray because the log is damaged are listed in
+/// the problem that names the damage, and not as problems of their own.
+pub(super) fn check_metadata_log(facts: &BootFacts, log: &MetadataLogFacts) -> Checked {
+    if !facts.config.is_kraft() {
+        return Checked {
+            problems: Vec::new(),
+            strays: Vec::new(),
+        };
+    }
+    let node = Node::of(facts, log);
+    let mut predictions = files::predict(&node);
+    let unknown = unknown_partitions(&node);
+    if let Some(inspection) = node.inspection {
+        predictions.extend(damage::predict(&node, inspection, !unknown.is_empty()));
+    }
+    let is_loaded = !predictions.iter().any(Prediction::replaces_local_metadata);
+    let loss = predictions
+        .iter()
+        .position(|of| of.outcome == Outcome::LosesMetadata);
+    let is_damaged = loss.is_some() || predictions.iter().any(Prediction::breaks_replay);
+    predictions.extend(compatibility::predict(&node, is_damaged));
+
+    let mut problems = misplaced(facts);
+    for (index, prediction) in predictions.iter().enumerate() {
+        let strays = if Some(index) == loss {
+            &unknown[..]
+        } else {
+            &[]
+        };
+        problems.push(report::problem(&node, prediction, strays));
+    }
+    let is_explained = |partition: &PartitionFacts| {
+        let is_listed = || unknown.iter().any(|of| std::ptr::eq(*of, partition));
+        // A partition without a topic id becomes stray whatever the metadata says.
+        partition.metadata != SmallFile::Missing && (!is_loaded || loss.is_some() && is_listed())
+    };
+    let strays = stray_except(facts, node.image(), &is_explained);
+    Checked { problems, strays }
+}
+
+/// Returns the partitions that the node will not find in its metadata, and that were not deleted.
+fn unknown_partitions<'a>(node: &Node<'a>) -> Vec<&'a PartitionFacts> {
+    let partitions = node.facts.dirs.iter().flat_map(super::LogDirFacts::logs);
+    if !node.has_records() {
+        return partitions.collect();
+    }
+    let (Some(inspection), Some(image)) = (node.inspection, node.image()) else {
+        return Vec::new();
+    };
+    let deleted = &inspection.replayed.deleted_topics;
+    let is_unknown = |partition: &&PartitionFacts| {
+        unknown_topic_id(image, partition).is_some_and(|topic_id| !deleted.contains_key(&topic_id))
+    };
+    partitions.filter(is_unknown).collect()
+}
+
+/// Returns a problem for each metadata log outside the metadata log dir.
+fn misplaced(facts: &BootFacts) -> Vec<Problem> {
+    let Some(home) = facts.config.metadata_dir.as_ref() else {
+        return Vec::new();
+    };
+    let others = facts
+        .dirs
+        .iter()
+        .filter(|dir| dir.path != *home && dir.has_logs);
+    others
+        .filter(|dir| dir.partitions.iter().any(PartitionFacts::is_metadata_log))
+        .map(|dir| {
+            let text = format!(
+                "This log dir holds a {METADATA_LOG_DIR}, but the metadata log dir is {}. \
+                 Kafka will exit with \"Found unexpected metadata location\".",
+                home.display()
+            );
+            Problem::new(FindingCode::MetadataLog, AtBoot::Exits, text)
+                .dir(&dir.path)
+                .partition(METADATA_LOG_DIR)
+                .next(
+                    "Name the log dir with the current metadata log in metadata.log.dir, or first in log.dirs. \
+                     Move any other copy out of the log dirs.",
+                )
+        })
+        .collect()
+}

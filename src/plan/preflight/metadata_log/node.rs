@@ -1,0 +1,192 @@
+//! The facts about a node that a prediction depends on, and its role in the quorum.
+
+use std::sync::Arc;
+
+use crate::cluster::MetadataImage;
+use crate::cluster::inspection::{LogInspection, ReadFailure};
+use crate::format::file_name::PartitionFile;
+use crate::format::metadata_record::Voter;
+use crate::format::quorum_state::QuorumState;
+use crate::plan::preflight::{BootFacts, LogDirFacts, MetadataKept, PartitionFacts, SmallFile};
+use crate::terms::Offset;
+
+/// What the check of the metadata log needs in addition to [`BootFacts`].
+#[derive(Debug, Clone, Default)]
+pub(crate) struct MetadataLogFacts {
+    /// The quorum settings, or `None` without a configuration file.
+    pub(crate) quorum: Option<QuorumConfig>,
+    /// Whether the node is known to run this Apache Kafka release with only its stable features.
+    pub(crate) is_release_certain: bool,
+    /// `bootstrap.checkpoint` of the metadata log dir.
+    pub(crate) bootstrap: SmallFile,
+    pub(crate) contents: LogContents,
+}
+
+/// What the configuration says about the node and its quorum.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct QuorumConfig {
+    pub(crate) is_broker: bool,
+    pub(crate) is_controller: bool,
+    /// The ids in `controller.quorum.voters`. The list is empty for a dynamic quorum.
+    pub(crate) static_voters: Vec<i32>,
+    /// The number of entries in `controller.quorum.bootstrap.servers`.
+    pub(crate) bootstrap_servers: usize,
+    /// Whether the only one of those entries is this node.
+    pub(crate) bootstraps_from_itself: bool,
+}
+
+/// What is known about the segments and snapshots.
+#[derive(Debug, Clone, Default)]
+pub(crate) enum LogContents {
+    /// The caller checks only names and small files.
+    #[default]
+    NotRequested,
+    /// There is no metadata log to read.
+    Absent,
+    /// The log was not read because a broker is using it.
+    BrokerRunning,
+    /// The log was not read because a broker may be using it.
+    BrokerStateUnknown,
+    Unreadable(ReadFailure),
+    Inspected(Arc<LogInspection>),
+}
+
+/// The part that a node plays in the metadata quorum.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    /// The node's log is the cluster's metadata. Nothing restores what the node loses.
+    OnlyVoter,
+    /// The node is one of several voters.
+    Voter,
+    /// The node only fetches the log: a broker-only node, or a controller that is not a voter.
+    Observer,
+    /// Neither a configuration nor the files name the voters. The node may be the only one.
+    Unknown,
+}
+
+/// One node, as the predictions see it.
+pub(super) struct Node<'a> {
+    pub(super) facts: &'a BootFacts,
+    pub(super) log: &'a MetadataLogFacts,
+    /// The log dir that holds the metadata log, or should hold it.
+    pub(super) home: Option<&'a LogDirFacts>,
+    /// The directory `__cluster_metadata-0`.
+    pub(super) dir: Option<&'a PartitionFacts>,
+    pub(super) inspection: Option<&'a LogInspection>,
+    pub(super) quorum_state: Option<QuorumState>,
+    pub(super) role: Role,
+}
+
+impl<'a> Node<'a> {
+    pub(super) fn of(facts: &'a BootFacts, log: &'a MetadataLogFacts) -> Self {
+        let home = facts.config.metadata_dir.as_ref();
+        let home = facts.dirs.iter().find(|dir| Some(&dir.path) == home);
+        let quorum_state =
+            home.and_then(|home| QuorumState::parse(home.quorum_state.bytes()?).ok());
+        let mut node = Self {
+            facts,
+            log,
+            home,
+            dir: home.and_then(|home| home.partitions.iter().find(|dir| dir.is_metadata_log())),
+            inspection: match &log.contents {
+                LogContents::Inspected(inspection) => Some(inspection),
+                _ => None,
+            },
+            quorum_state,
+            role: Role::Unknown,
+        };
+        node.role = node.find_role();
+        node
+    }
+
+    fn find_role(&self) -> Role {
+        let config = self.log.quorum.as_ref();
+        if config.is_some_and(|config| !config.is_controller) {
+            return Role::Observer;
+        }
+        // Voter records take precedence over the configuration.
+        let voters: Vec<i32> = match (self.dynamic_voters(), config, &self.quorum_state) {
+            (Some(voters), ..) => voters.iter().map(|voter| voter.id).collect(),
+            (None, Some(config), _) => config.static_voters.clone(),
+            (None, None, Some(state)) => state.current_voters.clone(),
+            (None, None, None) => Vec::new(),
+        };
+        match (voters.as_slice(), self.facts.config.node_id, config) {
+            ([], _, Some(config)) if config.bootstraps_from_itself => Role::OnlyVoter,
+            ([], _, Some(config)) if config.bootstrap_servers > 0 => Role::Voter,
+            ([], ..) if self.facts.config.metadata == MetadataKept::HereAlone => Role::OnlyVoter,
+            ([], ..) | (_, None, _) => Role::Unknown,
+            (_, Some(id), _) if !voters.contains(&id) => Role::Observer,
+            ([_], ..) => Role::OnlyVoter,
+            _ => Role::Voter,
+        }
+    }
+
+    /// Returns the voters that the records of a dynamic quorum name.
+    pub(super) fn dynamic_voters(&self) -> Option<&'a [Voter]> {
+        self.inspection?.replayed.voters.as_deref()
+    }
+
+    /// Returns whether the configuration leaves it to the metadata log to name the voters.
+    pub(super) fn needs_voter_records(&self) -> bool {
+        let config = self.log.quorum.as_ref();
+        config.is_some_and(|config| config.static_voters.is_empty() && config.bootstrap_servers > 0)
+    }
+
+    /// Returns whether other nodes hold the log, so that this node can fetch it again.
+    pub(super) fn can_refetch(&self) -> bool {
+        matches!(self.role, Role::Voter | Role::Observer)
+    }
+
+    pub(super) fn is_controller(&self) -> bool {
+        let config = self.log.quorum.as_ref();
+        config.map_or(self.role != Role::Observer, |config| config.is_controller)
+    }
+
+    pub(super) fn is_broker(&self) -> bool {
+        self.log
+            .quorum
+            .as_ref()
+            .is_none_or(|config| config.is_broker)
+    }
+
+    /// Returns whether partitions on other hosts may depend on this log.
+    pub(super) fn serves_other_brokers(&self) -> bool {
+        let mut brokers = self.inspection.iter().flat_map(|log| &log.replayed.brokers);
+        !self.is_broker() || brokers.any(|id| Some(*id) != self.facts.config.node_id)
+    }
+
+    /// Returns whether some of the other voters answer and some do not. Starting this node can then
+    /// complete a majority that lacks the records of the missing voters.
+    pub(super) fn has_partial_quorum(&self) -> bool {
+        let others = self
+            .facts
+            .config
+            .controllers
+            .iter()
+            .filter(|of| !of.is_self);
+        others.clone().any(|of| of.refused.is_some())
+            && others.clone().any(|of| of.refused.is_none())
+    }
+
+    /// Returns whether the log holds more than formatting writes.
+    pub(super) fn has_records(&self) -> bool {
+        self.dir.is_some_and(|dir| {
+            let has_snapshot = dir.entries.iter().any(|entry| {
+                matches!(
+                    PartitionFile::parse(&entry.name),
+                    PartitionFile::MetadataSnapshot { end_offset, .. } if end_offset > Offset::ZERO
+                )
+            });
+            has_snapshot || dir.bytes() > 0
+        })
+    }
+
+    /// Returns the image that the node loads from its own disk.
+    pub(super) fn image(&self) -> Option<&'a MetadataImage> {
+        let replayed = self.inspection.and_then(|log| log.replayed.image.as_ref());
+        replayed
+            .filter(|_| self.has_records())
+            .or(self.facts.image.as_deref())
+    }
+}

@@ -1,0 +1,204 @@
+//! A prediction as data: the cause, what the node does at startup, and what repairs it.
+
+use std::ops::RangeInclusive;
+
+use super::node::Node;
+use crate::cluster::inspection::{
+    Damage, Place, SegmentFile, SnapshotDamage, SnapshotFile, Truncation,
+};
+use crate::cluster::replay::ReplayFault;
+use crate::terms::{LeaderEpoch, Offset, Uuid};
+
+/// One cause and its consequences.
+#[derive(Debug)]
+pub(super) struct Prediction<'a> {
+    pub(super) cause: Cause<'a>,
+    pub(super) outcome: Outcome,
+    pub(super) repair: Repair<'a>,
+}
+
+/// What is wrong with the metadata log.
+#[derive(Debug)]
+pub(super) enum Cause<'a> {
+    /// None of the named log dirs holds the metadata log, and no configuration says where it is.
+    NotFound,
+    /// A broker is using the log, or may be.
+    InUse,
+    /// krescue cannot read the log or one of its files.
+    Unreadable {
+        message: &'a str,
+    },
+    /// The log is missing or holds no records.
+    NoRecords,
+    /// `quorum-state` cannot be parsed.
+    QuorumState {
+        error: String,
+    },
+    /// Another small file cannot be parsed, or has the wrong content.
+    SmallFile {
+        file: &'static str,
+        error: String,
+    },
+    /// Kafka takes a file for a segment or a snapshot and cannot parse its name.
+    FileName {
+        file: &'a str,
+    },
+    Snapshot {
+        file: &'a SnapshotFile,
+        damage: SnapshotDamage,
+    },
+    /// The log begins after offset 0, and no snapshot reaches its first offset.
+    NoSnapshot {
+        first: &'a SegmentFile,
+    },
+    /// A range of the log is damaged. `truncation` is set if Kafka truncates the log there.
+    Damage {
+        damage: &'a Damage,
+        truncation: Option<&'a Truncation>,
+    },
+    /// A batch has a higher leader epoch than the quorum ever had.
+    EpochTooHigh {
+        place: &'a Place,
+        epoch: LeaderEpoch,
+        known: LeaderEpoch,
+    },
+    /// `file` refers to an offset beyond the end of the log.
+    EndMissing {
+        file: &'a str,
+        offset: Offset,
+        end_offset: Offset,
+    },
+    Record {
+        place: &'a Place,
+        fault: ReplayFault,
+    },
+    /// The release does not know a record's type, or knows it only up to version `newest`.
+    RecordType {
+        place: &'a Place,
+        key: u32,
+        version: u32,
+        newest: Option<u8>,
+    },
+    /// The release does not support a feature level. Without a place, it is in `bootstrap.checkpoint`.
+    Feature {
+        place: Option<&'a Place>,
+        name: &'a str,
+        level: i16,
+        supported: RangeInclusive<i16>,
+    },
+    NoMetadataVersion,
+    /// `quorum-state` contradicts the configuration or the release.
+    QuorumMismatch(QuorumMismatch),
+    /// The configuration names no voters, and neither does the log.
+    NoVoters,
+    /// The voter record names this node with another directory id than `meta.properties` has.
+    DirectoryId {
+        recorded: Uuid,
+        actual: Uuid,
+    },
+}
+
+/// How `quorum-state` contradicts the configuration or the release.
+#[derive(Debug)]
+pub(super) enum QuorumMismatch {
+    Voters {
+        stored: Vec<i32>,
+        configured: Vec<i32>,
+    },
+    /// The node has voted, but it is not a voter.
+    VoteOfObserver,
+    /// The file has a layout that the release cannot read.
+    DataVersion(i16),
+}
+
+/// What the node does at startup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The node starts, and there is nothing to do.
+    Normal,
+    /// The node starts with all its metadata, but the operator should know.
+    Tolerated,
+    /// The node fetches the missing records from the quorum leader.
+    Refetches,
+    /// The node starts, and its files do not show whether metadata is lost.
+    MayLoseMetadata,
+    /// The node starts without some of its metadata.
+    LosesMetadata,
+    /// The node exits.
+    Exits,
+    /// The node exits or loads wrong metadata. The files do not show which.
+    Misbehaves,
+    /// The node never finishes starting.
+    Hangs,
+    /// The node exits if it runs the assumed release.
+    DependsOnRelease,
+    /// krescue could not check. `is_expected` is set if the rest of the report explains that.
+    NotChecked { is_expected: bool },
+}
+
+/// The manual repair that applies.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Repair<'a> {
+    /// No file needs to change, or the cause determines the next step.
+    None,
+    /// Move one file away.
+    RemoveFile(&'a str),
+    /// Move these snapshots away, so that Kafka loads an older one.
+    RemoveSnapshots(&'a [SnapshotFile]),
+    /// Move away the segments before `first_kept`, and the older snapshots.
+    RemoveCoveredSegments { first_kept: &'a SegmentFile },
+    /// Keep the log from this batch on, which is the first after the newest snapshot.
+    KeepFrom(&'a Place),
+    /// Move the whole directory away, so that the node fetches the log again.
+    Refetch,
+    /// Replace the directory with a copy from another node or from a backup.
+    RestoreCopy,
+}
+
+impl<'a> Prediction<'a> {
+    pub(super) fn new(cause: Cause<'a>, outcome: Outcome) -> Self {
+        Self {
+            cause,
+            outcome,
+            repair: Repair::None,
+        }
+    }
+
+    pub(super) fn repair(self, repair: Repair<'a>) -> Self {
+        Self { repair, ..self }
+    }
+
+    /// Returns whether the cause keeps records from being replayed as they were written.
+    pub(super) fn breaks_replay(&self) -> bool {
+        let is_of_records = matches!(
+            self.cause,
+            Cause::NoRecords
+                | Cause::Snapshot { .. }
+                | Cause::NoSnapshot { .. }
+                | Cause::Damage { .. }
+                | Cause::EndMissing { .. }
+        );
+        is_of_records && !matches!(self.outcome, Outcome::Normal | Outcome::Tolerated)
+    }
+
+    /// Returns whether the node will not run on the metadata that is on its disk now. That metadata
+    /// then says nothing about which partitions become stray.
+    pub(super) fn replaces_local_metadata(&self) -> bool {
+        self.breaks_replay()
+            && !matches!(
+                self.outcome,
+                Outcome::LosesMetadata | Outcome::MayLoseMetadata
+            )
+    }
+}
+
+impl Repair<'_> {
+    /// Returns the repair for a log that cannot be repaired in place.
+    pub(super) fn replace_log(node: &Node<'_>) -> Self {
+        if node.can_refetch() {
+            Self::Refetch
+        } else {
+            Self::RestoreCopy
+        }
+    }
+}

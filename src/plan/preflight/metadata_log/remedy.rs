@@ -1,0 +1,150 @@
+//! Words the next step for a prediction, with the conditions under which it is safe.
+
+use super::METADATA_LOG_DIR;
+use super::node::{Node, Role};
+use super::prediction::{Cause, Outcome, Prediction, QuorumMismatch, Repair};
+use super::wording::{printable, release_text};
+use crate::cluster::inspection::BOOTSTRAP_FILE;
+use crate::cluster::release_support::METADATA_VERSION;
+use crate::format::file_name::{FileKind, QUORUM_STATE, segment_file_name};
+
+const BACK_UP: &str = "With the node stopped, back up __cluster_metadata-0.";
+const OTHER_VOTERS_UP: &str = "all other voters are up and have a leader";
+const LEADER_KNOWS_TOPICS: &str =
+    "the quorum has a leader that knows this host's topics (kafka-topics.sh --describe)";
+const ALL_VOTERS_DOWN: &str = "If all voters are down, copy __cluster_metadata-0 from the voter with the highest epoch \
+     and end offset instead, without quorum-state.";
+const NAME_THE_RELEASE: &str = "Name the installed release with --kafka-version to check it.";
+
+/// Returns what the operator should do, or an empty text if nothing is needed.
+pub(super) fn next_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
+    let steps = [
+        cause_step(node, prediction),
+        match prediction.outcome {
+            Outcome::DependsOnRelease => String::new(),
+            _ => repair_step(node, &prediction.repair),
+        },
+    ];
+    steps.join(" ").trim().to_owned()
+}
+
+/// Returns the step that follows from the cause, apart from any repair of files.
+fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
+    let outcome = prediction.outcome;
+    match &prediction.cause {
+        Cause::NotFound => "Name the broker's server.properties with --config, or add metadata.log.dir to --log-dirs.".to_owned(),
+        Cause::InUse => format!("Check it with: krescue verify --partition {METADATA_LOG_DIR}"),
+        Cause::Unreadable { .. } if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
+        Cause::Unreadable { .. } => "Run krescue as the broker's user or as root.".to_owned(),
+        _ if outcome == Outcome::DependsOnRelease => {
+            format!("Start the node with the release that last ran on it. {NAME_THE_RELEASE}")
+        }
+        Cause::Feature { name, level, supported, .. } if level < supported.start() && *name == METADATA_VERSION => {
+            format!(
+                "Start the node with Kafka 3.9 and raise {METADATA_VERSION} with kafka-features.sh upgrade. \
+                 Wait until every node has written a new metadata snapshot, then upgrade Kafka."
+            )
+        }
+        Cause::Feature { name, level, .. } => format!(
+            "Start the node with {}. Kafka cannot be downgraded below the release that its {} needs.",
+            release_text(name, *level),
+            printable(name)
+        ),
+        Cause::RecordType { .. } | Cause::NoMetadataVersion => {
+            "Start the node with the release that wrote this metadata.".to_owned()
+        }
+        Cause::QuorumMismatch(QuorumMismatch::Voters { .. }) if prediction.repair == Repair::None => {
+            "Restore controller.quorum.voters, unless the change is intended and the same on every node.".to_owned()
+        }
+        Cause::QuorumMismatch(QuorumMismatch::Voters { .. }) => {
+            "Restore controller.quorum.voters. If the change is intended, do this instead:".to_owned()
+        }
+        Cause::NoVoters => "Set controller.quorum.voters again.".to_owned(),
+        Cause::DirectoryId { recorded, .. } if node.role == Role::OnlyVoter => {
+            format!("Restore the original meta.properties of this log dir, with directory.id={recorded}.")
+        }
+        Cause::DirectoryId { .. } => "After the startup, replace the voter with kafka-metadata-quorum.sh \
+             remove-controller and add-controller."
+            .to_owned(),
+        Cause::NoRecords if outcome == Outcome::MayLoseMetadata && node.role == Role::Unknown => {
+            "Name server.properties with --config, so that krescue knows the node's role. If it is the only voter:".to_owned()
+        }
+        Cause::NoRecords if outcome == Outcome::MayLoseMetadata && node.role == Role::Voter => {
+            format!("If this controller has run before, start it only while {OTHER_VOTERS_UP}. {ALL_VOTERS_DOWN}")
+        }
+        Cause::NoRecords if outcome == Outcome::MayLoseMetadata => "If this controller has run before:".to_owned(),
+        _ if prediction.repair != Repair::None => String::new(),
+        _ => match (outcome, node.role) {
+            (Outcome::Refetches | Outcome::LosesMetadata, Role::Voter) => {
+                format!("Start this node only while {OTHER_VOTERS_UP}. {ALL_VOTERS_DOWN}")
+            }
+            (Outcome::Refetches, _) => format!("Before the startup, check that {LEADER_KNOWS_TOPICS}."),
+            (Outcome::Tolerated, _) => "No repair is needed. Check the disk for errors.".to_owned(),
+            _ => String::new(),
+        },
+    }
+}
+
+fn repair_step(node: &Node<'_>, repair: &Repair<'_>) -> String {
+    match repair {
+        Repair::None => String::new(),
+        Repair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => format!(
+            "Move {QUORUM_STATE} out of the log dirs. The node then forgets its vote, so do this only while \
+             {OTHER_VOTERS_UP}, or while all voters are down."
+        ),
+        Repair::RemoveFile(QUORUM_STATE) if node.role == Role::Unknown => format!(
+            "Move {QUORUM_STATE} out of the log dirs. If the node is one of several voters, do this only while \
+             {OTHER_VOTERS_UP}, or while all voters are down."
+        ),
+        Repair::RemoveFile(BOOTSTRAP_FILE) if node.has_records() => {
+            format!(
+                "Move {BOOTSTRAP_FILE} out of the log dirs. Only the first startup of a cluster needs its records."
+            )
+        }
+        Repair::RemoveFile(BOOTSTRAP_FILE) => {
+            format!("Copy {BOOTSTRAP_FILE} from another log dir or node of this cluster.")
+        }
+        Repair::RemoveFile(file) => format!(
+            "Move {} out of the log dirs. Kafka starts without it.",
+            printable(file)
+        ),
+        Repair::RemoveSnapshots(snapshots) => {
+            let names: Vec<&str> = snapshots
+                .iter()
+                .map(|snapshot| snapshot.name.as_str())
+                .collect();
+            format!(
+                "{BACK_UP} Then move {} out of the log dirs. The remaining files are intact and hold all metadata.",
+                names.join(" and ")
+            )
+        }
+        Repair::RemoveCoveredSegments { first_kept } => format!(
+            "{BACK_UP} Then move the segments before {}, their indexes, and all snapshots except the newest out of the \
+             log dirs. The remaining files are intact and hold all metadata.",
+            first_kept.name
+        ),
+        Repair::KeepFrom(place) => format!(
+            "{BACK_UP} In that directory, copy the batches after the newest snapshot into a new segment: \
+             tail -c +{} {} > {}. Give the new file the broker's owner. Then move the segments before it, their \
+             indexes, and all snapshots except the newest out of the log dirs.",
+            place.position + 1,
+            place.file,
+            segment_file_name(place.offset, FileKind::Log)
+        ),
+        Repair::Refetch if node.role == Role::Voter => format!(
+            "Check that {OTHER_VOTERS_UP}. Never empty a voter while another voter is down. Then move \
+             {METADATA_LOG_DIR} out of the log dirs, keep meta.properties, and start the node: it fetches the log \
+             again. {ALL_VOTERS_DOWN}"
+        ),
+        Repair::Refetch => format!(
+            "Check that {LEADER_KNOWS_TOPICS}. Then move {METADATA_LOG_DIR} out of the log dirs, keep \
+             meta.properties, and start the node: it fetches the log again."
+        ),
+        Repair::RestoreCopy => format!(
+            "Stop all broker-only nodes before this controller starts, because they hold the only other copies. \
+             Keep a backup of {METADATA_LOG_DIR}, and replace it with the longest copy from a broker, without \
+             {QUORUM_STATE}. If no broker has a copy, use a backup or rebuild the metadata from the partition dirs. \
+             If the node already ran on the damaged log: restore it, rename the -stray dirs back, and start again."
+        ),
+    }
+}

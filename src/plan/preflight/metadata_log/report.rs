@@ -1,0 +1,135 @@
+//! Turns a prediction into a problem: its code, severity and location.
+
+use super::METADATA_LOG_DIR;
+use super::node::Node;
+use super::prediction::{Cause, Outcome, Prediction};
+use super::remedy::next_step;
+use super::wording::message;
+use crate::cluster::inspection::{BOOTSTRAP_FILE, Place};
+use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
+use crate::log::{FindingCode, Severity};
+use crate::plan::preflight::{AtBoot, PartitionFacts, Problem};
+use crate::terms::Position;
+
+/// Returns the problem for `prediction`. `strays` are the partitions that become stray because of it.
+pub(super) fn problem(
+    node: &Node<'_>,
+    prediction: &Prediction<'_>,
+    strays: &[&PartitionFacts],
+) -> Problem {
+    let (at_boot, severity) = effect(node, prediction, strays);
+    let text = message(node, prediction, strays);
+    let mut problem = Problem::new(code(prediction), at_boot, text)
+        .severity(severity)
+        .next(next_step(node, prediction));
+    if severity >= Severity::Loss && prediction.outcome == Outcome::LosesMetadata {
+        problem = problem.loses(strays.iter().map(|partition| partition.bytes()).sum());
+    }
+    match node.home {
+        Some(home) => locate(problem.dir(&home.path), &prediction.cause),
+        None => problem,
+    }
+}
+
+fn code(prediction: &Prediction<'_>) -> FindingCode {
+    match prediction.cause {
+        _ if matches!(prediction.outcome, Outcome::NotChecked { .. }) => FindingCode::NotLookedAt,
+        Cause::NotFound | Cause::InUse | Cause::Unreadable { .. } => FindingCode::Unreadable,
+        Cause::NoRecords | Cause::QuorumState { .. } => FindingCode::MetadataLog,
+        Cause::FileName { .. } => FindingCode::ForeignName,
+        Cause::SmallFile { .. }
+        | Cause::Snapshot { .. }
+        | Cause::NoSnapshot { .. }
+        | Cause::Damage { .. }
+        | Cause::EpochTooHigh { .. }
+        | Cause::EndMissing { .. } => FindingCode::MetadataDamaged,
+        Cause::Record { .. }
+        | Cause::RecordType { .. }
+        | Cause::Feature { .. }
+        | Cause::NoMetadataVersion
+        | Cause::QuorumMismatch(_)
+        | Cause::NoVoters
+        | Cause::DirectoryId { .. } => FindingCode::MetadataIncompatible,
+    }
+}
+
+fn effect(
+    node: &Node<'_>,
+    prediction: &Prediction<'_>,
+    strays: &[&PartitionFacts],
+) -> (AtBoot, Severity) {
+    let is_whole_log = matches!(prediction.cause, Cause::NoRecords);
+    match prediction.outcome {
+        Outcome::Normal | Outcome::NotChecked { is_expected: true } => {
+            (AtBoot::Nothing, Severity::Routine)
+        }
+        Outcome::MayLoseMetadata if is_whole_log => (AtBoot::MarksStray, Severity::Warning),
+        Outcome::Tolerated
+        | Outcome::Refetches
+        | Outcome::MayLoseMetadata
+        | Outcome::DependsOnRelease
+        | Outcome::NotChecked { .. } => (AtBoot::Nothing, Severity::Warning),
+        Outcome::LosesMetadata if is_whole_log && !node.can_refetch() => {
+            (AtBoot::MarksStray, Severity::Fatal)
+        }
+        Outcome::LosesMetadata if strays.is_empty() => (AtBoot::Nothing, Severity::Loss),
+        Outcome::LosesMetadata => (AtBoot::MarksStray, Severity::Loss),
+        Outcome::Exits | Outcome::Misbehaves | Outcome::Hangs => (AtBoot::Exits, Severity::Fatal),
+    }
+}
+
+fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
+    let at = |problem: Problem, place: &Place| {
+        let mut problem = problem.partition(METADATA_LOG_DIR).file(&place.file);
+        problem.finding = problem
+            .finding
+            .at(Position(place.position))
+            .offset(place.offset);
+        problem
+    };
+    let file = match cause {
+        Cause::SmallFile {
+            file: BOOTSTRAP_FILE,
+            ..
+        }
+        | Cause::Feature { place: None, .. } => {
+            return problem.file(BOOTSTRAP_FILE);
+        }
+        Cause::DirectoryId { .. } => return problem.file(META_PROPERTIES),
+        Cause::Damage { damage, .. } => return at(problem, &damage.place),
+        Cause::EpochTooHigh { place, .. }
+        | Cause::Record { place, .. }
+        | Cause::RecordType { place, .. }
+        | Cause::Feature {
+            place: Some(place), ..
+        } => return at(problem, place),
+        Cause::Snapshot { file, damage } => {
+            let mut problem = problem.partition(METADATA_LOG_DIR).file(&file.name);
+            problem.finding = problem.finding.at(Position(damage.position));
+            return problem;
+        }
+        Cause::QuorumState { .. } | Cause::QuorumMismatch(_) => {
+            return problem
+                .partition(METADATA_LOG_DIR)
+                .file(QUORUM_STATE)
+                .line(Some(1));
+        }
+        Cause::EndMissing { end_offset, .. } => {
+            let mut problem = problem.partition(METADATA_LOG_DIR);
+            problem.finding = problem.finding.offset(*end_offset);
+            return problem;
+        }
+        Cause::SmallFile { file, .. } => Some(*file),
+        Cause::FileName { file } => Some(*file),
+        Cause::NoSnapshot { first } => Some(first.name.as_str()),
+        Cause::NotFound
+        | Cause::InUse
+        | Cause::Unreadable { .. }
+        | Cause::NoRecords
+        | Cause::NoMetadataVersion
+        | Cause::NoVoters => None,
+    };
+    let mut problem = problem.partition(METADATA_LOG_DIR);
+    problem.finding.file = file.map(str::to_owned);
+    problem
+}
