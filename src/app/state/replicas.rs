@@ -483,7 +483,7 @@ mod tests {
                 volumes: Vec::new(),
                 features: BTreeMap::new(),
             }),
-            lost: None,
+            ..ClusterView::default()
         }
     }
 
