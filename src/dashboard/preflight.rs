@@ -52,7 +52,8 @@ impl Preflight {
         if self.read.is_stopped() {
             return self.tell(Event::PlanCancelled);
         }
-        let problems = boot_problems(&look, &facts);
+        let mut problems = boot_problems(&look, &facts);
+        look.mark_unknown(&mut problems);
         match list(&self.context, &look) {
             Ok(mut listed) => {
                 add_problems(&mut listed, &problems);

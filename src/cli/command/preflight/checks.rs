@@ -9,6 +9,9 @@ use crate::log::{FindingCode, Severity};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{AtBoot, Problem};
 
+/// The rule name of the findings that come from reading the partitions.
+pub(super) const LOG_RULE: &str = "log";
+
 /// The rules report these in full, so the plan's copies are dropped.
 const BY_RULES: [FindingCode; 2] = [FindingCode::DuplicatePartition, FindingCode::IndexMissing];
 
@@ -45,7 +48,7 @@ pub(in crate::cli::command) fn log_problems(plan: &RecoveryPlan, told: &[Problem
                     .dir(&dir.path)
                     .partition(&log.dir_name);
                 problem.finding = finding.clone();
-                problem.rule = "log";
+                problem.rule = LOG_RULE;
                 problems.push(problem);
             }
         }

@@ -6,6 +6,7 @@ mod text;
 use std::io::Write;
 use std::path::Path;
 
+use self::checks::LOG_RULE;
 use self::checks::{log_problems, skipped_checks};
 use self::text::{Layout, write_findings};
 use super::again::named_options;
@@ -20,7 +21,7 @@ use crate::cli::report::{JsonReport, Report as _, RunLine};
 use crate::cli::target::{Presence, find_candidates, only_candidate};
 use crate::cli::{CliError, Context, Exit};
 use crate::engine::{MadePlan, PlanStore, Reading};
-use crate::log::Severity;
+use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::{
     BootFacts, FixInputs, Grace, Problem, check_failed, check_stop, failed_verdict, plan_fixes,
     stop_verdict,
@@ -87,15 +88,18 @@ fn start(run: &mut PlanRun<'_>, look: &Look, args: &PreflightArgs) -> Result<Exi
         Reading::Structure
     };
     let line = look.run_line(run.context, "preflight", reading);
-    let by_rules = boot_problems(look, &facts);
+    let mut by_rules = boot_problems(look, &facts);
+    look.mark_unknown(&mut by_rules);
     write_json(run, Some(&line), &by_rules)?;
     let mut problems = by_rules.clone();
     if !look.log_dirs.is_empty() {
-        let of_logs = log_problems(&plan_of_boot(run, look, reading)?, &by_rules);
+        problems.extend(log_problems(&plan_of_boot(run, look, reading)?, &by_rules));
+        look.mark_unknown(&mut problems);
         if !wants_plan {
+            let mut of_logs = problems.clone();
+            of_logs.retain(|problem| problem.rule == LOG_RULE || !by_rules.contains(problem));
             write_json(run, None, &of_logs)?;
         }
-        problems.extend(of_logs);
     }
     let exit = exit_of(&problems);
     problems.extend(skipped_checks(look, reading, &by_rules));
@@ -129,8 +133,24 @@ fn stop(run: &mut PlanRun<'_>, look: &Look, grace: Option<u64>) -> Result<Exit, 
         stop.grace = Grace::Seconds { seconds, source };
     }
     let line = look.run_line(run.context, "preflight", Reading::Structure);
-    let problems = check_stop(&facts, &stop);
-    end(run, &line, &problems, &stop_verdict(&facts, &problems))
+    let mut problems = check_stop(&facts, &stop);
+    let mut headline = stop_verdict(&facts, &problems);
+    if !look.unreadable_dirs(&facts).is_empty() {
+        // The notes hold times that were computed from the readable files only.
+        problems.retain(|problem| problem.finding.severity > Severity::Routine);
+        if problems
+            .iter()
+            .all(|it| it.finding.severity < Severity::Loss)
+        {
+            "NOT KNOWN what a stop costs: krescue could not read some files"
+                .clone_into(&mut headline);
+        }
+        let mut unknown = boot_problems(look, &facts);
+        look.mark_unknown(&mut unknown);
+        unknown.retain(|problem| problem.finding.code == FindingCode::Unreadable);
+        problems.extend(unknown);
+    }
+    end(run, &line, &problems, &headline)
 }
 
 /// Says what was on a log dir that failed, and what to do.
