@@ -58,6 +58,7 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
             changes(&mut lines, state, shown, &sum);
         }
         loses(&mut lines, plan, &sum);
+        corrupt_batches(&mut lines, plan);
         stays(&mut lines, state, shown);
         copies(&mut lines, shown, &sum);
         hands_over(&mut lines, state, shown);
@@ -255,6 +256,27 @@ fn deletes(lines: &mut Vec<PlanLine>, state: &State, shown: &ShownPlan, sum: &Pl
         ),
     };
     lines.push(line("frees", Tone::Good, text));
+}
+
+/// Lists the corrupt batches that are still there after the plan is applied.
+fn corrupt_batches(lines: &mut Vec<PlanLine>, plan: &RecoveryPlan) {
+    let mut label = "damaged";
+    for log in plan.partitions() {
+        let is_kept = match &log.verdict {
+            Verdict::Ask(ask) => matches!(ask.decided, OnLoss::Ask | OnLoss::Leave),
+            _ => false,
+        };
+        for damage in log.findings.iter().filter_map(|finding| finding.damage) {
+            if !is_kept && !damage.survives_startup {
+                continue;
+            }
+            let resume = damage.resume_offset.map_or_else(String::new, |offset| {
+                format!(", consumers can resume at {offset}")
+            });
+            let text = format!("{}: {}{resume}", log.dir_name, damage.offsets_text());
+            lines.push(line(std::mem::take(&mut label), Tone::Warn, text));
+        }
+    }
 }
 
 /// Says whether acknowledged records are missing at the log's new end.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::text::plural;
-use crate::log::{FindingCode, Severity};
+use crate::log::{Damage, FindingCode, Severity};
 use crate::plan::preflight::{AtBoot, Problem};
 
 /// The rule that reports a configuration which could not be checked.
@@ -79,6 +79,7 @@ impl Impact {
         let finding = &problem.finding;
         match finding.severity {
             Severity::Fatal => Self::Fatal,
+            Severity::Loss if finding.survives_startup() => Self::Damage,
             Severity::Loss => Self::DataLoss,
             _ if is_unreadable(problem)
                 || finding.code == FindingCode::NotLookedAt
@@ -191,8 +192,21 @@ fn unreadable_reason(unchecked: &[&Problem]) -> Option<String> {
 }
 
 fn damage_reason(damage: &[&Problem]) -> Option<String> {
-    let first = subject(damage.first()?)?;
-    Some(format!("Kafka will start, but {first} stays damaged"))
+    let first = damage.first()?;
+    let text = damage_text(&subject(first)?, first.finding.damage?, damage.len() - 1);
+    Some(format!("{text}. Startup does not repair it"))
+}
+
+/// Describes the first damaged place of a host, and counts the `more` others.
+pub(crate) fn damage_text(partition: &str, damage: Damage, more: usize) -> String {
+    let others = match more as u64 {
+        0 => String::new(),
+        more => format!(" (and {})", plural(more, "more place", "more places")),
+    };
+    format!(
+        "{partition} is damaged at {}{others}",
+        damage.offsets_text()
+    )
 }
 
 fn caution_reason(warnings: usize, unchecked: usize) -> String {

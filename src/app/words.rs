@@ -29,6 +29,9 @@ pub fn severity(severity: Severity) -> &'static str {
 /// Returns a finding's kind and place: `CRC mismatch at 2.00 GiB`.
 pub fn finding(finding: &Finding) -> String {
     let words = code(finding.code);
+    if let Some(damage) = finding.damage {
+        return format!("{words} at {}", damage.offsets_text());
+    }
     match finding.position {
         Some(at) => format!("{words} at {}", text::bytes(at.0)),
         None => words,

@@ -195,6 +195,9 @@ impl Look {
         spec.producer_id_expiration_ms = self.candidate.broker.producer_id_expiration_ms.value;
         spec.topic_configs = self.topics.lookup();
         spec.replicas = self.replicas();
+        let state_dir = context.settings.state_dir.as_ref();
+        spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
+        spec.records_damage = context.forbidden().is_none();
         spec.threads = context
             .settings
             .threads

@@ -211,6 +211,9 @@ pub struct Finding {
     pub text: String,
     /// What the operator may do next; empty where nothing is needed.
     pub next: String,
+    /// The offsets that a corrupt batch covered; `None` for any other finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub damage: Option<super::Damage>,
 }
 
 impl Finding {
@@ -226,7 +229,13 @@ impl Finding {
             lost_records: Some(0),
             text: text.into(),
             next: String::new(),
+            damage: None,
         }
+    }
+
+    /// Checks whether this is damage that Kafka's startup leaves in place.
+    pub(crate) fn survives_startup(&self) -> bool {
+        self.damage.is_some_and(|damage| damage.survives_startup)
     }
 
     /// Names the file.

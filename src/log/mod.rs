@@ -1,6 +1,7 @@
 //! The log model: what one replica's files say. Pure and read-only; a bad log is a [`Finding`], never an `Err`.
 
 mod cut_search;
+mod damage;
 mod finding;
 mod header_walk;
 mod index_builder;
@@ -10,6 +11,7 @@ mod java_map;
 mod java_tree;
 mod leader_epochs;
 mod offset_gap;
+mod offset_order;
 mod offset_search;
 mod parser;
 mod producer_event;
@@ -25,6 +27,8 @@ mod usage;
 mod whole_batches;
 
 pub use cut_search::{CutFound, CutSearch};
+pub use damage::{Damage, DamageSigns};
+pub(crate) use damage::{DamageCause, DamagedPlace, Surroundings};
 pub use finding::{Finding, FindingCode, Severity};
 pub use header_walk::{NextOffsetWalk, WalkUntil, Walked};
 pub use index_check::IndexFault;

@@ -162,4 +162,6 @@ pub struct SegmentScan {
     pub wrappers: u64,
     /// What follows `valid_up_to`; `None` at the file's end.
     pub tail: Option<TailReport>,
+    /// Signs of damage that Kafka's recovery does not look for.
+    pub signs: super::DamageSigns,
 }

@@ -1,6 +1,8 @@
 //! The full pass over a segment: what `LogSegment.recover` would keep, cut and write.
 
+use super::damage::DamageSigns;
 use super::index_builder::{IndexBuilder, IndexError};
+use super::offset_order::Jump;
 use super::parser::{Feed, SegmentLimits, SegmentParser};
 use super::producer_event::EpochStart;
 use super::producer_events::{MAX_EVENTS, ProducerEvents};
@@ -64,6 +66,7 @@ pub struct SegmentScanner {
     highest_epoch: LeaderEpoch,
     wrappers: u64,
     tail: Option<super::TailReport>,
+    signs: DamageSigns,
 }
 
 impl SegmentScanner {
@@ -89,6 +92,7 @@ impl SegmentScanner {
             highest_epoch: LeaderEpoch(-1),
             wrappers: 0,
             tail: None,
+            signs: DamageSigns::default(),
         }
     }
 
@@ -132,6 +136,7 @@ impl SegmentScanner {
             producer_end: self.producer_end,
             wrappers: self.wrappers,
             tail: self.tail,
+            signs: self.signs,
         }
     }
 
@@ -258,11 +263,16 @@ impl SegmentScanner {
     #[inline(always)]
     fn on_batch(&mut self, header: &BatchHeader, computed: u32, size: u64, bytes: &[u8]) {
         if computed != header.crc {
+            self.signs.rejected = Some(*header);
             self.end(ScanStop::CrcMismatch {
                 stored: header.crc,
                 computed,
             });
             return;
+        }
+        if header.base_offset != self.next_offset {
+            let span = i64::from(header.last_offset_delta) + 1;
+            self.on_jump(header.base_offset, span, size);
         }
         let last_offset = header.last_offset();
         if !self.index_batch(last_offset, header.max_timestamp) {
@@ -313,11 +323,28 @@ impl SegmentScanner {
             });
             return;
         }
+        // A compressed message has the offset of its last record, so a gap before it cannot be seen.
+        let is_wrapper = !matches!(header.compression(), Ok(Compression::None));
+        if frame.offset < self.next_offset || frame.offset > self.next_offset && !is_wrapper {
+            self.on_jump(frame.offset, 1, frame.size);
+        }
         if !self.index_batch(frame.offset, header.timestamp) {
             return;
         }
-        self.wrappers += u64::from(!matches!(header.compression(), Ok(Compression::None)));
+        self.wrappers += u64::from(is_wrapper);
         self.accept(frame.size, frame.offset, 1);
+    }
+
+    /// Notes a batch that does not begin where the previous one ended. Kafka accepts it, so the scan continues.
+    #[cold]
+    fn on_jump(&mut self, stored: Offset, span: i64, size: u64) {
+        self.signs.order.on_jump(Jump {
+            position: self.position,
+            size,
+            expected: self.next_offset,
+            stored,
+            span,
+        });
     }
 
     /// Checks a batch's last offset and indexes it; `false` where the scan ends.
@@ -434,6 +461,7 @@ impl SegmentParser for SegmentScanner {
             let feed = tail.feed(window);
             if feed == Feed::Done {
                 self.tail = Some(tail.report());
+                self.signs.ranges = tail.bad_ranges();
                 self.phase = Phase::Done;
             }
             return feed;

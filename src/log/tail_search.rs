@@ -1,5 +1,6 @@
 //! Looks for good batches behind the place where Kafka would cut a segment.
 
+use super::damage::BadRange;
 use super::parser::{Feed, SegmentParser};
 use super::segment_scan::{Searched, TailReport};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
@@ -9,6 +10,8 @@ use crate::terms::{Offset, Position};
 /// A larger batch is not looked for.
 const MAX_BATCH: u64 = 32 << 20;
 const MAGIC_AT: usize = 16;
+/// How many bad ranges of one segment are kept.
+const MAX_RANGES: usize = 64;
 
 /// Searches one tail, byte by byte; where a good batch is found, from batch to batch.
 #[derive(Debug)]
@@ -21,6 +24,11 @@ pub(crate) struct TailSearch {
     /// Bytes whose checksum may still be computed for candidates that turn out wrong.
     budget: u64,
     report: TailReport,
+    /// The position after the latest good batch, or `start`.
+    good_end: u64,
+    /// The offset after the latest good batch.
+    next_offset: Option<Offset>,
+    ranges: Vec<BadRange>,
 }
 
 enum Candidate {
@@ -38,6 +46,9 @@ impl TailSearch {
             position: start.0,
             len,
             wanted: 0,
+            good_end: start.0,
+            next_offset: None,
+            ranges: Vec::new(),
             budget: bytes.saturating_mul(2).saturating_add(64 << 20),
             report: TailReport {
                 bytes,
@@ -58,6 +69,21 @@ impl TailSearch {
 
     pub(crate) fn report(&self) -> TailReport {
         self.report.clone()
+    }
+
+    /// Returns the stretches without a good batch, in order.
+    pub(super) fn bad_ranges(&self) -> Vec<BadRange> {
+        let last = (self.good_end < self.len).then(|| self.range_until(self.len, None));
+        self.ranges.iter().copied().chain(last).collect()
+    }
+
+    fn range_until(&self, end: u64, before: Option<Offset>) -> BadRange {
+        BadRange {
+            position: self.good_end,
+            len: end - self.good_end,
+            after: self.next_offset,
+            before,
+        }
     }
 
     /// Says what the bytes at the position may be. The bad place itself, at `start`, is no candidate: it was refused.
@@ -112,6 +138,12 @@ impl TailSearch {
         if self.report.resync.is_none() {
             self.report.resync = Some((Position(self.position), header.base_offset));
         }
+        if self.position > self.good_end && self.ranges.len() < MAX_RANGES {
+            let range = self.range_until(self.position, Some(header.base_offset));
+            self.ranges.push(range);
+        }
+        self.good_end = self.position + size;
+        self.next_offset = Some(header.next_offset());
         self.report.good_batches += 1;
         self.report.good_bytes += size;
         self.report.good_records += u64::try_from(header.records_count).unwrap_or(0);

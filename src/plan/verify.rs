@@ -18,6 +18,14 @@ pub fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
         let Some(end) = one.next_offset.filter(|_| is_whole) else {
             continue;
         };
+        // A wrong base offset explains the gap or overlap, and has its own finding.
+        let is_explained = log.findings.iter().any(|finding| {
+            finding.code == FindingCode::BaseOffsetCorrupt
+                && finding.damage.and_then(|it| it.resume_offset) == Some(next.base_offset)
+        });
+        if is_explained {
+            continue;
+        }
         let file = segment_file_name(next.base_offset, FileKind::Log);
         if end > next.base_offset {
             let text = format!(

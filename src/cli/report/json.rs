@@ -328,6 +328,7 @@ fn finding_line<'a>(
         lost_records: finding.lost_records,
         text: &finding.text,
         next: &finding.next,
+        damage: finding.damage,
     }
 }
 

@@ -238,6 +238,9 @@ pub(crate) struct FindingLine<'a> {
     pub(crate) lost_records: Option<u64>,
     pub(crate) text: &'a str,
     pub(crate) next: &'a str,
+    /// The offsets that a corrupt batch covered; absent from any other finding.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) damage: Option<crate::log::Damage>,
 }
 
 /// What a preflight found.

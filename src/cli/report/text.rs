@@ -141,6 +141,9 @@ impl Report for TextReport<'_> {
         };
         let lost = match (finding.lost_bytes, finding.lost_records) {
             (0, _) => String::new(),
+            // Only valid records are counted, and a torn or corrupt batch has none.
+            (lost, Some(0)) => format!(" [{}]", bytes(lost)),
+            (lost, None) if finding.damage.is_some() => format!(" [{}]", bytes(lost)),
             (lost, Some(records)) => {
                 format!(
                     " [{}, {}]",

@@ -133,10 +133,17 @@ fn epoch_finding(
     let bytes = read_whole(reader.storage, &path, MAX_INDEX).ok()?;
     // One that does not parse is told by whoever loads it.
     let known = leader_epoch_checkpoint::parse(&bytes).ok()?;
-    let differs = scan.epochs.iter().find(|start| {
-        let at = known.partition_point(|entry| entry.start_offset <= start.start_offset);
+    // Kafka drops the epochs below the log start offset at once, and checkpoints that offset only later or at a clean stop.
+    let first_known = known.first().filter(|_| !target.inputs.is_clean());
+    let checkpointed = target.inputs.log_start_or_zero();
+    let log_start = first_known.map_or(checkpointed, |it| it.start_offset.max(checkpointed));
+    let later = scan.epochs.iter().skip(1).map(|next| next.start_offset);
+    let mut runs = scan.epochs.iter().zip(later.chain([scan.next_offset]));
+    let (differs, _) = runs.find(|(start, end)| {
+        let from = start.start_offset.max(log_start);
+        let at = known.partition_point(|entry| entry.start_offset <= from);
         let entry = at.checked_sub(1).and_then(|at| known.get(at));
-        start.epoch.0 >= 0 && entry.map(|entry| entry.epoch) != Some(start.epoch)
+        *end > from && start.epoch.0 >= 0 && entry.map(|entry| entry.epoch) != Some(start.epoch)
     })?;
     let text = format!(
         "its batch at offset {} has leader epoch {}, which {LEADER_EPOCH_CHECKPOINT} does not say: a follower may cut at the \

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use super::log_damage::{ReadFor, ScannedDamage};
 use super::log_deep;
 use super::log_target::LogTarget;
 use super::plan_spec::Reading;
@@ -119,6 +120,7 @@ impl LogDriver<'_> {
     /// Makes the log's plan; one that cannot be read is a plan too, which leaves it alone.
     pub(in crate::engine) fn plan(
         &self,
+        damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
         let dir = self.target.path();
@@ -129,7 +131,7 @@ impl LogDriver<'_> {
             counter: counters.map_or(&unknown, |dir| &dir.bytes_done),
             abandoned: &wanted,
         };
-        let mut plan = match self.recover(source, buffer) {
+        let mut plan = match self.recover(source, damage, buffer) {
             Ok(plan) => plan,
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
             Err(ReadFailure::Unreadable(cause)) => {
@@ -137,7 +139,7 @@ impl LogDriver<'_> {
             }
         };
         if self.reading == Reading::Everything {
-            self.read_the_rest(source, &mut plan, buffer)?;
+            self.read_the_rest(source, &mut plan, damage, buffer)?;
         }
         Ok(plan)
     }
@@ -147,6 +149,7 @@ impl LogDriver<'_> {
         &self,
         source: Source<'_>,
         plan: &mut PartitionPlan,
+        damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
     ) -> Result<(), EngineError> {
         let mut ahead = self.scans_ahead(Depth::Batches);
@@ -156,6 +159,7 @@ impl LogDriver<'_> {
             match ahead.scan(rest, source, buffer) {
                 Ok(scan) => {
                     self.tell_segment(&scan);
+                    damage.add(self.target, request, &scan, ReadFor::Verification);
                     log_deep::take_scan(self.reader, self.target, plan, &scan);
                 }
                 Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
@@ -197,6 +201,7 @@ impl LogDriver<'_> {
     fn recover(
         &self,
         source: Source<'_>,
+        damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, ReadFailure> {
         let target = self.target;
@@ -220,6 +225,9 @@ impl LogDriver<'_> {
                 Need::Scan(requests) => {
                     let scan = ahead.scan(&requests, source, buffer)?;
                     self.tell_segment(&scan);
+                    if let Some(request) = requests.first() {
+                        damage.add(target, request, &scan, ReadFor::Recovery);
+                    }
                     recovery.supply_scan(scan);
                 }
                 Need::Replay(request) => {

@@ -88,7 +88,7 @@ pub type Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Sen
 #[derive(Clone)]
 #[expect(
     clippy::struct_excessive_bools,
-    reason = "two questions that have nothing to do with each other"
+    reason = "options that have nothing to do with each other"
 )]
 pub struct PlanSpec {
     /// The log dirs, all of `log.dirs`, in its order.
@@ -127,6 +127,10 @@ pub struct PlanSpec {
     pub threads: Option<NonZeroUsize>,
     /// The state dir, for contents that do not fit the memory budget; `None` keeps them in memory.
     pub state_dir: Option<PathBuf>,
+    /// The state dir in which earlier scans recorded damage. The plan reports that damage while it is still on disk.
+    pub damage_state_dir: Option<PathBuf>,
+    /// Whether the damage that this plan finds is recorded there.
+    pub records_damage: bool,
 }
 
 impl PlanSpec {
@@ -152,6 +156,8 @@ impl PlanSpec {
             replicas: Arc::new(|_| None),
             threads: None,
             state_dir: None,
+            damage_state_dir: None,
+            records_damage: false,
         }
     }
 }

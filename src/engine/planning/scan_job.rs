@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use super::dir_plan::{dir_plan, distrusted_marker, failed_dir_plan, stop_finding};
 use super::gather::{DirReading, Gathered, gather, same_dirs};
+use super::log_damage::{DamageReport, ScannedDamage};
 use super::log_driver::{LogDriver, PlanCrew};
 use super::log_finish::finish;
 use super::log_structure::plan_structure;
@@ -20,6 +21,7 @@ use crate::engine::read::boot_risk::boot_risks;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::log_reader::LogReader;
 use crate::engine::store::contents::Contents;
+use crate::engine::store::damage_store::DamageStore;
 use crate::engine::store::plan_store::{MadePlan, PlanStore};
 use crate::engine::{EngineError, JobEvent, LogState, Phase};
 use crate::log::{Finding, FindingCode, Severity};
@@ -206,6 +208,10 @@ impl ScanJob<'_> {
         };
         let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();
         let crew: PlanCrew = volumes.crew(&numbers);
+        let state_dir = self.spec.damage_state_dir.as_deref();
+        // A pass over names alone finds nothing new, so it writes nothing.
+        let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
+        let store = state_dir.map(|dir| DamageStore::open(dir, writes));
         let planned = Mutex::new(Vec::with_capacity(targets.len()));
         self.with_workers(|buffer| {
             while let Some((work, place)) = crew.next() {
@@ -229,7 +235,7 @@ impl ScanJob<'_> {
                             reading: self.spec.reading,
                         };
                         let failure = failures.get(number).and_then(Option::as_ref);
-                        if let Ok(plan) = self.plan_log(&driver, failure, buffer) {
+                        if let Ok(plan) = self.plan_log(&driver, failure, store.as_ref(), buffer) {
                             lock(&planned).push((target.dir_index, plan));
                         }
                     }
@@ -244,19 +250,32 @@ impl ScanJob<'_> {
         &self,
         driver: &LogDriver<'_>,
         failure: Option<&String>,
+        store: Option<&DamageStore>,
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, EngineError> {
         let target = driver.target;
         self.tell_state(target, LogState::Scanning, None);
+        let mut damage = ScannedDamage::default();
         let mut plan = if let Some(cause) = failure {
             let cause = cause.clone();
             target.untouched(Verdict::Unreadable { cause })
         } else if self.spec.reading == Reading::Structure {
             plan_structure(target)
         } else {
-            driver.plan(buffer)?
+            driver.plan(&mut damage, buffer)?
         };
         finish(self.spec, target, &mut plan);
+        if failure.is_none() {
+            let report = DamageReport {
+                storage: self.storage,
+                target,
+                store,
+                is_live: self.is_live(),
+            };
+            if let Err(error) = report.add_to(&mut plan, &damage) {
+                plan.findings.push(not_recorded_finding(&error));
+            }
+        }
         if self.spec.verify {
             let odd = verify_segments(&plan, self.spec.now);
             plan.findings.extend(odd);
@@ -377,6 +396,15 @@ impl ScanJob<'_> {
 
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn not_recorded_finding(error: &crate::disk::DiskError) -> Finding {
+    let text = format!(
+        "The record of this partition's damage could not be updated, so later runs may not show it: {}",
+        error.sentence()
+    );
+    Finding::new(FindingCode::NotLookedAt, Severity::Warning, text)
+        .next("Name a writable directory with --state-dir and run krescue verify.")
 }
 
 fn same_dir_finding(first: &Path) -> Finding {

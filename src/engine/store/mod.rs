@@ -2,6 +2,7 @@
 
 pub(in crate::engine) mod content_pack;
 pub(in crate::engine) mod contents;
+pub(in crate::engine) mod damage_store;
 pub(in crate::engine) mod live_store;
 mod log_row;
 mod plan_file;

@@ -200,15 +200,20 @@ fn finding_line(pen: &mut Pen<'_>, y: u16, finding: &Finding) {
             None => file.clone(),
         });
     }
-    if let Some(offset) = finding.offset {
+    if let Some(resume) = finding.damage.and_then(|damage| damage.resume_offset) {
+        facts.insert(0, format!("resume at {}", text::offset(resume)));
+    } else if let Some(offset) = finding.offset.filter(|_| finding.damage.is_none()) {
         facts.push(format!("offset {}", text::offset(offset)));
     }
     if finding.lost_bytes > 0 {
-        let records = finding.lost_records.map_or_else(
-            || "? records".to_owned(),
-            |records| format!("{} records", text::count(records)),
-        );
-        facts.push(format!("−{}, {records}", text::bytes(finding.lost_bytes)));
+        let records = match finding.lost_records {
+            // Only valid records are counted, and a torn or corrupt batch has none.
+            Some(0) => String::new(),
+            None if finding.damage.is_some() => String::new(),
+            None => ", ? records".to_owned(),
+            Some(records) => format!(", {} records", text::count(records)),
+        };
+        facts.push(format!("−{}{records}", text::bytes(finding.lost_bytes)));
     }
     let facts = format!("  {}", facts.join(" · "));
     let room = area.width.saturating_sub(x);
@@ -293,6 +298,10 @@ fn told(
         Some(Verdict::Mend | Verdict::TakeBack) => {
             let text = "brings it back to what it was before the plan".to_owned();
             told.push(("krescue", text, theme.text));
+        }
+        Some(Verdict::Nothing) if row.findings.iter().any(Finding::survives_startup) => {
+            let text = "starts without repairing the damage".to_owned();
+            told.push(("kafka", text, theme.warn));
         }
         Some(Verdict::Nothing) => {
             let text = "a boot leaves these files as they are".to_owned();

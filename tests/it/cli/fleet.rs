@@ -106,7 +106,7 @@ fn an_ask_that_nobody_decided_is_the_situation() {
     // Of two plans the one that was made last counts, as often as it was made before.
     let decide = ["--decide", "t-0=cut-here"];
     run(&tree.path("."), &[&RECOVER[..], &decide].concat());
-    assert_eq!(status(&tree, 0)["undecided_asks"], 0);
+    assert_eq!(status(&tree, 3)["undecided_asks"], 0);
     run(&tree.path("."), &RECOVER).exits(3);
     assert_eq!(status(&tree, 3)["undecided_asks"], 1);
     // A decision that is carried out ends it; the hole that it left stays known.
@@ -133,7 +133,8 @@ fn an_ask_of_files_that_are_others_by_now_is_no_answer() {
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[60_000] ^= 1);
     run(&tree.path("."), &RECOVER).exits(3);
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(BATCH));
-    let changed = status(&tree, 0);
+    // The corrupt batch is still there, so status reports it.
+    let changed = status(&tree, 3);
     assert_eq!(changed["undecided_asks"], Value::Null);
 }
 

@@ -1,13 +1,18 @@
 //! The verdict on starting a broker is true, comes first, and stays until its cause is gone.
 
+mod base_offset;
+mod lasting;
+mod offsets;
 mod report;
 
 use std::fs;
 use std::net::TcpListener;
 
 use krescue::demo::write_crashed;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::support::fixture::{BATCH, Tree};
 use crate::support::program::{Ran, run};
 
 /// The log dirs of a real broker that was killed, with a configuration.
@@ -53,4 +58,26 @@ impl Crashed {
 
 fn first_line(ran: &Ran) -> &str {
     ran.out.lines().next().unwrap()
+}
+
+/// Runs krescue on the log dir `d1` of a tree.
+fn run_on(tree: &Tree, arguments: &[&str]) -> Ran {
+    let common = ["--log-dirs", "d1", "--kafka-version", "4.4.0"];
+    let now = ["--now", "1700000400000"];
+    run(&tree.path("."), &[&common[..], &now, arguments].concat())
+}
+
+/// Flips a bit inside the batch that begins at `offset`. Doing it again repairs the batch.
+fn corrupt(tree: &Tree, offset: i64) {
+    let number = usize::try_from(offset % 1000 / 10).unwrap();
+    let segment = tree.t0(offset / 1000 * 1000, "log");
+    tree.edit(&segment, |bytes| bytes[number * BATCH + 200] ^= 1);
+}
+
+/// Returns the first, last and resume offset of each finding about damage.
+fn damage(ran: &Ran) -> Vec<Value> {
+    let findings = ran.kind("finding");
+    let all = findings.iter().filter_map(|line| line.get("damage"));
+    all.map(|it| json!([it["first_offset"], it["last_offset"], it["resume_offset"]]))
+        .collect()
 }

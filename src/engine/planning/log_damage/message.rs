@@ -1,0 +1,105 @@
+//! The findings for damaged places.
+
+use crate::log::{Damage, DamageCause, DamagedPlace, Finding, FindingCode, Severity};
+use crate::terms::Offset;
+
+const NEXT: &str = "If another replica is in sync, let this one be fetched again. Otherwise move consumers past the damage.";
+const NEXT_IF_TRUNCATED: &str = "Run krescue recover to see what is lost and to decide.";
+
+/// What startup does with a corrupt batch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Fate {
+    /// Kafka truncates the segment here.
+    Truncated,
+    /// Kafka does not read the segment.
+    Unread,
+    /// Kafka truncates the log or fails before it gets here.
+    NotReached,
+}
+
+/// Returns the finding for a place. `known` is what recovery or verification has reported there, without offsets.
+pub(super) fn finding(
+    place: &DamagedPlace,
+    file: &str,
+    fate: Fate,
+    known: Option<Finding>,
+) -> Finding {
+    let (code, cause) = match place.cause {
+        DamageCause::BaseOffset(stored) => return base_offset_finding(place, file, stored),
+        DamageCause::Checksum => (FindingCode::CrcMismatch, "checksum mismatch"),
+        DamageCause::Invalid => (FindingCode::CrcMismatch, "not a valid batch"),
+        DamageCause::Length => (FindingCode::LengthTooSmall, "invalid length"),
+        DamageCause::Incomplete => (FindingCode::TornTail, "the file ends inside it"),
+    };
+    let mut finding = known.unwrap_or_else(|| {
+        let next = match fate {
+            Fate::Truncated => NEXT_IF_TRUNCATED,
+            Fate::Unread | Fate::NotReached => NEXT,
+        };
+        located(code, place, file).loses(place.len, None).next(next)
+    });
+    // The corrupt batch held records too, so zero is never the number that is lost.
+    finding.lost_records = finding.lost_records.filter(|records| *records > 0);
+    let damage = Damage {
+        survives_startup: fate == Fate::Unread,
+        ..place.damage
+    };
+    let outcome = match (fate, finding.lost_records) {
+        (Fate::Truncated, Some(1)) => {
+            " Kafka would truncate the segment here and delete the valid record after it."
+                .to_owned()
+        }
+        (Fate::Truncated, Some(records)) => format!(
+            " Kafka would truncate the segment here and delete the {records} valid records after it."
+        ),
+        (Fate::Truncated, None) => " Kafka would truncate the segment here.".to_owned(),
+        (Fate::Unread, _) => {
+            " Kafka does not check this segment at startup, and consumers fail here.".to_owned()
+        }
+        (Fate::NotReached, _) => String::new(),
+    };
+    let resume = match (damage.resume_offset, fate) {
+        (Some(offset), Fate::Unread) => format!("They can resume at offset {offset}."),
+        (Some(offset), _) => {
+            format!("If the log is kept, consumers can resume at offset {offset}.")
+        }
+        (None, Fate::Truncated) => format!(
+            "No valid batch was found after it, so the log continues at offset {}.",
+            damage.first_offset
+        ),
+        (None, _) => "No valid batch was found after it.".to_owned(),
+    };
+    let offsets = damage.offsets_text();
+    finding.text = format!("Corrupt batch at {offsets} ({cause}).{outcome} {resume}");
+    finding.damage = Some(damage);
+    if fate == Fate::Unread {
+        NEXT.clone_into(&mut finding.next);
+    }
+    finding
+}
+
+fn base_offset_finding(place: &DamagedPlace, file: &str, stored: Offset) -> Finding {
+    let damage = place.damage;
+    let outcome = match damage.resume_offset {
+        Some(resume) if damage.survives_startup => format!(
+            "Consumers can skip or repeat records here without an error. They can resume at offset {resume}."
+        ),
+        _ => "Kafka may take a wrong log end offset from it.".to_owned(),
+    };
+    let mut finding = located(FindingCode::BaseOffsetCorrupt, place, file)
+        .loses(0, None)
+        .next(NEXT);
+    finding.text = format!(
+        "The batch at {} has the corrupt base offset {stored}. {outcome}",
+        damage.offsets_text()
+    );
+    finding.damage = Some(damage);
+    finding
+}
+
+fn located(code: FindingCode, place: &DamagedPlace, file: &str) -> Finding {
+    Finding::new(code, Severity::Loss, "")
+        .file(file)
+        .at(place.position)
+        .offset(place.damage.first_offset)
+}

@@ -1,0 +1,125 @@
+//! Damage that a scan found, kept in `STATE/damage/` with one file for each partition.
+//!
+//! Startup does not read segments below the recovery point, and neither do `status`, `preflight` and `recover`. These
+//! records let them report such damage anyway. A record counts only while the damaged bytes are still on disk.
+
+use std::collections::HashMap;
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::plan_store::create_dirs;
+use crate::disk::{DiskAction, DiskError};
+use crate::log::{DamagedPlace, Finding};
+use crate::plan::{FileStamp, sha256};
+
+/// One damaged place or file.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::engine) struct DamageRecord {
+    /// The file as it was when the damage was found.
+    pub(in crate::engine) file: FileStamp,
+    pub(in crate::engine) subject: DamageSubject,
+}
+
+/// What a record is about.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(in crate::engine) enum DamageSubject {
+    /// A range of a segment. It is still damaged while its bytes have this CRC-32C.
+    Place { place: DamagedPlace, checksum: u32 },
+    /// A whole file. It is still damaged while it is unchanged.
+    File(Finding),
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct PartitionFile {
+    dir_name: String,
+    records: Vec<DamageRecord>,
+}
+
+/// The records of one state dir.
+#[derive(Debug)]
+pub(in crate::engine) struct DamageStore {
+    folder: PathBuf,
+    is_writable: bool,
+    /// Each file's path and records, by the name of the partition dir.
+    partitions: HashMap<String, Vec<(PathBuf, Vec<DamageRecord>)>>,
+}
+
+impl DamageStore {
+    /// Reads all records. A file that cannot be read or parsed is skipped, and the next `verify` replaces it.
+    pub(in crate::engine) fn open(state_dir: &Path, is_writable: bool) -> Self {
+        let folder = state_dir.join("damage");
+        let mut paths: Vec<PathBuf> = fs::read_dir(&folder)
+            .into_iter()
+            .flatten()
+            .filter_map(|entry| Some(entry.ok()?.path()))
+            .filter(|path| path.extension().is_some_and(|it| it == "json"))
+            .collect();
+        paths.sort();
+        let mut partitions: HashMap<_, Vec<_>> = HashMap::new();
+        for path in paths {
+            let bytes = fs::read(&path).unwrap_or_default();
+            if let Ok(file) = serde_json::from_slice::<PartitionFile>(&bytes) {
+                let files = partitions.entry(file.dir_name).or_default();
+                files.push((path, file.records));
+            }
+        }
+        Self {
+            folder,
+            is_writable,
+            partitions,
+        }
+    }
+
+    /// Returns the records of a partition from every log dir, so that they follow a partition that is moved.
+    pub(in crate::engine) fn records(&self, dir_name: &str) -> impl Iterator<Item = &DamageRecord> {
+        let files = self.partitions.get(dir_name).into_iter().flatten();
+        files.flat_map(|(_, records)| records)
+    }
+
+    /// Replaces the records of a partition dir. Writes nothing if they are unchanged or the store is read-only.
+    pub(in crate::engine) fn save(
+        &self,
+        log_dir: &Path,
+        dir_name: &str,
+        records: Vec<DamageRecord>,
+    ) -> Result<(), DiskError> {
+        let files = self.partitions.get(dir_name);
+        if !self.is_writable || records.is_empty() && files.is_none() {
+            return Ok(());
+        }
+        let name = sha256(log_dir.join(dir_name).as_os_str().as_encoded_bytes());
+        let path = self.folder.join(format!("{name}.json"));
+        let stored = files.into_iter().flatten().find(|(it, _)| *it == path);
+        if stored.map_or(&[][..], |(_, records)| records) == records {
+            return Ok(());
+        }
+        if records.is_empty() {
+            return fs::remove_file(&path).map_err(DiskError::of(DiskAction::Remove, &path));
+        }
+        create_dirs(&self.folder)?;
+        let dir_name = dir_name.to_owned();
+        write_atomically(&path, &PartitionFile { dir_name, records })
+            .map_err(DiskError::of(DiskAction::Write, &path))
+    }
+}
+
+fn write_atomically(path: &Path, content: &PartitionFile) -> std::io::Result<()> {
+    let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
+    let mut options = File::options();
+    options.create(true).write(true).truncate(true).mode(0o600);
+    let mut file = options.open(&temporary)?;
+    let written = file
+        .write_all(&serde_json::to_vec(content)?)
+        .and_then(|()| file.sync_all())
+        .and_then(|()| fs::rename(&temporary, path));
+    if written.is_err() {
+        // The first error is the one to report.
+        let _ = fs::remove_file(&temporary);
+    }
+    written
+}
