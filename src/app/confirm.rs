@@ -44,11 +44,18 @@ pub struct PlanSummary {
 impl PlanSummary {
     /// Counts what `plan` says.
     pub fn of(plan: &RecoveryPlan) -> Self {
+        Self::of_partitions(plan.partitions())
+    }
+
+    /// Counts partitions that may come from several plans.
+    pub(crate) fn of_partitions<'a>(
+        partitions: impl Iterator<Item = &'a crate::plan::PartitionPlan>,
+    ) -> Self {
         let mut sum = Self {
             lost_records: Some(0),
             ..Self::default()
         };
-        for log in plan.partitions() {
+        for log in partitions {
             sum.boot_reads += log.scan_bytes;
             match &log.verdict {
                 Verdict::Nothing => sum.unchanged += 1,

@@ -199,13 +199,7 @@ impl World {
 
     /// Returns what the newest plan says of a log.
     pub fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
-        let (dir, index) = row.plan?;
-        let plan = &self.plan.as_ref()?.plan;
-        // Mends and cleanups were never laid over the rows.
-        if matches!(plan.act, PlanAct::Mend | PlanAct::CleanUp) {
-            return None;
-        }
-        plan.log_dirs.get(dir)?.partitions.get(index)
+        self.logs.planned(row)
     }
 
     /// Returns the boot if it goes on.

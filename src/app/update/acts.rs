@@ -281,6 +281,8 @@ fn plan(state: &mut State, request: PlanRequest, show: bool, effects: &mut Vec<E
     };
     state.view.pane = PaneId::Recovery;
     state.view.overlays.clear();
+    let is_read_only = state.session.forbidden().is_some();
+    state.world.logs.on_requested(&request, is_read_only);
     effects.push(Effect::Plan(request));
 }
 

@@ -8,6 +8,8 @@ use crate::app::effect::{Effect, PlanRequest, Scope, Target};
 use crate::app::event::{Event, Level, Verified};
 use crate::app::facts::Presence;
 use crate::app::lines::short_hash;
+use crate::app::situation::evidence;
+use crate::app::start_verdict::{Evidence, StartVerdict};
 use crate::app::state::{Beside, Ended, Overlay, Pending, ShownPlan, State, Work, WorkKind};
 use crate::app::text;
 use crate::engine::{JobEvent, JobOutcome, LogState};
@@ -44,9 +46,12 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Vec<Effect
             at,
         } => {
             finish_scan(state);
-            // A plan that mends or deletes says nothing of what a boot makes of the logs.
-            if !matches!(plan.act, PlanAct::Mend | PlanAct::CleanUp) {
-                state.world.logs.on_plan(&plan);
+            let is_down = matches!(state.world.presence(), Some(Presence::Down) | None);
+            if request.scope == Scope::All {
+                state.world.logs.on_full_scan(&plan, at, is_down);
+                relist_if_needed(state, &plan, effects);
+            } else {
+                state.world.logs.on_preview(&plan);
             }
             let text = describe(&plan, &hash);
             effects.push(Effect::Log {
@@ -64,9 +69,10 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Vec<Effect
                 hash,
                 request,
                 unstored,
-                beside: match state.world.presence() {
-                    Some(Presence::Down) | None => Beside::Nobody,
-                    Some(_) => Beside::LiveBroker,
+                beside: if is_down {
+                    Beside::Nobody
+                } else {
+                    Beside::LiveBroker
                 },
                 made: at,
                 applied: false,
@@ -83,7 +89,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Vec<Effect
         }
         Event::Preflight(counts) => {
             finish_scan(state);
-            let (level, text) = preflight_line(counts);
+            let (level, text) = preflight_line(counts, evidence(&state.world));
             tell(state, effects, level, &text);
         }
         Event::PlanFailed(cause) => {
@@ -118,9 +124,6 @@ pub(super) fn found(
     at: Timestamp,
 ) {
     let is_cleanup = plan.act == PlanAct::CleanUp;
-    if !is_cleanup {
-        state.world.logs.on_plan(&plan);
-    }
     let request = PlanRequest {
         hand_over: plan.hand_over,
         undoes: plan.undoes.clone(),
@@ -148,17 +151,38 @@ fn started(state: &mut State, kind: WorkKind, at: Timestamp) {
     match &kind {
         WorkKind::Scan | WorkKind::Verify => state.world.logs.on_scan_started(),
         WorkKind::Preflight => {}
-        WorkKind::Apply { .. } => {
-            state.world.killed = None;
-            state.world.logs.on_apply_started();
+        WorkKind::Apply { plan, .. } => {
+            let world = &mut state.world;
+            world.killed = None;
+            match world.plan.as_ref().filter(|shown| shown.hash == *plan) {
+                Some(shown) => world.logs.on_job_started(&shown.plan),
+                None => world.logs.on_apply_started(),
+            }
         }
     }
     state.world.work = Some(Work::new(kind, at));
     state.view.table.touch();
 }
 
+/// Runs the preflight rules again if some of their findings are still shown after a full scan, which cannot renew them.
+fn relist_if_needed(state: &State, plan: &RecoveryPlan, effects: &mut Vec<Effect>) {
+    let shown: usize = state
+        .world
+        .logs
+        .dirs
+        .iter()
+        .map(|dir| dir.findings.len())
+        .sum();
+    let planned: usize = plan.log_dirs.iter().map(|dir| dir.findings.len()).sum();
+    if plan.undoes.is_none() && shown > planned {
+        effects.push(Effect::List);
+    }
+}
+
 /// Notes the rate at which batches were read, which tells how long a boot would take.
 fn finish_scan(state: &mut State) {
+    state.world.logs.on_scan_ended();
+    state.view.table.touch();
     let now = state.now;
     if let Some(work) = state.world.work.as_mut().filter(|work| !work.is_apply()) {
         work.outcome.get_or_insert(JobOutcome::Done);
@@ -207,13 +231,16 @@ fn on_work(state: &mut State, event: &JobEvent, effects: &mut Vec<Effect>) {
         quarantine: carried_out.and_then(|shown| shown.plan.quarantine.clone()),
         at: now,
     });
+    let was_refused = matches!(outcome, JobOutcome::Refused { .. });
+    state.world.logs.on_job_ended(was_refused);
+    state.view.table.touch();
     let (level, text) = outcome_line(outcome);
     tell(state, effects, level, &text);
     if state.view.pending == Pending::Quit {
         effects.push(Effect::Quit);
         return;
     }
-    if matches!(outcome, JobOutcome::Refused { .. }) {
+    if was_refused {
         if let Some(shown) = &mut state.world.plan {
             shown.applied = false;
         }
@@ -315,34 +342,29 @@ fn verified_line(verified: Verified) -> (Level, String) {
     }
 }
 
-fn preflight_line([fatal, loss, warnings]: [u64; 3]) -> (Level, String) {
-    match (fatal, loss, warnings) {
-        (0, 0, 0) => (
-            Level::Note,
-            "preflight: nothing beyond routine; :scan says what a boot cuts".to_owned(),
-        ),
-        (0, 0, warnings) => (
-            Level::Warn,
-            format!(
-                "preflight: it will start; {}",
-                text::plural(warnings, "warning", "warnings")
-            ),
-        ),
-        (0, loss, _) => (
-            Level::Error,
-            format!(
-                "preflight: DO NOT START: a boot loses data ({})",
-                text::plural(loss, "finding", "findings")
-            ),
-        ),
-        (fatal, ..) => (
-            Level::Error,
-            format!(
-                "preflight: DO NOT START: {} the boot or destroy data; :mend shows what can be mended",
-                text::plural(fatal, "problem ends", "problems end")
-            ),
-        ),
-    }
+/// Returns the verdict from the preflight rules' counts and from what scans have shown.
+fn preflight_line([fatal, loss, warnings]: [u64; 3], scanned: Evidence) -> (Level, String) {
+    let number = |count: u64| usize::try_from(count).unwrap_or(usize::MAX);
+    let verdict = StartVerdict::of(Evidence {
+        blockers: scanned.blockers.saturating_add(number(fatal + loss)),
+        cautions: scanned.cautions.saturating_add(number(warnings)),
+        ..scanned
+    });
+    let (level, reason) = if fatal > 0 {
+        let problems = text::plural(fatal, "problem ends", "problems end");
+        let text = format!("{problems} startup. :mend shows what can be repaired");
+        (Level::Error, text)
+    } else if verdict == StartVerdict::DoNotStart {
+        (Level::Error, "startup would lose data".to_owned())
+    } else if scanned.cautions > 0 {
+        (Level::Warn, "some records stay damaged".to_owned())
+    } else if warnings > 0 {
+        (Level::Warn, text::plural(warnings, "warning", "warnings"))
+    } else {
+        let text = "no problems found, but only :scan checks the batches";
+        (Level::Note, text.to_owned())
+    };
+    (level, format!("preflight: {}: {reason}", verdict.label()))
 }
 
 fn describe(plan: &RecoveryPlan, hash: &str) -> String {

@@ -342,6 +342,10 @@ fn plan_facts(state: &State, world: &World, theme: &Theme) -> Vec<Fact> {
     if shown.applied {
         return facts;
     }
+    if let crate::app::Scope::Logs(logs) = &shown.request.scope {
+        let selected = text::plural(logs.len() as u64, "partition", "partitions");
+        facts.push(("covers", format!("only {selected}"), theme.warn));
+    }
     let cut = match (sum.cut_logs, sum.removed_segments) {
         (0, _) => "nothing".to_owned(),
         (logs, 0) => format!(

@@ -506,5 +506,9 @@ fn a_preflight_says_how_far_it_is_and_can_be_stopped() {
         at: NOW,
     });
     session.event(Event::Preflight([0, 0, 0]));
-    assert!(session.screen(80, 24).contains("nothing beyond routine"));
+    assert!(
+        session
+            .screen(80, 24)
+            .contains("START WITH CARE: no problems found")
+    );
 }

@@ -1,6 +1,8 @@
 //! The verdict on starting a broker is true, comes first, and stays until its cause is gone.
 
 mod base_offset;
+#[cfg(feature = "tui")]
+mod dashboard;
 mod lasting;
 mod offsets;
 mod report;

@@ -1,5 +1,9 @@
 //! The one question a screen answers first: what is wrong, how long it takes, what may be done.
 
+mod damage;
+
+pub(super) use damage::evidence;
+
 use crate::engine::Phase;
 use crate::log::Severity;
 use crate::plan::{Ask, PlanAct, StopState, Verdict};
@@ -10,7 +14,7 @@ use super::confirm::PlanSummary;
 use super::crash_loop::while_down;
 use super::facts::Presence;
 use super::replica_words;
-use super::state::{Beside, State, Work, WorkKind, World, seconds};
+use super::state::{State, Work, WorkKind, World, seconds};
 use super::text;
 use super::volume_words;
 
@@ -61,7 +65,10 @@ impl Situation {
             .or_else(|| is_decided_only(world))
             .or_else(|| full_volume(world))
             .or_else(|| fails(world))
+            .or_else(|| damage::loses_data(world))
             .or_else(|| down_in_loop(world))
+            .or_else(|| damage::damaged(world))
+            .or_else(|| damage::unreadable(world))
             .or_else(|| unclean(world))
             .or_else(|| volumes(world))
             .unwrap_or_else(|| fine(world))
@@ -147,7 +154,7 @@ fn running(work: &Work, state: &State) -> Situation {
 }
 
 /// Says whether the newest plan is one that frees space.
-pub(super) fn deletes(world: &World) -> bool {
+fn deletes(world: &World) -> bool {
     let act = world.plan.as_ref().map(|shown| shown.plan.act);
     act == Some(PlanAct::CleanUp)
 }
@@ -159,9 +166,10 @@ fn crash_loop(world: &World) -> Option<Situation> {
     Some(Situation::new(Urgency::Danger, text, ":recover"))
 }
 
-/// Boots failed one after the other before anybody watched; a plan is newer than that.
+/// Boots failed one after the other before anybody watched; a full scan is newer than that.
 fn down_in_loop(world: &World) -> Option<Situation> {
-    let history = world.failed_boots().filter(|_| world.plan.is_none())?;
+    let is_scanned = world.logs.scanned_at().is_some();
+    let history = world.failed_boots().filter(|_| !is_scanned)?;
     let text = format!("down, {}", while_down(history)?);
     Some(Situation::new(Urgency::Danger, text, ":recover"))
 }
@@ -263,6 +271,10 @@ fn broker_runs(world: &World, state: &State) -> Option<Situation> {
             first.plan.sentence()
         );
         return Some(Situation::new(Urgency::Work, text, "5 x"));
+    }
+    if let Some(damage) = damage::describe(world) {
+        let text = format!("the broker runs{pid}: {damage}");
+        return Some(Situation::new(Urgency::Work, text, "2"));
     }
     let logs = text::plural(world.logs.len(), "log", "logs");
     let bytes = world.logs.rows().filter_map(|row| row.bytes).sum();
@@ -460,11 +472,9 @@ fn stays(sum: &PlanSummary) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-/// Returns the newest plan in numbers, if it speaks of the files as they are.
+/// Returns what startup would do to all partitions. The plan on screen may cover fewer, or be a preview.
 fn summary(world: &World) -> Option<PlanSummary> {
-    let shown = world.plan.as_ref()?;
-    let is_recovery = !matches!(shown.plan.act, PlanAct::Mend | PlanAct::CleanUp);
-    (!shown.applied && shown.beside == Beside::Nobody && is_recovery).then_some(shown.sum)
+    world.logs.startup_summary()
 }
 
 /// Returns how long `bytes` take at the rate that was measured here; empty where none was.

@@ -1,13 +1,16 @@
 //! The log dirs and their logs, as rows that are known by a number.
 
+mod results;
+
 use std::collections::HashMap;
 use std::path::{Component, Path, PathBuf};
 
+use self::results::Results;
 use super::boot::BootRow;
 use crate::app::facts::LogDirFacts;
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
-use crate::plan::{HandOver, OnLoss, PartitionPlan, RecoveryPlan, StepAction, StopState, Verdict};
+use crate::plan::{HandOver, OnLoss, PartitionPlan, StepAction, StopState, Verdict};
 
 /// A log's number for this session: its log dir and its dir's name, whatever its row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -199,6 +202,7 @@ pub struct Logs {
     rows: Vec<LogRow>,
     longest_name: usize,
     by_name: HashMap<(usize, String), LogId>,
+    results: Results,
 }
 
 impl Logs {
@@ -286,35 +290,13 @@ impl Logs {
                 }
             }
         }
+        self.refresh_damage(listing);
         self.name_dirs();
-    }
-
-    /// Forgets what a scan or a plan said: a new one begins.
-    pub fn on_scan_started(&mut self) {
-        for row in &mut self.rows {
-            row.state = Some(LogState::Waiting);
-            row.boot = None;
-            (row.segments_read, row.bytes_read) = (0, 0);
-            (row.verdict, row.plan, row.cuts) = (None, None, false);
-            row.findings.clear();
-        }
-        for dir in &mut self.dirs {
-            dir.progress = None;
-        }
     }
 
     /// Returns all rows, to be changed.
     pub(super) fn rows_mut(&mut self) -> impl Iterator<Item = &mut LogRow> {
         self.rows.iter_mut()
-    }
-
-    /// Lets the logs of the newest plan wait for its steps.
-    pub fn on_apply_started(&mut self) {
-        for row in &mut self.rows {
-            if row.verdict.as_ref().is_some_and(Verdict::is_applied) {
-                row.state = Some(LogState::Waiting);
-            }
-        }
     }
 
     /// Takes one event of a scan or of a job; says whether a row's place in the table may have changed.
@@ -326,14 +308,8 @@ impl Logs {
                 state,
                 verdict,
             } => {
-                if let Some(row) = self.find_or_add(log_dir, dir_name) {
-                    if *state == LogState::Scanning && row.state != Some(LogState::Scanning) {
-                        (row.segments_read, row.bytes_read) = (0, 0);
-                    }
-                    row.state = Some(*state);
-                    if verdict.is_some() {
-                        row.verdict.clone_from(verdict);
-                    }
+                if let Some(id) = self.find_or_add(log_dir, dir_name).map(|row| row.id) {
+                    self.on_state(id, *state, verdict.as_ref());
                 }
                 true
             }
@@ -343,7 +319,9 @@ impl Logs {
                 bytes,
                 ..
             } => {
-                if let Some(row) = self.find_or_add(log_dir, dir_name) {
+                if let Some(row) = self.find_or_add(log_dir, dir_name)
+                    && !matches!(row.state, Some(LogState::Planned | LogState::Left))
+                {
                     row.segments_read += 1;
                     row.bytes_read += bytes;
                 }
@@ -356,14 +334,12 @@ impl Logs {
             } => {
                 match dir_name {
                     Some(name) => {
-                        if let Some(row) = self.find_or_add(log_dir, name)
-                            && !row.findings.contains(finding)
-                        {
-                            // The steps come with the plan; that bytes go is known before.
-                            row.cuts |= finding.lost_bytes > 0;
-                            row.findings.push(finding.clone());
+                        if let Some(id) = self.find_or_add(log_dir, name).map(|row| row.id) {
+                            self.on_finding(id, finding);
                         }
                     }
+                    // A partial scan counts only its own partitions in a log dir's harmless notes.
+                    None if !self.reaches_all() && finding.severity == Severity::Routine => {}
                     None => {
                         if let Some(dir) = self.dir_at(log_dir).and_then(|at| self.dirs.get_mut(at))
                             && !dir.findings.contains(finding)
@@ -386,40 +362,6 @@ impl Logs {
                 .and_then(|at| self.dirs.get_mut(at))
             {
                 dir.progress = Some(progress.clone());
-            }
-        }
-    }
-
-    /// Takes a plan: each log of it gets its verdict, its findings and its place in the plan.
-    pub fn on_plan(&mut self, plan: &RecoveryPlan) {
-        for row in &mut self.rows {
-            row.plan = None;
-        }
-        for (dir_index, planned) in plan.log_dirs.iter().enumerate() {
-            if let Some(dir) = self
-                .dir_at(&planned.path)
-                .and_then(|at| self.dirs.get_mut(at))
-            {
-                dir.stop = Some(planned.stop);
-                dir.hand_over = Some(planned.hand_over);
-                dir.findings.clone_from(&planned.findings);
-            }
-            for (index, partition) in planned.partitions.iter().enumerate() {
-                let Some(row) = self.find_or_add(&planned.path, &partition.dir_name) else {
-                    continue;
-                };
-                if matches!(partition.verdict, Verdict::Skipped { .. }) && row.verdict.is_some() {
-                    continue;
-                }
-                row.state = Some(LogState::Planned);
-                row.plan = Some((dir_index, index));
-                row.verdict = Some(partition.verdict.clone());
-                row.findings.clone_from(&partition.findings);
-                row.cuts = shortens(partition);
-                row.segments = Some(partition.segments.len() as u64);
-                row.bytes = Some(partition.segments.iter().map(|s| s.bytes).sum());
-                row.boot_reads = Some(partition.scan_bytes);
-                row.segments_read = partition.segments.iter().filter(|s| s.scanned).count() as u64;
             }
         }
     }
