@@ -158,6 +158,9 @@ fn failure_reason(fatal: &[&Problem]) -> Option<String> {
 }
 
 fn loss_reason(loss: &[&Problem]) -> Option<String> {
+    if loss.first()?.at_boot == AtBoot::MarksStray {
+        return failure_reason(loss);
+    }
     let mut records: BTreeMap<String, u64> = BTreeMap::new();
     for problem in loss {
         let place = subject(problem).unwrap_or_else(|| "this broker".to_owned());

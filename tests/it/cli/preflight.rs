@@ -533,7 +533,12 @@ fn partition_metadata_and_quorum_state_are_read() {
         "x",
     );
     tree.write("d2/__cluster_metadata-0/quorum-state", "{\"leaderId\":");
-    let finding = found(&tree, "4.4.0", "metadata_log");
+    // The snapshot and the log of this tree are damaged too.
+    let ran = preflight(&tree, "4.4.0", &["--structure"]).exits(3);
+    let mut findings = ran.kind("finding").into_iter();
+    let finding = findings
+        .find(|line| line["file"] == "quorum-state")
+        .unwrap();
     assert_eq!(
         (&finding["at_boot"], &finding["file"]),
         (&"exits".into(), &"quorum-state".into())
