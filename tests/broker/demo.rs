@@ -9,7 +9,7 @@ use crate::loading::work_folder;
 use crate::support::batches::Batch;
 use crate::support::damage::{Victim, number};
 use crate::support::kafka::Kafka;
-use crate::support::pack::pack_demo;
+use crate::support::pack::pack;
 use crate::support::source::{Recipe, Source};
 use crate::support::topics::DEMO;
 use crate::support::tree;
@@ -60,7 +60,7 @@ fn makes_the_demo_data() {
     hurt(&demo);
 
     let names = ["about.properties", "server.properties", "data1", "data2"];
-    let length = pack_demo(&demo, &names, "crashed.tar.zst");
+    let length = pack(&demo, &names, "demo-data/crashed.tar.zst");
     eprintln!("crashed.tar.zst: {length} bytes");
     assert!(length < 1_500_000);
     fs::remove_dir_all(&folder).unwrap();

@@ -35,7 +35,7 @@ fn a_boot_after_a_kill_at_any_change_of_an_apply_ends_where_the_apply_ends_4_4_0
 const LOGS: usize = 10;
 
 fn kill_everywhere(version: &str) {
-    let source = Source::shared(version);
+    let source = Source::committed(version, "kills");
     let folder = work_folder(&format!("kills-{version}"));
     let trees = Trees::make(&source, &folder, number("KRESCUE_SEED", 1));
     let chosen: Vec<_> = trees

@@ -9,6 +9,7 @@
 //! | `KRESCUE_ROUNDS` | how many rounds of damage, each with the next seed; 1 unless told |
 //! | `KRESCUE_DAMAGE` | words, by commas: only kinds of damage with one of them in their names, so that these meet often |
 //! | `KRESCUE_SOURCE` | a folder with crashed brokers to take instead of making new ones; a failing run prints it |
+//! | `KRESCUE_FRESH` | set: `prefixes` and `kills` crash a new broker instead of taking the one in `tests/golden/crashed` |
 //! | `KRESCUE_KEEP` | set: keep the trees of a run that went well too |
 
 #![expect(

@@ -13,7 +13,7 @@ use serde_json::Value;
 use crate::loading::work_folder;
 use crate::support::broker::{Broker, PATIENCE};
 use crate::support::kafka::{Kafka, run};
-use crate::support::pack::pack_demo;
+use crate::support::pack::pack;
 use crate::support::process::Process;
 use crate::support::source::now_ms;
 use crate::support::terminal::{Terminal, confirm};
@@ -89,7 +89,7 @@ fn makes_the_mirror_demo() {
     );
     fs::write(demo.join("about.properties"), about).unwrap();
     let names = ["about.properties", "mm2.properties", "primary", "secondary"];
-    pack_demo(&demo, &names, "mirror.tar.zst");
+    pack(&demo, &names, "demo-data/mirror.tar.zst");
     fs::remove_dir_all(&pair.folder).unwrap();
 }
 

@@ -16,7 +16,8 @@ use crate::support::compare::{EXPIRATION_MS, counts, differences, differences_af
 use crate::support::damage::{chosen, common, extended};
 use crate::support::loader::{Loaded, Node, load};
 use crate::support::multiply::{Damaged, Plan, multiply};
-use crate::support::source::Source;
+use crate::support::pack::pack;
+use crate::support::source::{Source, committed_archive};
 use crate::support::tree::{self, Content, Tree};
 
 #[test]
@@ -29,8 +30,26 @@ fn a_boot_after_any_part_of_a_plan_ends_where_the_plan_ends_4_4_0() {
     each_seed(|seed| every_prefix("4.4.0", seed));
 }
 
+#[test]
+#[ignore = "writes tests/golden/crashed; needs GNU tar and zstd"]
+fn write_the_committed_crashed_brokers() {
+    for version in ["3.9.1", "4.4.0"] {
+        let folder = work_folder("committed").join(version);
+        Source::shared(version).copy_to(&folder);
+        let file = folder.join("server.properties");
+        let text = fs::read_to_string(&file).unwrap();
+        fs::write(
+            file,
+            text.replace(folder.to_str().unwrap(), "/var/lib/kafka"),
+        )
+        .unwrap();
+        let names = ["data1", "data2", "now", "server.properties", "topics"];
+        pack(&folder, &names, &committed_archive(version));
+    }
+}
+
 fn every_prefix(version: &str, seed: u64) {
-    let source = Source::shared(version);
+    let source = Source::committed(version, "prefixes");
     let folder = work_folder(&format!("prefixes-{version}-{seed}"));
     let trees = Trees::make(&source, &folder, seed);
     let mut half = HalfDone::make(&source, folder.join("half"));

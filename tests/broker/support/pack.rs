@@ -1,4 +1,4 @@
-//! Trees of real brokers, packed to be embedded in the program.
+//! Packs the trees of real brokers for the demos and the tests.
 
 use std::fs;
 use std::path::Path;
@@ -6,10 +6,10 @@ use std::process::Command;
 
 use super::kafka::run;
 
-/// Packs `names` of `tree` to `demo-data/FILE`; returns the bytes. Needs GNU tar and zstd.
+/// Packs `names` of `tree` into `file`, a path from the repository root; returns its size. Needs GNU tar and zstd.
 ///
 /// Owners and order are always the same, holes stay holes.
-pub(crate) fn pack_demo(tree: &Path, names: &[&str], file: &str) -> u64 {
+pub(crate) fn pack(tree: &Path, names: &[&str], file: &str) -> u64 {
     let archive = tree.with_extension("tar");
     let mut tar = Command::new("tar");
     tar.args([
@@ -23,9 +23,7 @@ pub(crate) fn pack_demo(tree: &Path, names: &[&str], file: &str) -> u64 {
     ]);
     tar.arg(&archive).arg("-C").arg(tree).args(names);
     run(&mut tar, "tar");
-    let packed = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("demo-data")
-        .join(file);
+    let packed = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
     let mut zstd = Command::new("zstd");
     zstd.args(["-19", "-f", "-q"])
         .arg(archive)

@@ -70,6 +70,20 @@ impl Source {
         Arc::clone(place.get_or_init(|| Arc::new(Self::find_or_make(version))))
     }
 
+    /// Unpacks the committed crashed broker of `version` for the test `name`, so that a seed gives the same damage in
+    /// every run. With `KRESCUE_FRESH` set, it returns a newly crashed broker instead.
+    pub(crate) fn committed(version: &str, name: &str) -> Arc<Self> {
+        if std::env::var_os("KRESCUE_FRESH").is_some() {
+            return Self::shared(version);
+        }
+        let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(committed_archive(version));
+        let folder = target().join(format!("kafka/committed/{name}-{version}"));
+        let _ = fs::remove_dir_all(&folder);
+        fs::create_dir_all(&folder).unwrap();
+        krescue::disk::unpack(&fs::read(archive).unwrap(), &folder).unwrap();
+        Arc::new(Self::open(Kafka::resolve(version), folder))
+    }
+
     fn find_or_make(version: &str) -> Self {
         let kafka = Kafka::resolve(version);
         let maker = maker(version);
@@ -201,6 +215,11 @@ impl Source {
             .collect();
         fs::write(to.join("server.properties"), lines.join("\n")).unwrap();
     }
+}
+
+/// Returns the path of the committed crashed broker of `version`, from the repository root.
+pub(crate) fn committed_archive(version: &str) -> String {
+    format!("tests/golden/crashed/{version}.tar.zst")
 }
 
 /// Returns the release whose broker makes the data: not each can be told to make small segments.
