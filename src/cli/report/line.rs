@@ -397,6 +397,27 @@ pub(crate) struct PreflightCounts {
     pub(crate) worst: Vec<String>,
 }
 
+/// What `status` says about starting the broker.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub(crate) struct StartLine {
+    /// `null` while the broker is running.
+    pub(crate) verdict: Option<StartVerdict>,
+    pub(crate) verdict_text: Option<String>,
+    /// The damage that earlier scans found and that is still on disk.
+    pub(crate) damaged: Vec<DamagedLine>,
+}
+
+/// A damaged place of a segment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct DamagedLine {
+    pub(crate) dir: String,
+    pub(crate) partition: String,
+    pub(crate) file: String,
+    pub(crate) code: FindingCode,
+    #[serde(flatten)]
+    pub(crate) damage: crate::log::Damage,
+}
+
 /// The state of a broker's log dirs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct StatusLine {
@@ -404,6 +425,8 @@ pub(crate) struct StatusLine {
     pub(crate) run: RunLine,
     /// The situation as a sentence.
     pub(crate) situation: String,
+    #[serde(flatten)]
+    pub(crate) start: StartLine,
     pub(crate) logs: Option<u64>,
     pub(crate) segments: Option<u64>,
     pub(crate) bytes: Option<u64>,

@@ -21,8 +21,8 @@ pub(super) use columns::{Align, Columns};
 pub(super) use free::{BootNeedsLine, DoubtLine, freeable_lines, way_lines, write_offer};
 pub(super) use json::{JsonReport, log_bytes};
 pub(super) use line::{
-    JobLine, KeptLine, Line, MetadataLine, PreflightCounts, ProgressLine, RunLine, StatusLine,
-    StatusLogDir, VerifiedLine, state_name, time,
+    DamagedLine, JobLine, KeptLine, Line, MetadataLine, PreflightCounts, ProgressLine, RunLine,
+    StartLine, StatusLine, StatusLogDir, VerifiedLine, state_name, time,
 };
 pub(super) use live::{
     BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,

@@ -7,7 +7,8 @@ use std::io::Write;
 use std::path::Path;
 
 use self::checks::LOG_RULE;
-use self::checks::{log_problems, skipped_checks};
+pub(super) use self::checks::{log_problems, skipped_checks};
+pub(super) use self::text::printable;
 use self::text::{Layout, write_findings};
 use super::again::named_options;
 use super::plan_run::{PlanRun, check_act};
@@ -218,7 +219,7 @@ fn write_text(
     problems: &[Problem],
     layout: Layout,
 ) -> Result<(), CliError> {
-    run.note(&text::printable(headline))?;
+    run.note(&printable(headline))?;
     if !run.json {
         write_findings(run.out, problems, layout)?;
     }

@@ -7,7 +7,7 @@ use crate::cli::Context;
 use crate::cli::look::Look;
 use crate::engine::PlanStore;
 use crate::format::file_name::{FileKind, PartitionFile};
-use crate::plan::{Ask, FileStamp, PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{Ask, FileStamp, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 
 /// How many plans are looked into at most, for logs of which the newest say nothing.
 const MAX_PLANS: usize = 16;
@@ -17,6 +17,8 @@ const MAX_PLANS: usize = 16;
 pub(super) struct OpenAsks {
     /// Name of the log's dir, and what is asked; only of logs whose files are as they were.
     pub(super) open: Vec<(String, Ask)>,
+    /// The same for decisions that were planned but not applied. Startup still deletes records of these logs.
+    pub(super) unapplied: Vec<(String, Ask)>,
     /// Whether a log asked once whose files are others by now.
     changed_since: bool,
 }
@@ -62,6 +64,12 @@ impl OpenAsks {
             return;
         };
         match &log.verdict {
+            // Leaving a log changes no segment, so equal files do not show whether that was applied.
+            Verdict::Ask(ask)
+                if ask.accepted && ask.decided != OnLoss::Leave && is_same(&log, now) =>
+            {
+                self.unapplied.push((log.dir_name, ask.clone()));
+            }
             Verdict::Ask(ask) if ask.accepted => {}
             Verdict::Ask(ask) if is_same(&log, now) => self.open.push((log.dir_name, ask.clone())),
             Verdict::Ask(_) => self.changed_since = true,

@@ -9,13 +9,16 @@ use super::boot::{BootSeen, boot, status_boot};
 use super::ends::{ends, vote};
 use super::merge::merge;
 use super::prometheus::write_prometheus;
+use super::verdict::start_line;
 use crate::cli::boot_facts::{Ports, boot_facts, boot_problems};
 
 use crate::app::boot_words;
 use crate::app::live_words;
 use crate::app::situation::do_not_start;
+use crate::app::start_verdict::StartVerdict;
 use crate::app::text::{bytes, plural};
 use crate::cli::args::StatusArgs;
+use crate::cli::command::preflight::printable;
 use crate::cli::facts::metadata_lines;
 use crate::cli::look::{self, BesideBroker, Look};
 use crate::cli::report::{
@@ -147,7 +150,8 @@ fn status_line(
     let danger = do_not_start(&mut open).filter(|_| !runs);
     let unreadable = look.unreadable_dirs(facts);
     let total = |sum: u64| unreadable.is_empty().then_some(sum);
-    let exit = if beyond || danger.is_some() {
+    let start = start_line(look, plan, problems, asks.as_ref());
+    let exit = if beyond || start.forbids_start() {
         Exit::Findings
     } else {
         Exit::Ok
@@ -155,6 +159,7 @@ fn status_line(
     StatusLine {
         run: look.run_line(context, "status", Reading::Structure),
         situation: situation(look, plan, danger.as_deref(), &found, problems, &unreadable),
+        start,
         logs: total(plan.partitions().count() as u64),
         segments: total(plan.partitions().map(|log| log.segments.len() as u64).sum()),
         bytes: total(plan.partitions().map(log_bytes).sum()),
@@ -387,6 +392,14 @@ fn write_text(
         "krescue · {node} · {} · Kafka {} ({})",
         run.host, run.kafka_version, run.version_source
     )?;
+    // The situation is itself the verdict while a decision is open.
+    if let Some(verdict) = &status.start.verdict_text
+        && !status
+            .situation
+            .starts_with(StartVerdict::DoNotStart.label())
+    {
+        writeln!(out, "{}", printable(verdict))?;
+    }
     writeln!(out, "{}", status.situation)?;
     for dir in &status.dirs {
         match (&dir.cause, dir.logs, dir.bytes) {

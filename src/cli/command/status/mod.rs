@@ -7,5 +7,6 @@ mod ends;
 mod look;
 mod merge;
 mod prometheus;
+mod verdict;
 
 pub(in crate::cli) use look::status;

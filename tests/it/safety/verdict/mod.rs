@@ -6,6 +6,7 @@ mod dashboard;
 mod lasting;
 mod offsets;
 mod report;
+mod status;
 
 use std::fs;
 use std::net::TcpListener;
