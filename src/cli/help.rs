@@ -49,6 +49,8 @@ JSON lines (--json)
              verdict reason (null here, see segments)
   finding    code severity (routine, warning, loss, fatal) dir partition file
              position offset lost_bytes lost_records text next
+             damage (of a corrupt batch: first_offset last_offset
+             resume_offset survives_startup)
              and, of preflight: rule (what found it) at_boot (what a boot of
              this release does) line (of the file, from 1) fix (whether
              preflight --fix mends it)
@@ -90,6 +92,8 @@ JSON lines (--json)
   summary    plan stored class (A, B, C) exit job cause logs bytes scan_bytes
              steps findings changed ask refused unreadable skipped cut_bytes
              lost_bytes lost_records quarantine_bytes freed_bytes
+             and, of preflight: verdict (do_not_start, start_with_care,
+             safe_to_start) verdict_text
 
   Of watch: progress has phase (starting, loading, catching_up, opening,
   ended) bytes_done bytes_total logs_done logs_total segments_done
@@ -102,16 +106,19 @@ JSON lines (--json)
   next pass, keep, held, compact, leftover) reason (log_start, size, time,
   active, high_watermark, future_timestamp, older_segment, policy, unlimited,
   not_uploaded, cleaner_off, dirty_ratio, compacted, compaction_lag,
-  cleaner_gave_up, open_transaction, deleted, cleaned, swap) also over_ms
+  cleaner_gave_up, open_transaction, retention_unknown, deleted, cleaned,
+  swap) also over_ms
   over_bytes (negative: under) changes_at held_by, of a leftover renamed_at
   unlinked_at (by a timer) text; retention, one a log before its segments,
   has dir dir_name topic partition cleanup_policy retention_ms
-  retention_ms_source retention_bytes retention_bytes_source log_start_offset
+  retention_ms_source retention_bytes retention_bytes_source
+  retention_known tiered log_start_offset
   log_start_offset_source log_start_offset_after log_end_offset
   high_watermark high_watermark_source (broker, sole_in_sync, checkpoint)
   settings_source asked_at (with --bootstrap while this host's broker runs:
   its leader, log start and settings are asked for; source is broker then,
-  else checkpoint and files) rolls_at active_rolls_at active_rolls_from
+  other_brokers while it is down, else checkpoint and files)
+  rolls_at active_rolls_at active_rolls_from
   dirty_ratio dirty_bytes clean_bytes dirty_offsets cleaner_map_keys dense
   passed_over cleaner_gave_up open_transaction leads segments allocated
   delete_segments delete_bytes next_day_segments next_day_bytes held_segments
@@ -128,12 +135,14 @@ JSON lines (--json)
   logs segments bytes scan_bytes findings preflight (fatal loss warning
   routine worst) crash_cost_bytes undecided_asks booting boot (phase
   bytes_done bytes_total bytes_per_s logs_done logs_total end_time; null while
-  none boots) not_seen dirs running_jobs killed_job in_force exit; its
-  metadata has mode (kraft,
+  none boots) not_seen dirs running_jobs killed_job in_force verdict (as in
+  preflight; null while the broker runs) verdict_text damaged (dir partition
+  file code first_offset last_offset resume_offset survives_startup)
+  unreadable exit; its metadata has mode (kraft,
   zookeeper) next_offset timestamp features leader_id leader_epoch voters
   voters_source bootstrap_file bootstrap_features text. While no broker runs
   it has ends (topic partition dir leader_epoch log_end_offset recovered_first
-  isr) and vote (voters voters_source quorum_epoch log_epoch log_end_offset).
+  isr elr) and vote (voters voters_source quorum_epoch log_epoch log_end_offset).
   Of two and more such lines status --merge - --json makes, behind them,
   newest_log (topic partition leader_epoch log_end_offset newest_on behind:
   broker leader_epoch log_end_offset records may_lead; not_told),
