@@ -116,19 +116,21 @@ pub(super) fn look_at(
             Purpose::First | Purpose::Again => {}
         }
         let listed = list(&context, &look);
-        tell(News::Event(match &listed {
-            Ok(listed) => Event::Listed(listed.clone()),
-            Err(error) => Event::ListFailed(error.sentence()),
-        }));
+        // On a refresh, a listing without the preflight problems would remove a warning until the second one arrives.
+        let shows_plain_listing =
+            matches!(purpose, Purpose::First) || look.presence != target::Presence::Down;
+        match &listed {
+            Ok(listed) if shows_plain_listing => tell(News::Event(Event::Listed(listed.clone()))),
+            Ok(_) => {}
+            Err(error) => tell(News::Event(Event::ListFailed(error.sentence()))),
+        }
         job.into_iter().for_each(tell);
         // A second walk over all names, which the first screen does not wait for.
         if let Ok(mut listed) = listed
             && look.presence == target::Presence::Down
         {
             let boot = boot_facts(&context, &look, Ports::Look);
-            let mut problems = boot_problems(&look, &boot);
-            look.mark_unknown(&mut problems);
-            add_problems(&mut listed, &problems);
+            add_problems(&mut listed, &boot_problems(&look, &boot));
             tell(News::Event(Event::Listed(listed)));
         }
         if let (Some(unit), target::Presence::Down) = (&look.candidate.unit, &look.presence) {
