@@ -68,7 +68,8 @@ impl Look {
         if let Some(error) = self.denied(&problem.finding.text) {
             return Some(error.to_owned());
         }
-        let mut sources = Vec::from_iter(problem.dir.iter().zip(problem.partition.as_deref()));
+        let partition = problem.dir.iter().zip(problem.partition.as_deref());
+        let mut sources: Vec<_> = partition.collect();
         if problem.finding.code == FindingCode::StrayPartition {
             let broker = &self.candidate.broker;
             let own = broker.metadata_log_dir.iter().map(|dir| &dir.value);

@@ -48,7 +48,7 @@ impl ExpectedCluster {
             1 => None,
             _ => Some(format!(
                 "the log dirs {dirs} belong to different clusters ({})",
-                Vec::from_iter(ids.iter().cloned()).join(", ")
+                ids.iter().cloned().collect::<Vec<_>>().join(", ")
             )),
         };
         Self { ids, unconfirmed }

@@ -347,7 +347,7 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
             }
             (
                 row.facts.volume.clone(),
-                row.facts.usage.is_whole && row.state != DirState::Unknown,
+                row.facts.usage.is_whole && !row.has_unreadable_parts(),
                 sum,
             )
         })

@@ -111,20 +111,32 @@ fn is_indirect(entry: &Property) -> bool {
     inner.is_some_and(|(inner, _)| inner.contains(':'))
 }
 
+/// A running cluster that the command line names.
+pub(super) struct Source<'a> {
+    pub(super) place: &'a ClusterPlace,
+    pub(super) address: &'a str,
+    /// The id that the other sources of its alias have, if any.
+    pub(super) cluster_id: Option<String>,
+}
+
 /// Reads a living cluster into `facts`; one that does not answer, or for which no time is left, is noted there, for in a
 /// disaster that is the usual case.
 ///
 /// # Errors
 ///
-/// An address or a setting that cannot be used, or brokers of another cluster than `cluster_id`.
+/// An address or a setting that cannot be used, or brokers of another cluster than the expected one.
 pub(super) fn read(
     context: &Context,
-    (place, address): (&ClusterPlace, &str),
-    cluster_id: Option<String>,
+    source: Source<'_>,
     mm2: Option<&Properties>,
     thinning: Thinning,
     (facts, patience): (&mut Facts, &mut Patience),
 ) -> Result<Option<Live>, CliError> {
+    let Source {
+        place,
+        address,
+        cluster_id,
+    } = source;
     let left = match patience.left() {
         Ok(left) => left,
         Err(why) => {

@@ -126,9 +126,13 @@ pub(super) fn read(context: &Context, sources: &MirrorSources) -> Result<Known, 
             }
             ClusterAt::Live(address) => {
                 let settings = settings.as_ref();
-                let id = known_cluster_id(&facts, sources, &place.alias);
+                let source = live::Source {
+                    place,
+                    address,
+                    cluster_id: known_cluster_id(&facts, sources, &place.alias),
+                };
                 let known = (&mut facts, &mut patience);
-                let read = live::read(context, (place, address), id, settings, thinning, known)?;
+                let read = live::read(context, source, settings, thinning, known)?;
                 clients.extend(read.map(|live| (place.alias.clone(), live)));
             }
         }

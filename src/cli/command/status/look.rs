@@ -55,8 +55,7 @@ pub(in crate::cli) fn status(
         _ => Ports::Leave,
     };
     let facts = boot_facts(context, &look, ports);
-    let mut problems = boot_problems(&look, &facts);
-    look.mark_unknown(&mut problems);
+    let problems = boot_problems(&look, &facts);
     let mut status = status_line(context, &look, &plan, (&facts, &problems));
     let seen = boot(&look, &plan);
     status.booting = seen.is_booting();
@@ -158,7 +157,7 @@ fn status_line(
     };
     StatusLine {
         run: look.run_line(context, "status", Reading::Structure),
-        situation: situation(look, plan, danger.as_deref(), &found, problems, &unreadable),
+        situation: situation(look, plan, danger.as_deref(), problems, &unreadable),
         start,
         logs: total(plan.partitions().count() as u64),
         segments: total(plan.partitions().map(|log| log.segments.len() as u64).sum()),
@@ -234,6 +233,7 @@ fn in_force(context: &Context) -> Vec<String> {
     let now = crate::cli::clock::now();
     kept.iter()
         .map(|kept| live_words::reminder(&kept.plan, Timestamp(kept.since), now))
+        .chain(LiveStore::new(&dir.value).unreadable())
         .collect()
 }
 
@@ -260,7 +260,6 @@ fn situation(
     look: &Look,
     plan: &RecoveryPlan,
     danger: Option<&str>,
-    found: &[(String, Finding)],
     problems: &[Problem],
     unreadable: &[PathBuf],
 ) -> String {
@@ -284,6 +283,7 @@ fn situation(
     if let Some(problem) = first {
         return format!("down, a boot {}: {}", verb(problem), problem_text(problem));
     }
+    let found = findings(look, plan);
     let fatal = found
         .iter()
         .find(|(_, finding)| finding.severity == Severity::Fatal);
