@@ -156,7 +156,8 @@ impl From<SettingsError> for CliError {
             SettingsError::Policy { .. } => Exit::Refused,
             _ => Exit::Usage,
         };
-        let hint = settings_hint(&error);
+        let hint = super::boot_config::subfolder_advice(&error)
+            .unwrap_or_else(|| settings_hint(&error).to_owned());
         let mut this = Self::new(exit, error.to_string()).hint(hint);
         if let Some(source) = error.source() {
             this = this.because(source);
@@ -182,6 +183,7 @@ fn settings_hint(error: &SettingsError) -> &'static str {
         SettingsError::LogDirNoDirectory { .. } => "Name the dir that holds the partitions' dirs.",
         SettingsError::LogDirUnreadable { .. } => "Run krescue as root or as the broker's user.",
         SettingsError::LogDirIsPartition { .. } => "Name the dir above it.",
+        SettingsError::LogDirInSubfolder { .. } => "Name the log dir inside it.",
         SettingsError::LogDirTwice { .. } => "Name it once: Kafka does not start over it twice.",
         SettingsError::LogDirNested { .. } => {
             "Kafka takes the inner one for a partition: name one of them."

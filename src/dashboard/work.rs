@@ -8,7 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::WorkKind;
 use crate::app::{Event, Level, Verified};
-use crate::cli::boot_facts::{Ports, boot_facts};
+use crate::cli::boot_facts::{Ports, boot_facts, boot_problems};
 use crate::cli::{Context, Look, has_room};
 use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, MadePlan, PlanHandle, PlanSpec,
@@ -17,7 +17,7 @@ use crate::engine::{
 
 use super::look::{News, now, tell_event};
 use crate::log::{Finding, Severity};
-use crate::plan::preflight::{FixInputs, check_boot, plan_fixes};
+use crate::plan::preflight::{FixInputs, plan_fixes};
 use crate::plan::{RecoveryPlan, Verdict};
 
 /// A scan that runs.
@@ -98,7 +98,7 @@ pub(super) fn mend(
                 version_source: look.version.source.clone(),
                 quarantine,
             };
-            let plan = plan_fixes(&facts, &check_boot(&facts), inputs);
+            let plan = plan_fixes(&facts, &boot_problems(&look, &facts), inputs);
             store(&context, MadePlan::of(plan), request)
         }
         Err(error) => Event::PlanFailed(error.to_string()),

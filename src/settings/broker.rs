@@ -7,7 +7,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::{SettingsError, Source, Sourced, read_properties};
+use super::broker_check::{may_hold_secret, visible};
+use super::properties::{decode_properties, parse_leniently, read_existing};
+use super::{SettingsError, Source, Sourced};
 use crate::format::properties::Properties;
 use crate::plan::LogConfig;
 
@@ -23,7 +25,7 @@ pub struct BrokerConfig {
     pub path: Option<PathBuf>,
     /// `log.dirs`, else `log.dir`; absolute, links unresolved.
     pub log_dirs: Sourced<Vec<PathBuf>>,
-    /// `metadata.log.dir`, else the first log dir.
+    /// `metadata.log.dir`, else the first log dir; `None` in ZooKeeper mode, which has no metadata log.
     pub metadata_log_dir: Option<Sourced<PathBuf>>,
     /// `node.id`, else `broker.id`.
     pub node_id: Option<Sourced<i32>>,
@@ -55,15 +57,40 @@ impl BrokerConfig {
         overrides: &[(String, String)],
         cwd: &Path,
     ) -> Result<Self, SettingsError> {
-        let file = read_properties(path)?.ok_or_else(|| SettingsError::Read {
-            path: path.to_owned(),
-            source: std::io::ErrorKind::NotFound.into(),
-        })?;
         let values = Values {
             path,
-            file: &file,
+            file: &decode_properties(path, &read_existing(path)?)?,
             overrides,
+            is_lenient: false,
         };
+        Self::of_values(&values, cwd)
+    }
+
+    /// Reads like [`BrokerConfig::read`], but a value that Kafka rejects counts as not set.
+    ///
+    /// The result is for finding and reporting problems, never for planning a recovery. If `log.dirs` is empty, so is
+    /// [`BrokerConfig::log_dirs`], with [`Source::Default`] as its source.
+    pub(crate) fn read_leniently(
+        path: &Path,
+        overrides: &[(String, String)],
+        cwd: &Path,
+    ) -> Result<Self, SettingsError> {
+        let values = Values {
+            path,
+            file: &parse_leniently(&read_existing(path)?).0,
+            overrides,
+            is_lenient: true,
+        };
+        Self::of_values(&values, cwd)
+    }
+
+    /// Returns whether the configuration is that of a broker in ZooKeeper mode.
+    pub(crate) fn uses_zookeeper(&self) -> bool {
+        let roles = self.process_roles.as_deref().unwrap_or_default();
+        roles.is_empty() && self.properties.contains_key("zookeeper.connect")
+    }
+
+    fn of_values(values: &Values<'_>, cwd: &Path) -> Result<Self, SettingsError> {
         let log_dirs = values.log_dirs(cwd)?;
         let metadata_log_dir = match values.text("metadata.log.dir") {
             Some(dir) => Some(dir.map(|dir| cwd.join(dir))),
@@ -105,6 +132,13 @@ impl BrokerConfig {
             log_config_keys.push("log.cleanup.policy");
         }
         let small = |key| -> Result<Option<Sourced<i32>>, SettingsError> {
+            // The broker's config provider has the value. No plan depends on it.
+            if values
+                .text(key)
+                .is_some_and(|text| text.value.contains("${"))
+            {
+                return Ok(None);
+            }
             let found = values.number(key, i64::from(i32::MIN), i64::from(i32::MAX))?;
             Ok(found.map(|found| found.map(|value| i32::try_from(value).unwrap_or_default())))
         };
@@ -112,8 +146,8 @@ impl BrokerConfig {
             Some(id) => Some(id),
             None => small("broker.id")?,
         };
-        Ok(Self {
-            path: Some(path.to_owned()),
+        let mut config = Self {
+            path: Some(values.path.to_owned()),
             log_dirs,
             metadata_log_dir,
             node_id,
@@ -126,7 +160,11 @@ impl BrokerConfig {
             recovery_threads: small("num.recovery.threads.per.data.dir")?,
             cordoned_log_dirs: values.text("cordoned.log.dirs").map(|dirs| dirs.value),
             properties: values.all(),
-        })
+        };
+        if config.uses_zookeeper() {
+            config.metadata_log_dir = None;
+        }
+        Ok(config)
     }
 
     /// Returns what is known where log dirs alone were named: Kafka's defaults.
@@ -155,10 +193,15 @@ fn default_expiration() -> Sourced<i64> {
 /// Splits a list as Kafka does: at commas, blanks around them dropped, empty entries left out.
 pub(super) fn split_list(text: &str) -> Vec<PathBuf> {
     text.split(',')
-        .map(str::trim)
+        .map(trim)
         .filter(|entry| !entry.is_empty())
         .map(PathBuf::from)
         .collect()
+}
+
+/// Trims as Java does: control characters go, Unicode spaces stay.
+fn trim(text: &str) -> &str {
+    text.trim_matches(|it| it <= ' ')
 }
 
 /// The values of one configuration.
@@ -166,6 +209,8 @@ struct Values<'a> {
     path: &'a Path,
     file: &'a Properties,
     overrides: &'a [(String, String)],
+    /// Whether a value that Kafka rejects counts as not set.
+    is_lenient: bool,
 }
 
 impl Values<'_> {
@@ -174,7 +219,7 @@ impl Values<'_> {
         if let Some((_, value)) = self.overrides.iter().rev().find(|(name, _)| name == key) {
             let how = format!("--override {key} of the broker's command line");
             return Some(Sourced::new(
-                value.trim().to_owned(),
+                trim(value).to_owned(),
                 Source::Detected { how },
             ));
         }
@@ -184,7 +229,7 @@ impl Values<'_> {
             key: key.to_owned(),
             line: found.line,
         };
-        Some(Sourced::new(found.value.trim().to_owned(), source))
+        Some(Sourced::new(trim(&found.value).to_owned(), source))
     }
 
     /// Returns all values by key, trimmed.
@@ -194,7 +239,7 @@ impl Values<'_> {
         let overrides = self.overrides.iter();
         let overrides = overrides.map(|(key, value)| (key.as_str(), value.as_str()));
         file.chain(overrides)
-            .map(|(key, value)| (key.to_owned(), value.trim().to_owned()))
+            .map(|(key, value)| (key.to_owned(), trim(value).to_owned()))
             .collect()
     }
 
@@ -203,13 +248,19 @@ impl Values<'_> {
         let found = self.text("log.dirs").or_else(|| self.text("log.dir"));
         let list =
             found.unwrap_or_else(|| Sourced::new(DEFAULT_LOG_DIR.to_owned(), Source::Default));
-        let dirs = list.map(|list| {
+        let mut dirs = list.map(|list| {
             split_list(&list)
                 .iter()
                 .map(|dir| cwd.join(dir))
                 .collect::<Vec<_>>()
         });
-        if dirs.value.is_empty() {
+        if self.is_lenient {
+            let mut seen = std::collections::BTreeSet::new();
+            dirs.value.retain(|dir| seen.insert(dir.clone()));
+            if dirs.value.is_empty() {
+                dirs.source = Source::Default;
+            }
+        } else if dirs.value.is_empty() {
             return Err(SettingsError::NoLogDir {
                 origin: dirs.source,
             });
@@ -230,6 +281,7 @@ impl Values<'_> {
             Ok(value) if (at_least..=at_most).contains(&value) => {
                 Ok(Some(Sourced::new(value, text.source)))
             }
+            _ if self.is_lenient => Ok(None),
             _ => Err(wrong(
                 key,
                 text,
@@ -245,6 +297,7 @@ impl Values<'_> {
         match text.value.to_ascii_lowercase().as_str() {
             "true" => Ok(Some(true)),
             "false" => Ok(Some(false)),
+            _ if self.is_lenient => Ok(None),
             _ => Err(wrong(key, text, "neither true nor false".to_owned())),
         }
     }
@@ -254,7 +307,11 @@ impl Values<'_> {
 fn wrong(key: &str, text: Sourced<String>, cause: String) -> SettingsError {
     SettingsError::Value {
         key: key.to_owned(),
-        value: text.value,
+        value: if may_hold_secret(&text.value) {
+            "[hidden]".to_owned()
+        } else {
+            visible(&text.value)
+        },
         origin: Box::new(text.source),
         cause,
     }

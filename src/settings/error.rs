@@ -97,6 +97,21 @@ pub enum SettingsError {
         /// Who names it.
         origin: Source,
     },
+    /// A directory, such as a volume's mount point, that is not a log dir but has one inside.
+    #[error(
+        "{} ({origin}) is not a log dir, but {} inside it has meta.properties",
+        path.display(),
+        inside.iter().map(|dir| dir.display().to_string()).collect::<Vec<_>>().join(" and ")
+    )]
+    #[non_exhaustive]
+    LogDirInSubfolder {
+        /// The directory.
+        path: PathBuf,
+        /// The log dirs inside it.
+        inside: Vec<PathBuf>,
+        /// Who names it.
+        origin: Source,
+    },
     /// Two log dirs that are one.
     #[error("log dirs {} and {} ({origin}) are the same directory", first.display(), second.display())]
     LogDirTwice {

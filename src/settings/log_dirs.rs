@@ -5,7 +5,13 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{SettingsError, Sourced};
+use super::{SettingsError, Source, Sourced};
+
+const META_PROPERTIES: &str = "meta.properties";
+/// How many levels below a named directory a log dir is looked for: `MOUNT/kafka-log1`, `MOUNT/data/kafka-log1`.
+const MAX_DEPTH: usize = 2;
+/// How many subdirectories of one directory are looked at.
+const MAX_SUBDIRS: usize = 1000;
 
 /// The log dirs of a run: those that can be looked at, and what is wrong with the others.
 #[derive(Debug)]
@@ -62,9 +68,19 @@ pub fn check_log_dirs(log_dirs: &Sourced<Vec<PathBuf>>) -> Result<CheckedLogDirs
             });
         }
         seen.insert(real, dir.clone());
-        checked.usable.push(dir.clone());
+        let inside = log_dirs_inside(dir);
+        if inside.is_empty() {
+            checked.usable.push(dir.clone());
+        } else {
+            checked.broken.push(SettingsError::LogDirInSubfolder {
+                path: dir.clone(),
+                inside,
+                origin: log_dirs.source.clone(),
+            });
+        }
     }
-    if checked.usable.is_empty() && checked.broken.is_empty() {
+    // An empty list without a source is from a lenient read, and the check of the configuration reports it.
+    if log_dirs.value.is_empty() && log_dirs.source != Source::Default {
         return Err(SettingsError::NoLogDir {
             origin: log_dirs.source.clone(),
         });
@@ -113,6 +129,37 @@ fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, Se
     dir.canonicalize().map_err(unreadable)
 }
 
+/// Returns the log dirs below `dir`, if `dir` itself has neither `meta.properties` nor a partition.
+fn log_dirs_inside(dir: &Path) -> Vec<PathBuf> {
+    if dir.join(META_PROPERTIES).exists() {
+        return Vec::new();
+    }
+    let mut level = subdirs(dir);
+    if level.iter().any(|subdir| is_partition_dir(subdir)) {
+        return Vec::new();
+    }
+    for depth in 1..=MAX_DEPTH {
+        let has_meta = |subdir: &&PathBuf| subdir.join(META_PROPERTIES).is_file();
+        let found: Vec<PathBuf> = level.iter().filter(has_meta).cloned().collect();
+        if !found.is_empty() || depth == MAX_DEPTH {
+            return found;
+        }
+        level = level.iter().flat_map(|subdir| subdirs(subdir)).collect();
+    }
+    Vec::new()
+}
+
+fn subdirs(dir: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    let paths = entries.map(|entry| entry.path());
+    let mut subdirs: Vec<PathBuf> = paths
+        .filter(|path| path.is_dir())
+        .take(MAX_SUBDIRS)
+        .collect();
+    subdirs.sort();
+    subdirs
+}
+
 /// Says whether `dir` looks like a partition's: its name ends in a number, segments lie in it, and nothing of a log dir.
 fn is_partition_dir(dir: &Path) -> bool {
     let named = dir
@@ -121,7 +168,7 @@ fn is_partition_dir(dir: &Path) -> bool {
         .and_then(|name| name.rsplit_once('-'))
         .is_some_and(|(_, number)| number.parse::<u32>().is_ok());
     named
-        && !dir.join("meta.properties").exists()
+        && !dir.join(META_PROPERTIES).exists()
         && fs::read_dir(dir).is_ok_and(|entries| {
             entries.filter_map(Result::ok).any(|entry| {
                 let name = entry.file_name();

@@ -2,6 +2,7 @@
 //! environment and of configuration files.
 
 mod broker;
+mod broker_check;
 mod client;
 mod error;
 mod log_dirs;
@@ -15,6 +16,8 @@ pub(crate) mod topic_config;
 pub use crate::format::quantity::{parse_rate, parse_size};
 pub use broker::BrokerConfig;
 use broker::split_list;
+pub(crate) use broker_check::visible;
+pub use broker_check::{ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin};
 pub use client::{BrokerListener, broker_listeners, read_client_properties};
 pub use error::SettingsError;
 pub use log_dirs::{CheckedLogDirs, check_log_dirs};

@@ -27,11 +27,31 @@ pub(super) fn read_properties(path: &Path) -> Result<Option<Properties>, Setting
 ///
 /// A file that is missing, cannot be read, or that Java would not load.
 pub fn read_mm2_properties(path: &Path) -> Result<(Properties, Vec<u8>), SettingsError> {
-    let bytes = read_bytes(path)?.ok_or_else(|| SettingsError::Read {
+    let bytes = read_existing(path)?;
+    Ok((decode_properties(path, &bytes)?, bytes))
+}
+
+/// Reads a configuration file that must exist.
+pub(super) fn read_existing(path: &Path) -> Result<Vec<u8>, SettingsError> {
+    read_bytes(path)?.ok_or_else(|| SettingsError::Read {
         path: path.to_owned(),
         source: io::ErrorKind::NotFound.into(),
-    })?;
-    Ok((decode_properties(path, &bytes)?, bytes))
+    })
+}
+
+/// Parses a file even if Java refuses it because of a malformed `\u` escape. Returns the line of that escape too.
+pub(super) fn parse_leniently(bytes: &[u8]) -> (Properties, Option<usize>) {
+    match Properties::parse(bytes) {
+        Ok(properties) => (properties, None),
+        Err(error) => {
+            let mut repaired = bytes.to_vec();
+            for at in memchr::memmem::find_iter(bytes, b"\\u") {
+                repaired.splice(at + 1..at + 2, *b"U");
+            }
+            let properties = Properties::parse(&repaired).unwrap_or_default();
+            (properties, Some(error.line))
+        }
+    }
 }
 
 fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, SettingsError> {

@@ -118,7 +118,7 @@ fn process_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<u32> {
                 return None;
             };
             let cwd = process.cwd.clone().unwrap_or_else(|| PathBuf::from("/"));
-            let broker = BrokerConfig::read(path, &process.overrides, &cwd).ok()?;
+            let broker = BrokerConfig::read_leniently(path, &process.overrides, &cwd).ok()?;
             let theirs = &broker.log_dirs.value;
             theirs
                 .iter()

@@ -20,10 +20,21 @@ pub struct Found {
     pub notes: Vec<String>,
 }
 
+/// A way to read a broker's configuration: from its path, overrides and working directory.
+type ReadConfig = fn(&Path, &[(String, String)], &Path) -> Result<BrokerConfig, SettingsError>;
+
+impl Found {
+    /// Finds brokers like [`find_candidates`], also those with a value that Kafka rejects, so that a check can report it.
+    pub(crate) fn to_check(context: &Context) -> Result<Self, CliError> {
+        find(context, BrokerConfig::read_leniently)
+    }
+}
+
 /// Where to look; other folders in tests.
 struct Roots<'a> {
     proc: &'a Path,
     root: &'a Path,
+    read: ReadConfig,
 }
 
 /// Finds the brokers that a command may be about.
@@ -32,9 +43,14 @@ struct Roots<'a> {
 ///
 /// A configuration that was named and cannot be read.
 pub fn find_candidates(context: &Context) -> Result<Found, CliError> {
+    find(context, BrokerConfig::read)
+}
+
+fn find(context: &Context, read: ReadConfig) -> Result<Found, CliError> {
     let roots = Roots {
         proc: Path::new("/proc"),
         root: Path::new("/"),
+        read,
     };
     let settings = &context.settings;
     let Some(log_dirs) = &settings.log_dirs else {
@@ -110,15 +126,15 @@ fn configured(roots: &Roots<'_>, config: &Sourced<PathBuf>) -> Result<Candidate,
     let found_by = config.source.to_string();
     let candidate = match (process, unit) {
         (Some(process), unit) => {
-            of_process(&process, &path, found_by).map(|candidate| match unit {
+            of_process(roots, &process, &path, found_by).map(|candidate| match unit {
                 Some(unit) => with_unit(candidate, &unit),
                 None => candidate,
             })?
         }
-        (None, Some(unit)) => with_unit(of_unit(&unit, &path, found_by)?, &unit),
+        (None, Some(unit)) => with_unit(of_unit(roots, &unit, &path, found_by)?, &unit),
         (None, None) => {
             // Kafka's scripts leave the working directory alone, so a relative dir is taken from here.
-            let broker = BrokerConfig::read(&path, &[], &absolute(Path::new(".")))?;
+            let broker = (roots.read)(&path, &[], &absolute(Path::new(".")))?;
             Candidate::new(found_by, broker)
         }
     };
@@ -159,7 +175,7 @@ fn search(roots: &Roots<'_>) -> Found {
                 continue;
             }
         };
-        let candidate = of_process(process, &path, format!("process {}", process.pid));
+        let candidate = of_process(roots, process, &path, format!("process {}", process.pid));
         let unit = units
             .iter()
             .find(|unit| process.unit.as_ref() == Some(&unit.name));
@@ -171,7 +187,7 @@ fn search(roots: &Roots<'_>) -> Found {
     }
     for unit in &units {
         if let Some(path) = &unit.config {
-            let candidate = of_unit(unit, path, format!("unit {}", unit.name));
+            let candidate = of_unit(roots, unit, path, format!("unit {}", unit.name));
             add(
                 &mut found,
                 candidate.map(|candidate| with_unit(candidate, unit)),
@@ -181,7 +197,7 @@ fn search(roots: &Roots<'_>) -> Found {
     if found.candidates.is_empty() {
         for path in usual_configs(roots.root) {
             let place = path.display().to_string();
-            match BrokerConfig::read(&path, &[], Path::new("/")) {
+            match (roots.read)(&path, &[], Path::new("/")) {
                 // A template that no broker ever ran with is no broker.
                 Ok(broker) if Candidate::new("", broker.clone()).was_used() => {
                     let candidate = with_jars_beside(Candidate::new(place, broker), &path);
@@ -218,12 +234,13 @@ fn add(found: &mut Found, candidate: Result<Candidate, SettingsError>) {
 }
 
 fn of_process(
+    roots: &Roots<'_>,
     process: &BrokerProcess,
     path: &Path,
     found_by: String,
 ) -> Result<Candidate, SettingsError> {
     let cwd = process.cwd.as_deref().unwrap_or(Path::new("/"));
-    let broker = BrokerConfig::read(path, &process.overrides, cwd)?;
+    let broker = (roots.read)(path, &process.overrides, cwd)?;
     let mut candidate = Candidate::new(found_by, broker);
     candidate.pid = Some(process.pid);
     candidate.unit.clone_from(&process.unit);
@@ -234,9 +251,14 @@ fn of_process(
     Ok(candidate)
 }
 
-fn of_unit(unit: &BrokerUnit, path: &Path, found_by: String) -> Result<Candidate, SettingsError> {
+fn of_unit(
+    roots: &Roots<'_>,
+    unit: &BrokerUnit,
+    path: &Path,
+    found_by: String,
+) -> Result<Candidate, SettingsError> {
     let cwd = unit.cwd.as_deref().unwrap_or(Path::new("/"));
-    let broker = BrokerConfig::read(path, &unit.overrides, cwd)?;
+    let broker = (roots.read)(path, &unit.overrides, cwd)?;
     Ok(Candidate::new(found_by, broker))
 }
 
@@ -314,6 +336,7 @@ mod tests {
         search(&Roots {
             proc: &root.join("proc"),
             root,
+            read: BrokerConfig::read,
         })
     }
 

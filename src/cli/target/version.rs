@@ -1,6 +1,8 @@
 //! Which Kafka release a plan is made for, and how sure that is.
 
 use super::Candidate;
+use super::identity::read_meta;
+use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::settings::Settings;
 use crate::terms::KafkaVersion;
 
@@ -30,6 +32,8 @@ pub struct VersionChoice {
 pub const NOT_DETECTED: &str = "not detected";
 /// The oldest level of `metadata.version` that brokers from 4.0 on read (3.3-IV3).
 const OLDEST_OF_4: i16 = 7;
+/// The last release with ZooKeeper mode.
+const NEWEST_OF_3: KafkaVersion = KafkaVersion::new(3, 9, 0);
 
 /// Chooses the release: given, else by the process' class path or the unit's jars, else by `metadata.version`, else the
 /// newest known.
@@ -55,6 +59,11 @@ pub fn choose_version(
     }
     match metadata_version {
         Some(level) => by_level(level),
+        None if uses_zookeeper(candidate) => VersionChoice {
+            version: NEWEST_OF_3,
+            source: format!("newest known with ZooKeeper mode, {NOT_DETECTED}"),
+            basis: VersionBasis::Assumed,
+        },
         None => VersionChoice {
             version: KafkaVersion::NEWEST_KNOWN,
             source: format!("newest known, {NOT_DETECTED}"),
@@ -63,10 +72,25 @@ pub fn choose_version(
     }
 }
 
+/// Returns whether the broker is in ZooKeeper mode, by its configuration or else by the `meta.properties` of its log dirs.
+fn uses_zookeeper(candidate: &Candidate) -> bool {
+    let broker = &candidate.broker;
+    if broker.path.is_some() {
+        return broker.uses_zookeeper();
+    }
+    let versions: Vec<MetaPropertiesVersion> = (broker.log_dirs.value.iter())
+        .filter_map(|dir| read_meta(dir))
+        // An empty file parses as version 0 without a node id.
+        .filter(|meta| meta.node_id.is_some())
+        .map(|meta| meta.version)
+        .collect();
+    !versions.is_empty() && !versions.contains(&MetaPropertiesVersion::V1)
+}
+
 /// Returns the newest release that reads `level`: a guess, since several do.
 fn by_level(level: i16) -> VersionChoice {
     let version = if level < OLDEST_OF_4 {
-        KafkaVersion::new(3, 9, 0)
+        NEWEST_OF_3
     } else {
         KafkaVersion::NEWEST_KNOWN
     };

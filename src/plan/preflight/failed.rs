@@ -264,6 +264,15 @@ fn replacement(facts: &BootFacts, failed: &LogDirFacts) -> Problem {
         .as_ref()
         .map_or_else(|| "BROKER_USER".to_owned(), |user| user.name.clone());
     let path = failed.path.display();
+    if !facts.config.is_kraft() {
+        let text = "To replace the disk, make a file system and mount it at the same place. ZooKeeper mode has no format step.";
+        return Problem::new(FindingCode::FailedDisk, AtBoot::Nothing, text)
+            .dir(&failed.path)
+            .next(format!(
+                "Run mkdir -p {path} && chown {user}: {path}, put {path} back into log.dirs and start the broker. \
+                 It fetches the partitions that are assigned to it."
+            ));
+    }
     let text = format!(
         "a replacement: make a file system, mount it at the same place, then {}",
         format_command(facts)

@@ -10,6 +10,9 @@ use crate::log::FindingCode;
 use crate::plan::Mend;
 use crate::terms::Uuid;
 
+/// Kafka reserves the directory ids below this number.
+const RESERVED_DIRECTORY_IDS: u128 = 100;
+
 fn parsed(dir: &LogDirFacts) -> Option<MetaProperties> {
     MetaProperties::parse(dir.meta.bytes()?).ok()
 }
@@ -64,6 +67,11 @@ pub(super) fn meta_properties(facts: &BootFacts) -> Vec<Problem> {
         let next = match (&fix, &dir.meta) {
             (Some(_), _) => {
                 "krescue preflight --fix writes it with the ids of the other log dirs and of the cluster's metadata".to_owned()
+            }
+            (None, _) if !facts.config.is_kraft() => {
+                "Make sure that broker.id is set in server.properties, then move the file out of the log dir. \
+                 A broker in ZooKeeper mode writes a new one at startup."
+                    .to_owned()
             }
             (None, SmallFile::Missing) if dir.entries.is_empty() => {
                 "the dir is empty: look whether its volume is mounted; formatting it is the wrong cure".to_owned()
@@ -130,11 +138,20 @@ fn write_meta(facts: &BootFacts, dir: &LogDirFacts) -> Option<Fix> {
     if facts.config.node_id.is_some_and(|id| id != node_id) {
         return None;
     }
+    // A broker in ZooKeeper mode does not start with version 1. Both modes start with version 0.
+    let has_v1 = others
+        .iter()
+        .any(|meta| meta.version == MetaPropertiesVersion::V1);
+    let is_v1 = facts.config.is_kraft() && has_v1;
     let meta = MetaProperties {
-        version: MetaPropertiesVersion::V1,
+        version: if is_v1 {
+            MetaPropertiesVersion::V1
+        } else {
+            MetaPropertiesVersion::V0
+        },
         cluster_id: Some(cluster_id),
         node_id: Some(node_id),
-        directory_id: directory_id(facts, dir, node_id, &others),
+        directory_id: directory_id(facts, dir, node_id, &others).filter(|_| is_v1),
     };
     let text = String::from_utf8(meta.encode(&facts.now.rfc3339())).ok()?;
     Some(Fix::Dir(Mend::Write {
@@ -255,7 +272,14 @@ pub(super) fn ids(facts: &BootFacts) -> Vec<Problem> {
         .iter()
         .filter_map(|(dir, meta)| Some((dir, meta.directory_id?)))
     {
-        if let Some(first) = seen.insert(id, dir) {
+        if u128::from_be_bytes(id.0) < RESERVED_DIRECTORY_IDS {
+            let text = format!(
+                "directory.id {id} is one of the ids that Kafka reserves, and the broker does not start with it."
+            );
+            let next =
+                "Remove the directory.id line. The broker writes a new id at startup.".to_owned();
+            problems.push(at(dir, text, next, "directory.id"));
+        } else if let Some(first) = seen.insert(id, dir) {
             let text = format!(
                 "directory.id {id} is that of {} too, as a copied disk has it: the boot ends with \"Duplicate directory ID\"",
                 first.path.display()

@@ -1,0 +1,414 @@
+//! Checks the listeners against each other, their security protocols and the node's roles.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::path::Path;
+
+use super::ConfigIssueKind;
+use super::config::Config;
+use super::roles::{MIGRATION, Role, VOTERS, id_key};
+use super::value::{parse_voter, split_address};
+
+const LISTENERS: &str = "listeners";
+const ADVERTISED: &str = "advertised.listeners";
+const PROTOCOL_MAP: &str = "listener.security.protocol.map";
+const CONTROLLER_NAMES: &str = "controller.listener.names";
+const INTER_BROKER_NAME: &str = "inter.broker.listener.name";
+const INTER_BROKER_PROTOCOL: &str = "security.inter.broker.protocol";
+const CONTROL_PLANE: &str = "control.plane.listener.name";
+const PROTOCOLS: [&str; 4] = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+
+/// One entry of `listeners` or `advertised.listeners`.
+#[derive(Debug, Clone)]
+struct Listener {
+    /// The name in upper case.
+    name: String,
+    host: String,
+    port: u16,
+}
+
+impl Listener {
+    fn parse(text: &str) -> Option<Self> {
+        let (name, address) = text.rsplit_once("://")?;
+        let (host, port) = split_address(address)?;
+        Some(Self {
+            name: name.to_uppercase(),
+            host: host.to_owned(),
+            port,
+        })
+    }
+
+    /// Returns whether the two cannot both be bound. An IPv4 and an IPv6 address may share a port.
+    fn collides_with(&self, other: &Self) -> bool {
+        let is_ipv4 = |of: &Self| of.host.parse().ok().map(|ip: IpAddr| ip.is_ipv4());
+        let families_differ = is_ipv4(self)
+            .zip(is_ipv4(other))
+            .is_some_and(|(a, b)| a != b);
+        self.port != 0 && self.port == other.port && !families_differ
+    }
+}
+
+/// The listener settings, each of which is valid by itself.
+struct Network {
+    role: Role,
+    bound: Vec<Listener>,
+    /// The entries of `advertised.listeners`, if it is set.
+    advertised: Option<Vec<Listener>>,
+    /// The entries of `controller.listener.names` as they are written.
+    controller_names: Vec<String>,
+    /// The security protocol of each listener name.
+    protocols: BTreeMap<String, String>,
+}
+
+pub(super) fn check(config: &mut Config) {
+    let Some(network) = Network::parse(config) else {
+        return;
+    };
+    network.check_prefixed_keys(config);
+    network.check_early_start(config);
+    if network.check_controller_listeners(config).is_some() {
+        network.check_advertised(config);
+        network.check_inter_broker(config);
+        network.check_own_voter_port(config);
+    }
+}
+
+impl Network {
+    fn parse(config: &mut Config) -> Option<Self> {
+        let bound = parse_listeners(config, LISTENERS);
+        let advertised = parse_listeners(config, ADVERTISED);
+        let protocols = parse_protocols(config);
+        let mut network = Self {
+            role: Role::of(config)?,
+            bound: bound?,
+            advertised: Some(advertised?).filter(|_| config.is_set(ADVERTISED)),
+            controller_names: controller_names(config)?,
+            protocols: protocols?,
+        };
+        if network.controller_names.is_empty() && network.needs_controllers(config) {
+            config.require(
+                CONTROLLER_NAMES,
+                "Kafka needs it to talk to the controllers.",
+            );
+            return None;
+        }
+        network.add_default_protocols(config)?;
+        let advertised = network.advertised.iter().flatten();
+        let bound = network.bound.iter().map(|listener| (LISTENERS, listener));
+        let mut all = bound.chain(advertised.map(|listener| (ADVERTISED, listener)));
+        if let Some((key, _)) = all.find(|(_, it)| !network.protocols.contains_key(&it.name)) {
+            let expected = format!(
+                "each listener name to be in {}",
+                config.describe(PROTOCOL_MAP)
+            );
+            config.expect(key, &expected);
+            return None;
+        }
+        Some(network)
+    }
+
+    fn needs_controllers(&self, config: &Config) -> bool {
+        self.role != Role::ZooKeeperBroker || config.is_enabled(MIGRATION)
+    }
+
+    /// Without a protocol map, and without a secured listener, the controller listeners are PLAINTEXT.
+    fn add_default_protocols(&mut self, config: &mut Config) -> Option<()> {
+        let is_secured = |name: &String| name != "PLAINTEXT" && PROTOCOLS.contains(&name.as_str());
+        let names = self.bound.iter().map(|listener| &listener.name);
+        let any_secured = names.chain(&self.controller_names).any(is_secured);
+        if self.role != Role::ZooKeeperBroker && !config.is_set(PROTOCOL_MAP) && !any_secured {
+            let names = self.controller_names.iter();
+            let distinct: BTreeSet<&String> = names.clone().collect();
+            if distinct.len() < names.len() && config.release.is_at_least(4, 1) {
+                config.expect(CONTROLLER_NAMES, "each name only once");
+                return None;
+            }
+            self.protocols
+                .extend(names.map(|name| (name.clone(), "PLAINTEXT".to_owned())));
+        }
+        Some(())
+    }
+
+    fn is_controller(&self, listener: &Listener) -> bool {
+        self.controller_names.contains(&listener.name)
+    }
+
+    fn is_bound(&self, name: &str) -> bool {
+        self.bound.iter().any(|listener| listener.name == name)
+    }
+
+    /// Returns the listeners that are announced to clients and to other brokers, and the key that they come from.
+    fn announced(&self) -> (&'static str, Vec<&Listener>) {
+        let (key, all) = match &self.advertised {
+            Some(advertised) => (ADVERTISED, advertised),
+            None => (LISTENERS, &self.bound),
+        };
+        (
+            key,
+            all.iter().filter(|it| !self.is_controller(it)).collect(),
+        )
+    }
+
+    /// Checks `listener.name.NAME.KEY` and `listener.name.NAME.MECHANISM.KEY` of each listener, and its key stores.
+    fn check_prefixed_keys(&self, config: &mut Config) {
+        let keys = config.release.keys();
+        for listener in &self.bound {
+            let prefix = format!("listener.name.{}.", listener.name.to_lowercase());
+            for name in config.keys_with_prefix(&prefix) {
+                let rest = name.strip_prefix(&prefix).unwrap_or_default();
+                if let Some(key) = keys.get(rest).or_else(|| keys.get(rest.split_once('.')?.1)) {
+                    config.check_value(&name, key);
+                }
+            }
+            if self
+                .protocols
+                .get(&listener.name)
+                .is_some_and(|it| it.ends_with("SSL"))
+            {
+                check_store(config, &prefix, "ssl.keystore.location");
+                check_store(config, &prefix, "ssl.truststore.location");
+            }
+        }
+    }
+
+    fn check_early_start(&self, config: &mut Config) {
+        let names = config.list("early.start.listeners").unwrap_or_default();
+        if !names.iter().all(|name| self.is_bound(name)) {
+            config.expect("early.start.listeners", "names of listeners, in upper case");
+        }
+    }
+
+    /// Returns `None` if it is not clear which listeners are the controller's.
+    fn check_controller_listeners(&self, config: &mut Config) -> Option<()> {
+        let names = &self.controller_names;
+        let bound = names.iter().filter(|name| self.is_bound(name)).count();
+        let has_protocol = |name: &String| self.protocols.contains_key(&name.to_uppercase());
+        let has_repeats = bound > self.bound.len() && config.release.is_at_least(3, 9);
+        let listeners = config.describe(LISTENERS);
+        let expected = match self.role {
+            _ if !self.needs_controllers(config) && !names.is_empty() => {
+                "no value in ZooKeeper mode".to_owned()
+            }
+            Role::Broker if bound > 0 => {
+                format!("no name from {listeners} on a node without the controller role")
+            }
+            Role::Broker if !names.iter().all(has_protocol) => {
+                format!("names from {}", config.describe(PROTOCOL_MAP))
+            }
+            Role::Controller | Role::Combined if bound < names.len() => {
+                format!("names from {listeners}, in upper case")
+            }
+            Role::Controller
+                if !self.bound.iter().all(|it| self.is_controller(it)) || has_repeats =>
+            {
+                format!("all names of {listeners} on a node without the broker role")
+            }
+            _ => return Some(()),
+        };
+        config.expect(CONTROLLER_NAMES, &expected);
+        None
+    }
+
+    fn check_advertised(&self, config: &mut Config) {
+        let (key, announced) = self.announced();
+        let advertised = || self.advertised.iter().flatten();
+        let is_before_3_9 = !config.release.is_at_least(3, 9) && self.role != Role::ZooKeeperBroker;
+        if is_before_3_9 && self.role == Role::Controller && self.advertised.is_some() {
+            config.expect(
+                key,
+                "no value on a node without the broker role before release 3.9",
+            );
+        } else if is_before_3_9 && advertised().any(|it| self.is_controller(it)) {
+            config.expect(key, "no controller listener before release 3.9");
+        } else if advertised()
+            .chain(announced.iter().copied())
+            .any(|it| it.host == "0.0.0.0")
+        {
+            let text = format!(
+                "{} would announce 0.0.0.0, which Kafka does not allow.",
+                config.describe(key)
+            );
+            config.reject(
+                key,
+                text,
+                "Set advertised.listeners to an address that clients can reach.",
+            );
+        } else if self.role.is_broker() && announced.is_empty() {
+            config.expect(key, "a listener that is not in controller.listener.names");
+        } else if self.role.is_broker() && !announced.iter().all(|it| self.is_bound(&it.name)) {
+            config.expect(
+                key,
+                &format!("only listener names from {}", config.describe(LISTENERS)),
+            );
+        }
+    }
+
+    fn check_inter_broker(&self, config: &mut Config) -> Option<()> {
+        let is_named = config.is_set(INTER_BROKER_NAME);
+        if is_named && config.is_set(INTER_BROKER_PROTOCOL) {
+            let text = format!(
+                "{INTER_BROKER_NAME} and {INTER_BROKER_PROTOCOL} are both set. Kafka allows only one."
+            );
+            config.reject(INTER_BROKER_PROTOCOL, text, "Remove one of the two.");
+            return None;
+        }
+        let key = if is_named {
+            INTER_BROKER_NAME
+        } else {
+            INTER_BROKER_PROTOCOL
+        };
+        let name = config.text(key)?.to_uppercase();
+        let protocol = if is_named {
+            self.protocols.get(&name)
+        } else {
+            Some(&name)
+        };
+        let Some(protocol) = protocol else {
+            config.expect(
+                key,
+                &format!("a name from {}", config.describe(PROTOCOL_MAP)),
+            );
+            return None;
+        };
+        let (list, announced) = self.announced();
+        config.text(list)?;
+        let is_announced = |name: &str| announced.iter().any(|it| it.name == name);
+        if self.role.is_broker() && !is_announced(&name) {
+            let text = format!(
+                "{} does not name a broker listener of {}.",
+                config.describe(key),
+                config.describe(list)
+            );
+            config.reject(
+                key,
+                text,
+                &format!("Set {INTER_BROKER_NAME} to the listener that other brokers use."),
+            );
+        } else if is_named
+            && self.controller_names.contains(&name)
+            && config.release.is_at_least(4, 0)
+        {
+            config.expect(key, "a name that is not in controller.listener.names");
+        } else if protocol.starts_with("SASL") {
+            check_mechanism(config, &name);
+        }
+        if config.is_set(CONTROL_PLANE) && !config.release.is_at_least(4, 0) {
+            let control_plane = config.text(CONTROL_PLANE)?.to_uppercase();
+            if self.role != Role::ZooKeeperBroker {
+                config.expect(CONTROL_PLANE, "no such setting in KRaft mode");
+            } else if control_plane == name || !is_announced(&control_plane) {
+                config.expect(
+                    CONTROL_PLANE,
+                    "an advertised listener other than the inter-broker one",
+                );
+            }
+        }
+        Some(())
+    }
+
+    /// Reports a voter that does not listen where the quorum looks for it. A proxy could make that work.
+    fn check_own_voter_port(&self, config: &mut Config) -> Option<()> {
+        let id = config.number(id_key(config))?;
+        let voters = config.list(VOTERS)?;
+        let mut voters = voters.iter().filter_map(|voter| parse_voter(voter));
+        let (_, port) = voters.rfind(|(voter, _)| i64::from(*voter) == id)?;
+        let mut own = self.bound.iter().chain(self.advertised.iter().flatten());
+        if self.role.is_controller() && !own.any(|it| self.is_controller(it) && it.port == port) {
+            let text = format!(
+                "{} gives this node a port that its controller listener does not have in {}. Brokers may not reach this controller.",
+                config.describe(VOTERS),
+                config.describe(LISTENERS)
+            );
+            let next = "Use the same port in both, unless a proxy forwards it.";
+            config.report(ConfigIssueKind::Suspicious, VOTERS, text, next);
+        }
+        Some(())
+    }
+}
+
+fn parse_listeners(config: &mut Config, key: &str) -> Option<Vec<Listener>> {
+    let entries = config.list(key)?;
+    let listeners: Option<Vec<_>> = entries.iter().map(|it| Listener::parse(it)).collect();
+    let Some(listeners) = listeners else {
+        config.expect(key, "a comma-separated list of NAME://HOST:PORT");
+        return None;
+    };
+    for (at, listener) in listeners.iter().enumerate() {
+        let earlier = || listeners.iter().take(at);
+        let shared = if earlier().any(|other| other.name == listener.name) {
+            "name"
+        } else if key == LISTENERS && earlier().any(|other| other.collides_with(listener)) {
+            "port"
+        } else {
+            continue;
+        };
+        config.expect(key, &format!("a different {shared} for each listener"));
+        return None;
+    }
+    Some(listeners)
+}
+
+fn parse_protocols(config: &mut Config) -> Option<BTreeMap<String, String>> {
+    let text = config.text(PROTOCOL_MAP)?.to_uppercase();
+    // Java's `split` drops empty entries at the end only.
+    let entries = super::value::split_list(text.trim_end_matches([',', ' ', '\t']));
+    let parse = |entry: &str| {
+        let (name, protocol) = entry.rsplit_once(':')?;
+        let protocol = PROTOCOLS.iter().find(|of| **of == protocol.trim())?;
+        Some((name.trim().to_owned(), (*protocol).to_owned()))
+    };
+    let protocols: Option<_> = entries.into_iter().map(parse).collect();
+    if protocols.is_none() {
+        let expected = format!(
+            "a comma-separated list of NAME:PROTOCOL, with one of {}",
+            PROTOCOLS.join(", ")
+        );
+        config.expect(PROTOCOL_MAP, &expected);
+    }
+    protocols
+}
+
+fn controller_names(config: &Config) -> Option<Vec<String>> {
+    if config.release.is_at_least(4, 1) {
+        return config.list(CONTROLLER_NAMES);
+    }
+    // Before 4.1 a space after a comma becomes a part of the name.
+    let text = config.text(CONTROLLER_NAMES)?;
+    let names = text.trim_end_matches(',').split_terminator(',');
+    Some(names.map(str::to_owned).collect())
+}
+
+/// Returns `key` with the listener's prefix if that is set, else `key`.
+fn for_listener(config: &Config, prefix: &str, key: &str) -> String {
+    let prefixed = format!("{prefix}{key}");
+    if config.is_set(&prefixed) {
+        prefixed
+    } else {
+        key.to_owned()
+    }
+}
+
+fn check_store(config: &mut Config, prefix: &str, key: &str) -> Option<()> {
+    let key = for_listener(config, prefix, key);
+    let path = config.text(&key)?;
+    let path = Path::new(&path);
+    let has_own_factory = config.is_set(&for_listener(config, prefix, "ssl.engine.factory.class"));
+    if path.is_absolute() && !has_own_factory && path.try_exists().is_ok_and(|exists| !exists) {
+        let text = format!(
+            "{} names a file that does not exist, and a TLS listener needs it.",
+            config.describe(&key)
+        );
+        config.reject(&key, text, "Restore the file, or correct the path.");
+    }
+    Some(())
+}
+
+fn check_mechanism(config: &mut Config, listener: &str) -> Option<()> {
+    const MECHANISM: &str = "sasl.mechanism.inter.broker.protocol";
+    let prefix = format!("listener.name.{}.", listener.to_lowercase());
+    let enabled = for_listener(config, &prefix, "sasl.enabled.mechanisms");
+    if !config.list(&enabled)?.contains(&config.text(MECHANISM)?) {
+        config.expect(MECHANISM, &format!("one of {}", config.describe(&enabled)));
+    }
+    Some(())
+}

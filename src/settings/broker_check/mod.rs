@@ -1,0 +1,202 @@
+//! Checks a broker's static configuration the way a starting broker does.
+//!
+//! [`table`] has the keys of each Kafka release. [`config`] parses each value by its type and range. The other modules
+//! check what Kafka checks afterwards. They skip a key whose value was rejected or is unknown, so one mistake gives one issue.
+
+mod config;
+mod limits;
+mod listeners;
+mod plugins;
+mod provider;
+mod roles;
+mod table;
+mod text;
+mod value;
+
+use std::path::{Path, PathBuf};
+
+use self::config::Config;
+use self::table::Release;
+pub(super) use self::text::may_hold_secret;
+pub(crate) use self::text::visible;
+use super::SettingsError;
+use crate::format::properties::Properties;
+use crate::terms::KafkaVersion;
+
+/// How sure it is that an issue stops the broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum ConfigIssueKind {
+    /// The setting depends on something that krescue cannot see, such as the broker's environment.
+    Unverified,
+    /// The setting is probably a mistake, or only some of the possible Kafka releases reject it.
+    Suspicious,
+    /// Kafka does not start with the setting.
+    Rejected,
+}
+
+/// Where a setting is made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum ConfigOrigin {
+    /// The setting is on this line of the file, counted from 1.
+    Line(usize),
+    /// The setting is an `--override` of the broker's command line.
+    Override,
+    /// The setting is missing, or its line is unknown.
+    Nowhere,
+}
+
+/// One problem of a broker's configuration. Its texts never contain a secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ConfigIssue {
+    /// How sure it is that the broker stops.
+    pub kind: ConfigIssueKind,
+    /// The key to correct; empty if a line cannot be parsed.
+    pub key: String,
+    /// Where the key is set.
+    pub origin: ConfigOrigin,
+    /// What is wrong.
+    pub text: String,
+    /// What to do about it.
+    pub next: String,
+}
+
+/// A broker's configuration, ready to be checked against Kafka releases.
+#[derive(Clone, Default)]
+pub struct ConfigCheck {
+    file: Properties,
+    /// The line with an escape that makes Java refuse the whole file.
+    malformed_line: Option<usize>,
+    overrides: Vec<(String, String)>,
+    /// The folders with the broker's jars, as far as they are known.
+    jar_dirs: Vec<PathBuf>,
+}
+
+impl std::fmt::Debug for ConfigCheck {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // The values may be passwords.
+        f.debug_struct("ConfigCheck").finish_non_exhaustive()
+    }
+}
+
+impl ConfigCheck {
+    /// Takes the bytes of a `server.properties` and the `--override` values of the broker's command line.
+    pub fn new(bytes: &[u8], overrides: Vec<(String, String)>) -> Self {
+        let (file, malformed_line) = super::properties::parse_leniently(bytes);
+        Self {
+            file,
+            malformed_line,
+            overrides,
+            jar_dirs: Vec::new(),
+        }
+    }
+
+    /// Reads the file at `path`. Plug-ins are looked for in the `libs` folder of the installation that holds the file.
+    pub(crate) fn read(
+        path: &Path,
+        overrides: Vec<(String, String)>,
+    ) -> Result<Self, SettingsError> {
+        let bytes = super::properties::read_existing(path)?;
+        let homes = path.ancestors().skip(2).take(2);
+        Ok(Self {
+            jar_dirs: homes.map(|home| home.join("libs")).collect(),
+            ..Self::new(&bytes, overrides)
+        })
+    }
+
+    /// Takes settings whose lines are unknown.
+    pub(crate) fn of_settings(settings: impl IntoIterator<Item = (String, String)>) -> Self {
+        let property = |(key, value)| crate::format::properties::Property {
+            key,
+            value,
+            line: 0,
+        };
+        let entries = settings.into_iter().map(property).collect();
+        Self {
+            file: Properties { entries },
+            ..Self::default()
+        }
+    }
+
+    /// Returns the issues that Kafka `version` has with the configuration.
+    ///
+    /// For a release without a table the nearest table stands in, and only a value of the wrong type counts as rejected.
+    pub fn issues(&self, version: KafkaVersion) -> Vec<ConfigIssue> {
+        if let Some(line) = self.malformed_line {
+            return vec![malformed_escape(line)];
+        }
+        let release = Release::nearest(version);
+        let mut config = Config::parse(release, &self.file, &self.overrides);
+        let mistyped = config.mistyped().clone();
+        roles::check(&mut config);
+        listeners::check(&mut config);
+        limits::check(&mut config);
+        plugins::check(&mut config, &self.jar_dirs);
+        let mut issues = config.into_issues();
+        if !version.is_compared() {
+            let unsure = issues.iter_mut().filter(|issue| {
+                issue.kind == ConfigIssueKind::Rejected && !mistyped.contains(&issue.key)
+            });
+            for issue in unsure {
+                issue.kind = ConfigIssueKind::Suspicious;
+                issue.text = format!(
+                    "{} That is the rule of Kafka {release}; the rules of {version} are unknown.",
+                    issue.text
+                );
+            }
+        }
+        issues
+    }
+
+    /// Returns the issues if the release is only known to be between `oldest` and `newest`.
+    ///
+    /// A setting counts as rejected only if all of these releases reject it.
+    pub(crate) fn issues_between(
+        &self,
+        oldest: KafkaVersion,
+        newest: KafkaVersion,
+    ) -> Vec<ConfigIssue> {
+        let releases = Release::between(oldest, newest).rev();
+        let results: Vec<_> = releases
+            .map(|release| (release, self.issues(release.version)))
+            .collect();
+        let mut merged: Vec<ConfigIssue> = Vec::new();
+        for issue in results.iter().flat_map(|(_, issues)| issues) {
+            if merged.iter().any(|known| known.key == issue.key) {
+                continue;
+            }
+            let rejects =
+                |of: &ConfigIssue| of.key == issue.key && of.kind == ConfigIssueKind::Rejected;
+            let rejecting = results.iter().rev();
+            let rejecting: Vec<String> = rejecting
+                .filter(|(_, issues)| issues.iter().any(rejects))
+                .map(|(release, _)| release.to_string())
+                .collect();
+            let mut issue = issue.clone();
+            if issue.kind == ConfigIssueKind::Rejected && rejecting.len() < results.len() {
+                issue.kind = ConfigIssueKind::Suspicious;
+                issue.text = format!(
+                    "{} This applies to Kafka {}. The broker's release was not detected.",
+                    issue.text,
+                    rejecting.join(", ")
+                );
+                "Run the check again with --kafka-version VERSION.".clone_into(&mut issue.next);
+            }
+            merged.push(issue);
+        }
+        merged
+    }
+}
+
+fn malformed_escape(line: usize) -> ConfigIssue {
+    ConfigIssue {
+        kind: ConfigIssueKind::Rejected,
+        key: String::new(),
+        origin: ConfigOrigin::Line(line),
+        text: "The line has \\u without four hex digits after it, so Java cannot load the file."
+            .to_owned(),
+        next: "Write each backslash of the value twice.".to_owned(),
+    }
+}

@@ -1,0 +1,93 @@
+//! Checks that the classes which the configuration names exist.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+
+use super::ConfigIssueKind;
+use super::config::Config;
+use super::table::Type;
+use super::value::is_class_name;
+
+/// The keys that name classes although their type is a string or a list.
+const CLASS_NAMES: [&str; 7] = [
+    "authorizer.class.name",
+    "replica.selector.class",
+    "metric.reporters",
+    "kafka.metrics.reporters",
+    "group.consumer.assignors",
+    "group.share.assignors",
+    "group.streams.assignors",
+];
+
+/// The bytes at the end of a jar that are searched for a class. A jar lists its files there.
+const JAR_TAIL: u64 = 4 << 20;
+
+pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
+    let known = config.release.keys();
+    let mut keys = config.keys_with_prefix("");
+    let providers = config.list("config.providers").unwrap_or_default();
+    keys.retain(|key| match known.get(key.as_str()) {
+        Some(found) => found.kind == Type::Class || CLASS_NAMES.contains(&key.as_str()),
+        None => providers
+            .iter()
+            .any(|name| *key == format!("config.providers.{name}.class")),
+    });
+    for key in keys {
+        let default = known.get(key.as_str()).and_then(|key| key.default);
+        let is_default = |name: &str| default.unwrap_or_default().split(',').any(|of| of == name);
+        let mut names = config.list(&key).unwrap_or_default();
+        names.retain(|name| !is_default(name) && !config.release.has_plugin(name));
+        if !names.iter().all(|name| is_class_name(name)) {
+            config.expect(&key, "the name of a Java class");
+        } else if let Some(name) = names.iter().find(|name| !is_in_jars(name, jar_dirs)) {
+            report_missing(config, &key, name);
+        }
+    }
+}
+
+/// Reports a class that was not found. The broker's class path may have more jars, so this is never certain.
+fn report_missing(config: &mut Config, key: &str, class: &str) {
+    let is_of_kafka = class.starts_with("kafka.") || class.starts_with("org.apache.kafka.");
+    let (kind, found) = if is_of_kafka || !class.contains('.') {
+        (
+            ConfigIssueKind::Suspicious,
+            format!("that Kafka {} does not have", config.release),
+        )
+    } else {
+        (
+            ConfigIssueKind::Unverified,
+            "that krescue did not find".to_owned(),
+        )
+    };
+    let text = format!(
+        "{} names a class {found}. The broker starts only if the class is on its class path.",
+        config.describe(key)
+    );
+    config.report(
+        kind,
+        key,
+        text,
+        "Check the spelling, and that the jar with the class is installed.",
+    );
+}
+
+fn is_in_jars(class: &str, jar_dirs: &[PathBuf]) -> bool {
+    let entry = format!("{}.class", class.replace('.', "/"));
+    let files = jar_dirs.iter().filter_map(|dir| fs::read_dir(dir).ok());
+    let mut files = files.flatten().flatten().map(|file| file.path());
+    files.any(|path| {
+        let is_jar = path.extension().is_some_and(|it| it == "jar") && path.is_file();
+        let lists = |tail: Vec<u8>| memchr::memmem::find(&tail, entry.as_bytes()).is_some();
+        is_jar && read_tail(&path).is_some_and(lists)
+    })
+}
+
+fn read_tail(path: &Path) -> Option<Vec<u8>> {
+    let file = File::open(path).ok()?;
+    let len = file.metadata().ok()?.len();
+    let mut tail = vec![0; usize::try_from(len.min(JAR_TAIL)).ok()?];
+    file.read_exact_at(&mut tail, len.saturating_sub(JAR_TAIL))
+        .ok()?;
+    Some(tail)
+}

@@ -1,0 +1,220 @@
+//! Checks the node's mode, roles and id, and the voters of its quorum.
+
+use super::ConfigIssueKind;
+use super::config::Config;
+use super::value::parse_voter;
+
+pub(super) const ROLES: &str = "process.roles";
+pub(super) const VOTERS: &str = "controller.quorum.voters";
+pub(super) const MIGRATION: &str = "zookeeper.metadata.migration.enable";
+const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
+const ZOOKEEPER: &str = "zookeeper.connect";
+
+/// What a node does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    ZooKeeperBroker,
+    Broker,
+    Controller,
+    Combined,
+}
+
+impl Role {
+    /// Returns the role; `None` if `process.roles` is unknown or was rejected.
+    pub(super) fn of(config: &Config) -> Option<Self> {
+        let roles = config.list(ROLES)?;
+        let has = |role: &str| roles.iter().any(|of| of == role);
+        Some(match (has("broker"), has("controller")) {
+            (false, false) => Self::ZooKeeperBroker,
+            (true, false) => Self::Broker,
+            (false, true) => Self::Controller,
+            (true, true) => Self::Combined,
+        })
+    }
+
+    pub(super) fn is_broker(self) -> bool {
+        self != Self::Controller
+    }
+
+    pub(super) fn is_controller(self) -> bool {
+        matches!(self, Self::Controller | Self::Combined)
+    }
+}
+
+pub(super) fn check(config: &mut Config) {
+    mode(config);
+    node_id(config);
+    quorum(config);
+    log_dirs(config);
+    features_of_mode(config);
+}
+
+fn mode(config: &mut Config) -> Option<()> {
+    let role = Role::of(config)?;
+    let roles = config.list(ROLES)?;
+    let has_zookeeper = config.is_set(ZOOKEEPER);
+    if role != Role::ZooKeeperBroker {
+        if roles.len() > 1 + usize::from(role == Role::Combined) {
+            config.expect(ROLES, "each role only once");
+        } else if config.is_enabled(MIGRATION) && !has_zookeeper {
+            config.require(ZOOKEEPER, "A migration from ZooKeeper needs it.");
+        }
+    } else if !has_zookeeper && config.keys_with_prefix("controller.").is_empty() {
+        // A file without any sign of a mode may be an excerpt, or the broker's start script may add the rest.
+        let text = "The configuration has neither process.roles nor zookeeper.connect. \
+                    The broker starts only if its command line adds the missing settings.";
+        let next = "Name the broker's complete server.properties with --config FILE.";
+        config.report(ConfigIssueKind::Suspicious, ROLES, text.to_owned(), next);
+        config.forget(ROLES);
+    } else if !config.release.is_at_least(4, 0) {
+        if !has_zookeeper {
+            config.require(
+                ROLES,
+                "Kafka needs it in KRaft mode, or zookeeper.connect in ZooKeeper mode.",
+            );
+        }
+    } else if has_zookeeper {
+        let text = "The configuration has zookeeper.connect and no process.roles, but Kafka 4 has no ZooKeeper mode.";
+        let next = "Start the broker with Kafka 3.9 or older, and migrate the cluster to KRaft before the upgrade.";
+        config.reject(ROLES, text.to_owned(), next);
+    } else {
+        config.require(ROLES, "Kafka expects broker, controller or both.");
+    }
+    Some(())
+}
+
+/// Returns the key that holds the node's id. Each of the two stands in for the other.
+pub(super) fn id_key(config: &Config) -> &'static str {
+    if !config.is_set("node.id") && config.is_set("broker.id") {
+        "broker.id"
+    } else {
+        "node.id"
+    }
+}
+
+fn node_id(config: &mut Config) -> Option<()> {
+    let key = id_key(config);
+    let role = Role::of(config)?;
+    if !config.is_set(key) && role != Role::ZooKeeperBroker {
+        config.require(
+            key,
+            "Kafka needs it in KRaft mode. meta.properties in a log dir has the id.",
+        );
+    }
+    let id = config.number(key)?;
+    if config.is_set("broker.id") && config.number("broker.id")? != id {
+        let expected = format!("the same value as {}", config.describe(key));
+        config.expect("broker.id", &expected);
+    }
+    let generates_id =
+        role == Role::ZooKeeperBroker && config.is_enabled("broker.id.generation.enable");
+    let min = if generates_id && !config.is_enabled(MIGRATION) {
+        -1
+    } else {
+        0
+    };
+    if id < min {
+        config.expect(key, &format!("at least {min}"));
+    } else if generates_id && id > config.number("reserved.broker.max.id")? {
+        let expected = format!("at most {}", config.describe("reserved.broker.max.id"));
+        config.expect(key, &expected);
+    }
+    Some(())
+}
+
+fn quorum(config: &mut Config) -> Option<()> {
+    let role = Role::of(config)?;
+    if role == Role::ZooKeeperBroker && !config.is_enabled(MIGRATION) {
+        return None;
+    }
+    if role == Role::Broker && config.is_enabled("controller.quorum.auto.join.enable") {
+        config.expect(
+            "controller.quorum.auto.join.enable",
+            "false on a node without the controller role",
+        );
+    }
+    let voters = config.list(VOTERS)?;
+    if voters.is_empty() {
+        if !config.release.is_at_least(3, 9) {
+            config.require(VOTERS, "Kafka needs it to find the controllers.");
+        } else if config.list(BOOTSTRAP_SERVERS)?.is_empty() {
+            config.require(
+                VOTERS,
+                &format!("Kafka needs it, or {BOOTSTRAP_SERVERS}, to find the controllers."),
+            );
+        }
+        return None;
+    }
+    let key = id_key(config);
+    let id = config.number(key)?;
+    let mut ids = voters.iter().filter_map(|voter| parse_voter(voter));
+    let is_voter = ids.any(|(voter, _)| i64::from(voter) == id);
+    let mistake = match role {
+        Role::Controller | Role::Combined if !is_voter => "has the controller role, but is not",
+        Role::Broker if is_voter => "lacks the controller role, but is",
+        _ => return None,
+    };
+    let text = format!(
+        "The node with {} {mistake} one of {}.",
+        config.describe(key),
+        config.describe(VOTERS)
+    );
+    config.reject(
+        VOTERS,
+        text,
+        &format!("Correct {VOTERS}, {ROLES} or {key}."),
+    );
+    Some(())
+}
+
+/// Checks the settings of Kafka 3 that work in only one of the two modes.
+fn features_of_mode(config: &mut Config) -> Option<()> {
+    const PROTOCOL: &str = "inter.broker.protocol.version";
+    const REBALANCE: &str = "group.coordinator.rebalance.protocols";
+    config.release.keys().get(PROTOCOL)?;
+    if Role::of(config)? != Role::ZooKeeperBroker {
+        let version = config.text(PROTOCOL)?;
+        if version.starts_with(['0', '1', '2']) || version == "3.0-IV0" {
+            config.expect(PROTOCOL, "at least 3.0 in KRaft mode");
+        }
+    } else if config.release.is_at_least(3, 8)
+        && config.list(REBALANCE)?.iter().any(|it| it == "consumer")
+    {
+        config.expect(REBALANCE, "a list without consumer in ZooKeeper mode");
+    }
+    Some(())
+}
+
+fn log_dirs(config: &mut Config) -> Option<()> {
+    let key = if config.is_set("log.dirs") {
+        "log.dirs"
+    } else {
+        "log.dir"
+    };
+    let dirs = config.list(key)?;
+    if dirs.is_empty() {
+        config.expect(key, "at least one directory");
+    }
+    if !Role::of(config)?.is_broker() {
+        return None;
+    }
+    let paths: std::collections::BTreeSet<_> = dirs.iter().map(std::path::Path::new).collect();
+    if paths.len() < dirs.len() {
+        config.expect(key, "each directory only once");
+    }
+    if dirs.len() > 1
+        && !config.release.is_at_least(3, 8)
+        && config.is_enabled("remote.log.storage.system.enable")
+    {
+        config.expect(
+            key,
+            "only one directory with tiered storage before release 3.8",
+        );
+    }
+    let cordoned = config.list("cordoned.log.dirs")?;
+    let is_valid = cordoned == ["*"] || cordoned.iter().all(|dir| dirs.contains(dir));
+    if config.release.keys().contains_key("cordoned.log.dirs") && !is_valid {
+        config.expect("cordoned.log.dirs", &format!("* or directories of {key}"));
+    }
+    Some(())
+}

@@ -1,0 +1,218 @@
+//! Checks one value by the type and the rules of its key.
+
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::table::{Key, Type};
+use crate::format::java;
+
+/// Why Kafka rejects a value.
+#[derive(Debug)]
+pub(super) struct Mismatch {
+    /// What the value must be, such as "true or false".
+    pub(super) expected: String,
+    /// Whether the value cannot be parsed at all. Otherwise it breaks a rule.
+    pub(super) is_mistyped: bool,
+}
+
+/// Checks `value`, which is trimmed.
+pub(super) fn check(key: &Key, value: &str) -> Result<(), Mismatch> {
+    if let Some(expected) = wrong_type(key.kind, value) {
+        return Err(Mismatch {
+            expected,
+            is_mistyped: true,
+        });
+    }
+    match broken_rule(key, value) {
+        None => Ok(()),
+        Some(expected) => Err(Mismatch {
+            expected,
+            is_mistyped: false,
+        }),
+    }
+}
+
+fn wrong_type(kind: Type, value: &str) -> Option<String> {
+    let integer = |min: i64, max: i64| {
+        let fits = java::parse_i64(value).map(|number| (min..=max).contains(&number));
+        let digits = value.trim_start_matches(['+', '-']);
+        match fits {
+            Some(true) => None,
+            _ if !digits.is_empty() && digits.bytes().all(|it| it.is_ascii_digit()) => {
+                Some(format!("a whole number from {min} to {max}"))
+            }
+            _ => Some("a whole number".to_owned()),
+        }
+    };
+    match kind {
+        Type::Boolean => parse_boolean(value)
+            .is_none()
+            .then(|| "true or false".to_owned()),
+        Type::Short => integer(i16::MIN.into(), i16::MAX.into()),
+        Type::Int => integer(i32::MIN.into(), i32::MAX.into()),
+        Type::Long => integer(i64::MIN, i64::MAX),
+        Type::Double => parse_double(value).is_none().then(|| "a number".to_owned()),
+        Type::Class => (!is_class_name(value)).then(|| "the name of a Java class".to_owned()),
+        Type::String | Type::Password | Type::List => None,
+    }
+}
+
+fn broken_rule(key: &Key, value: &str) -> Option<String> {
+    let entries = match key.kind {
+        Type::List => split_list(value),
+        _ => vec![value],
+    };
+    let each = |is_valid: &dyn Fn(&str) -> bool, expected: String| {
+        let list = if key.kind == Type::List {
+            "a comma-separated list in which each entry is "
+        } else {
+            ""
+        };
+        (!entries.iter().all(|entry| is_valid(entry))).then(|| format!("{list}{expected}"))
+    };
+    let one_of = |valid: &str| format!("one of {}", valid.replace(',', ", "));
+    let rule = |name, broken: &dyn Fn(&str) -> Option<String>| broken(key.rule(name)?);
+    rule("range", &|ranges| outside(ranges, value))
+        .or_else(|| {
+            rule("not-empty", &|_| {
+                value
+                    .is_empty()
+                    .then(|| "a value that is not empty".to_owned())
+            })
+        })
+        .or_else(|| {
+            rule("in", &|valid| {
+                each(&|it| valid.split(',').any(|of| of == it), one_of(valid))
+            })
+        })
+        .or_else(|| {
+            rule("in-any-case", &|valid| {
+                each(
+                    &|it| valid.split(',').any(|of| of.eq_ignore_ascii_case(it)),
+                    one_of(valid),
+                )
+            })
+        })
+        .or_else(|| {
+            rule("no-empty-entry", &|_| {
+                each(&|it| !it.is_empty(), "not empty".to_owned())
+            })
+        })
+        .or_else(|| {
+            rule("voters", &|_| {
+                each(&|it| parse_voter(it).is_some(), "ID@HOST:PORT".to_owned())
+            })
+        })
+        .or_else(|| {
+            rule("addresses", &|_| {
+                each(&|it| parse_port(it).is_some(), "HOST:PORT".to_owned())
+            })
+        })
+        .or_else(|| {
+            rule("version", &|valid| {
+                let is_valid = |it: &str| valid.split(',').any(|of| of == short_version(it));
+                each(
+                    &is_valid,
+                    "a protocol version that this release knows".to_owned(),
+                )
+            })
+        })
+}
+
+/// Returns what is expected if `value` is in none of `ranges`, such as `-1..-1,1..9`. Kafka compares doubles.
+fn outside(ranges: &str, value: &str) -> Option<String> {
+    let number = parse_double(value)?;
+    let bounds = || ranges.split(',').filter_map(|range| range.split_once(".."));
+    let is_outside = |(min, max): (&str, &str)| {
+        min.parse().is_ok_and(|min: f64| number < min)
+            || max.parse().is_ok_and(|max: f64| number > max)
+    };
+    let describe = |bounds| match bounds {
+        (min, "") => format!("at least {min}"),
+        ("", max) => format!("at most {max}"),
+        (min, max) if min == max => String::from(min),
+        (min, max) => format!("a number from {min} to {max}"),
+    };
+    let expected = || bounds().map(describe).collect::<Vec<_>>().join(" or ");
+    bounds().all(is_outside).then(expected)
+}
+
+/// Returns the part of a protocol version that Kafka looks at: `3.5` of `3.5.1`, `0.10.2` of `0.10.2.1`.
+fn short_version(version: &str) -> &str {
+    let parts = if version.starts_with("0.") { 3 } else { 2 };
+    let end = version.match_indices('.').nth(parts - 1);
+    let short = end.and_then(|(at, _)| version.get(..at));
+    short.unwrap_or(version)
+}
+
+pub(super) fn parse_boolean(value: &str) -> Option<bool> {
+    value.to_ascii_lowercase().parse().ok()
+}
+
+/// Parses a number as `Double.parseDouble` does. The value of a hexadecimal number is not computed: it is NaN, which is in
+/// every range.
+fn parse_double(value: &str) -> Option<f64> {
+    static HEXADECIMAL: LazyLock<Option<Regex>> = LazyLock::new(|| {
+        Regex::new(r"^0[xX]([[:xdigit:]]+\.?[[:xdigit:]]*|\.[[:xdigit:]]+)[pP][+-]?[0-9]+[fFdD]?$")
+            .ok()
+    });
+    let unsigned = value.strip_prefix(['+', '-']).unwrap_or(value);
+    if matches!(unsigned, "NaN" | "Infinity") {
+        return value.parse().ok();
+    }
+    if unsigned.starts_with("0x") || unsigned.starts_with("0X") {
+        return HEXADECIMAL.as_ref()?.is_match(unsigned).then_some(f64::NAN);
+    }
+    let decimal = value.strip_suffix(['f', 'F', 'd', 'D']).unwrap_or(value);
+    let is_decimal = |it: char| it.is_ascii_digit() || "+-.eE".contains(it);
+    decimal
+        .chars()
+        .all(is_decimal)
+        .then(|| decimal.parse().ok())?
+}
+
+/// Splits a list at its commas. Empty entries stay.
+pub(super) fn split_list(value: &str) -> Vec<&str> {
+    if value.is_empty() {
+        return Vec::new();
+    }
+    let entries = value.split(',');
+    entries
+        .map(|entry| entry.trim_matches(java::is_whitespace))
+        .collect()
+}
+
+pub(super) fn is_class_name(name: &str) -> bool {
+    name.split('.').all(|part| {
+        let is_letter = |it: char| it.is_ascii_alphabetic() || it == '_' || it == '$';
+        part.starts_with(is_letter) && part.chars().all(|it| is_letter(it) || it.is_ascii_digit())
+    })
+}
+
+/// Returns whether Kafka accepts the characters of a host name or an IP address.
+pub(super) fn is_host(host: &str) -> bool {
+    host.chars()
+        .all(|it| it.is_ascii_alphanumeric() || "-%._:".contains(it))
+}
+
+/// Splits `HOST:PORT`. The host loses the brackets of an IPv6 address.
+pub(super) fn split_address(address: &str) -> Option<(&str, u16)> {
+    let (host, port) = address.rsplit_once(':')?;
+    let host = host.strip_prefix('[').unwrap_or(host);
+    let host = host.strip_suffix(']').unwrap_or(host);
+    let port = port.parse().ok().filter(|_| !port.starts_with('+'))?;
+    is_host(host).then_some((host, port))
+}
+
+/// Returns the port of `HOST:PORT` or `NAME://HOST:PORT`.
+fn parse_port(address: &str) -> Option<u16> {
+    let address = address.split_once("://").map_or(address, |(_, rest)| rest);
+    Some(split_address(address)?.1)
+}
+
+/// Returns the id and the port of `ID@HOST:PORT`.
+pub(super) fn parse_voter(voter: &str) -> Option<(i32, u16)> {
+    let (id, address) = voter.split_once('@')?;
+    Some((java::parse_i32(id)?, parse_port(address)?))
+}
