@@ -226,6 +226,27 @@ impl Kafka {
     }
 }
 
+/// Runs a Java source file with the jars of `version`, and returns the lines that it prints after `ROW` and a tab.
+///
+/// Unlike [`Kafka::resolve`] this starts no broker and compiles no other program.
+pub(crate) fn rows_of(version: &str, source: &str, arguments: &[&Path]) -> Vec<String> {
+    static FETCHING: Mutex<()> = Mutex::new(());
+    let folder = target().join("kafka").join(version);
+    fs::create_dir_all(&folder).unwrap();
+    let class_path = {
+        let _alone = FETCHING.lock().unwrap_or_else(PoisonError::into_inner);
+        class_path(version, Parts::Broker, &folder)
+    };
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/broker/java");
+    let mut command = Command::new(tool("java"));
+    command.args(SHORT_LIVED).args(["-cp", &class_path]);
+    command.arg(sources.join(source)).args(arguments);
+    let output = run(&mut command, &format!("{source} with Kafka {version}"));
+    let text = String::from_utf8_lossy(&output.stdout);
+    let rows = text.lines().filter_map(|line| line.strip_prefix("ROW\t"));
+    rows.map(str::to_owned).collect()
+}
+
 /// Returns a jar of Maven Central, `GROUP:ARTIFACT:VERSION[:jar:CLASSIFIER]`, cached below `target/kafka`.
 pub(crate) fn jar(artifact: &str) -> PathBuf {
     let mut parts = artifact.split(':').skip(1);
