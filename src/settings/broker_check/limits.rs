@@ -73,7 +73,6 @@ pub(super) fn check(config: &mut Config) {
             "metadata.log.segment.min.bytes",
             "metadata.log.segment.bytes",
         );
-        at_least(config, "controller.quorum.election.timeout.ms", 1);
     }
     if role.is_some_and(Role::is_broker) {
         for (key, min) in BROKER_MINIMUMS {

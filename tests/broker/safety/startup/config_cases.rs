@@ -21,7 +21,7 @@ const NUMERIC_KEYS: [&str; 6] = [
 const FILE_PROVIDER: &str = "config.providers=file\n\
     config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider\n";
 
-const REJECTED: [&str; 39] = [
+const REJECTED: [&str; 38] = [
     "log.retention.ms=7d",
     "log.retention.hours=168 # a week",
     "message.max.bytes=3.145728e+07",
@@ -44,7 +44,6 @@ const REJECTED: [&str; 39] = [
     "offsets.topic.compression.codec=9",
     "socket.receive.buffer.bytes=0",
     "metadata.log.segment.bytes=1048576",
-    "controller.quorum.election.timeout.ms=0",
     "initial.broker.registration.timeout.ms=0",
     "server.max.startup.time.ms=0",
     "remote.log.storage.system.enable=true",

@@ -22,7 +22,7 @@ const ZOOKEEPER: &str =
 const CHANGES: &str = include_str!("config_changes.txt");
 
 /// The keys with limits that Kafka applies only when a component starts, which `ConfigOracle.java` does not do.
-const CHECKED_LATER: [&str; 14] = [
+const CHECKED_LATER: [&str; 13] = [
     "log.dirs",
     "metrics.recording.level",
     "offsets.topic.compression.codec",
@@ -31,7 +31,6 @@ const CHECKED_LATER: [&str; 14] = [
     "socket.send.buffer.bytes",
     "metadata.log.segment.bytes",
     "metadata.log.segment.min.bytes",
-    "controller.quorum.election.timeout.ms",
     "initial.broker.registration.timeout.ms",
     "server.max.startup.time.ms",
     "remote.log.storage.manager.class.name",

@@ -173,7 +173,7 @@ fn wait_for_start(process: &mut Process) -> Result<(), String> {
             let errors = output
                 .find("] ERROR ")
                 .map_or(output.as_str(), |at| &output[at..]);
-            let cause = first_line_with(errors, &["Exception", "Error:"]);
+            let cause = first_line_with(errors, &["Exception:", "Error:"]);
             return Err(cause.unwrap_or_else(|| errors.chars().take(200).collect()));
         }
         if output.contains("Kafka Server started") {
