@@ -51,6 +51,8 @@ impl Candidate {
             let others = self.replaced_log_dirs.iter().filter(|dir| !is_named(dir));
             guarded.extend(others.cloned());
         }
+        // A broker may hold the lock of a dir that this user cannot open.
+        guarded.extend(self.denied_log_dirs().cloned());
         guarded
     }
 
