@@ -132,6 +132,19 @@ pub fn boot_needs(offer: &FreeOffer) -> String {
     )
 }
 
+/// Returns how much space startup will still lack once `freed` bytes are deleted, or `None` if that is enough.
+#[cfg(feature = "tui")]
+pub(crate) fn still_missing(offer: &FreeOffer, freed: u64) -> Option<String> {
+    let free = offer.space?.free.saturating_add(freed);
+    let missing = offer.boot_free.saturating_sub(free);
+    (missing > 0).then(|| {
+        format!(
+            "{} more must be freed before Kafka can start",
+            text::bytes(missing)
+        )
+    })
+}
+
 /// Returns the words of `krescue` that ask for the same plan. What was marked by hand has no words of its own: the plan's
 /// hash names it.
 pub fn command_words(request: &CleanupRequest, freed: u64) -> Vec<String> {

@@ -43,6 +43,7 @@ pub fn reason(reason: RetentionReason) -> &'static str {
         RetentionReason::Deleted => ".deleted",
         RetentionReason::Cleaned => ".cleaned",
         RetentionReason::Swap => ".swap",
+        RetentionReason::RetentionUnknown => "unknown retention",
     }
 }
 
@@ -254,12 +255,26 @@ pub fn limits(log: &RetainedLog) -> String {
         Ok(value) => text::bytes(value),
         Err(_) => "no limit".to_owned(),
     };
+    let evidence = log.limits.evidence;
+    let limit = |is_known: bool, value: String, source: String| {
+        if is_known {
+            format!("{value} ({source})")
+        } else {
+            "unknown".to_owned()
+        }
+    };
     let mut words = format!(
-        "retention.bytes {} ({}) · retention.ms {} ({}) · {} ({})",
-        bytes(log.limits.retention_bytes),
-        source(&config.retention_bytes),
-        ms(log.limits.retention_ms),
-        source(&config.retention_ms),
+        "retention.bytes {} · retention.ms {} · {} ({})",
+        limit(
+            evidence.size_applies(),
+            bytes(log.limits.retention_bytes),
+            source(&config.retention_bytes)
+        ),
+        limit(
+            evidence.time_applies(),
+            ms(log.limits.retention_ms),
+            source(&config.retention_ms)
+        ),
         policy(log.limits.policy),
         source(&config.cleanup_policy),
     );
@@ -308,7 +323,9 @@ pub fn sources(log: &RetainedLog, sources: &FactSources, now: Timestamp) -> Stri
             old(files.and_then(|files| files.log_starts))
         )
     };
-    let settings = if settings_told {
+    let settings = if log.limits.evidence.from_other_brokers {
+        format!("other brokers, {asked}")
+    } else if settings_told {
         format!("broker, {asked}")
     } else {
         sources.metadata.map_or_else(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, channel};
 
-use crate::cli::target::{Candidate, read_host_logs};
+use crate::cli::target::{Candidate, read_logs_with_cluster};
 use crate::observe::FirstPass;
 use crate::plan::retention::{WhatIf, WhatIfScope};
 
@@ -43,12 +43,16 @@ impl FirstPassWatch {
 
 fn judge(context: &Context, candidate: Candidate) -> Result<FirstPass, CliError> {
     let look = Look::of(context, candidate, BesideBroker::StructureOnly)?;
-    let mut host = read_host_logs(context, &look, None, &|| true)?.host;
+    let read = read_logs_with_cluster(context, &look, None)?;
+    let mut host = read.host;
     if !context.now_given {
         host.now = clock::now();
     }
     let judged = host.judge(WhatIf::default(), &WhatIfScope::Host);
-    let mut pass = FirstPass::default();
+    let mut pass = FirstPass {
+        unknown_topics: read.unsure.into_keys().collect(),
+        ..FirstPass::default()
+    };
     let mut topics: BTreeMap<&str, u64> = BTreeMap::new();
     for (log, judged) in host.logs.iter().zip(&judged) {
         let goes = judged.totals.delete;

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::cleanup_look::{CleanupAsked, costless, other_ways, shared_quarantine};
+use super::cleanup_look::{CleanupAsked, StartupSpace, costless, other_ways, shared_quarantine};
 use super::target::Presence;
 use super::{Context, Look};
 use crate::app::state::{FreeOffer, KeptLeftover, free_lines};
@@ -29,6 +29,7 @@ pub(crate) fn free_offer(
         let evidence = (spec.replicas)(partition)?;
         Some(evidence.elsewhere(context.now))
     };
+    let volumes = StartupSpace::measure(&made.made.plan, &spec.on);
     let mut notes = asked.doubts.clone();
     if made.chosen.missing > 0 {
         notes.push(missing(made));
@@ -63,7 +64,11 @@ pub(crate) fn free_offer(
         ),
         ways,
         kept: kept(made),
-        boot_free: made.boot.free,
+        boot_free: volumes
+            .iter()
+            .map(|volume| volume.needed)
+            .max()
+            .unwrap_or(0),
         boot_reads: made.boot.reads,
         boot_rate: BOOT_RATE,
         copies_here: shared_quarantine(spec, &spec.on).is_some(),

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::live::{HostBroker, Live, LiveClient};
-use super::target::{Presence, TopicsTold};
+use super::live::{HostBroker, LiveClient, live_client, runtime};
+use super::target::{CONFLUENT_TIER_ENABLE, Presence, TopicsTold, topics_on_disk};
 use super::{CliError, Context, Look, clock};
 use crate::client::{Client, ClientError, ConfigOrigin, ConfigResource, KafkaError, Special, Whom};
 use crate::cluster::{ConfigKey, ConfigSource, ToldConfig};
@@ -26,6 +26,8 @@ pub struct LivingLogs {
     pub(super) settings: TopicsTold,
     /// Topics whose settings it does not tell, with its answer.
     pub(super) refused: BTreeMap<String, KafkaError>,
+    /// The other broker that reported the settings, if this host's broker is down.
+    pub(super) answered_by: Option<i32>,
 }
 
 impl LivingLogs {
@@ -33,17 +35,17 @@ impl LivingLogs {
     pub(super) fn ask(context: &Context, look: &Look) -> Option<Result<Self, CliError>> {
         context.bootstrap.as_ref()?;
         let ask = || {
-            let live = Live::new(context)?;
-            live.run(ask(&live.client, live.host.as_ref(), look))
+            let live = live_client(context, Ok(look.candidate.clone()))?;
+            runtime()?.block_on(Self::ask_by(&live, look))
         };
         Some(ask())
     }
 
-    /// Asks the brokers by a client that is there, while this host's broker runs.
+    /// Asks the brokers by a client that is there. While this host's broker is down, only topic settings are fetched.
     ///
     /// # Errors
     ///
-    /// No broker answers, or none that is this host's.
+    /// No broker answers, or the brokers belong to another cluster.
     pub async fn ask_by(live: &LiveClient, look: &Look) -> Result<Self, CliError> {
         ask(&live.client, live.host.as_ref(), look).await
     }
@@ -60,6 +62,15 @@ impl LivingLogs {
         // A follower's files end where they were read, which may be before what its leader has committed.
         if let Some((told, end)) = high_watermark.zip(facts.log_end_offset) {
             facts.high_watermark = HighWatermark::Told((*told).min(end));
+        }
+    }
+
+    /// Describes who reported the settings, and when.
+    pub(super) fn source(&self) -> String {
+        let at = self.at.rfc3339();
+        match self.answered_by {
+            Some(id) => format!("broker {id}, asked at {at}"),
+            None => format!("this host's broker, asked at {at}"),
         }
     }
 
@@ -84,9 +95,6 @@ pub(super) async fn ask(
     host: Option<&HostBroker>,
     look: &Look,
 ) -> Result<LivingLogs, CliError> {
-    if look.presence == Presence::Down {
-        return Err(CliError::failed("this host's broker does not run"));
-    }
     let Some(host) = host else {
         return Err(
             CliError::failed("which broker of the cluster this host's is, is not known")
@@ -102,9 +110,27 @@ pub(super) async fn ask(
         return Err(CliError::failed(text));
     }
     let id = host.node_id;
-    if !metadata.brokers.iter().any(|broker| broker.id == id) {
-        let text = format!("broker {id} of this host is none of the living ones");
-        return Err(CliError::failed(text));
+    let mut living = LivingLogs {
+        at,
+        high_watermarks: BTreeMap::new(),
+        log_starts: BTreeMap::new(),
+        settings: TopicsTold::new(),
+        refused: BTreeMap::new(),
+        answered_by: None,
+    };
+    let brokers = || metadata.brokers.iter().map(|broker| broker.id);
+    if look.presence == Presence::Down || !brokers().any(|broker| broker == id) {
+        if host.cluster_id.is_none() || metadata.cluster_id.is_none() {
+            return Err(CliError::failed(
+                "the cluster id of these log dirs or of the cluster is unknown, so the cluster may be a different one",
+            ));
+        }
+        let topics: Vec<String> = topics_on_disk(&look.log_dirs).into_iter().collect();
+        let others = brokers().filter(|broker| *broker != id);
+        let (other, answer) = settings_from_any(client, others, &topics).await?;
+        (living.settings, living.refused) = answer;
+        living.answered_by = Some(other);
+        return Ok(living);
     }
     let held = metadata.partitions.iter();
     let held = held.filter(|(_, known)| known.replicas.contains(&id));
@@ -116,13 +142,6 @@ pub(super) async fn ask(
             leaders.entry(leader).or_default().push(partition.clone());
         }
     }
-    let mut living = LivingLogs {
-        at,
-        high_watermarks: BTreeMap::new(),
-        log_starts: BTreeMap::new(),
-        settings: TopicsTold::new(),
-        refused: BTreeMap::new(),
-    };
     for (leader, partitions) in leaders {
         // A leader that is silent leaves its partitions to the files.
         let told = client.offsets(leader, Special::HighWatermark, &partitions);
@@ -145,9 +164,27 @@ fn known(answers: Result<Answers, ClientError>) -> impl Iterator<Item = (TopicPa
 
 type Settings = (TopicsTold, BTreeMap<String, KafkaError>);
 
+/// Returns the settings of `topics` from the first of `brokers` that answers, with that broker's id.
+async fn settings_from_any(
+    client: &Client,
+    brokers: impl Iterator<Item = i32>,
+    topics: &[String],
+) -> Result<(i32, Settings), CliError> {
+    let mut failure =
+        CliError::failed("this host's broker is down, and the cluster has no other broker");
+    for id in brokers {
+        match settings(client, id, topics).await {
+            Ok(answer) => return Ok((id, answer)),
+            Err(error) => failure = error.into(),
+        }
+    }
+    Err(failure)
+}
+
 /// Asks broker `id` for the settings of topics; returns those that it tells, and why it does not tell the others.
 async fn settings(client: &Client, id: i32, topics: &[String]) -> Result<Settings, ClientError> {
-    let keys: Vec<&str> = ConfigKey::ALL.iter().map(|key| key.topic).collect();
+    let keys = ConfigKey::ALL.iter().map(|key| key.topic);
+    let keys: Vec<&str> = keys.chain([CONFLUENT_TIER_ENABLE]).collect();
     let (mut told, mut refused) = (TopicsTold::new(), BTreeMap::new());
     for some in topics.chunks(TOPICS_AT_ONCE) {
         let resources = some.iter().cloned().map(ConfigResource::Topic);

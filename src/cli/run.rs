@@ -9,6 +9,7 @@ use super::args::{Args, Command, GlobalArgs, QuarantineCommand, StatusArgs, Watc
 use super::command::DumpDepth;
 use super::out::Quiet;
 use super::report::{JsonReport, Summary};
+use super::target::topic_config_problems;
 use super::{CliError, Context, Exit, command};
 use crate::settings::Flags;
 
@@ -28,6 +29,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     };
     let mut out = Quiet::new(io::BufWriter::new(io::stdout().lock()));
     let json = args.command.as_ref().is_some_and(prints_lines);
+    warn_of_unused_topic_config(&args);
     let result = dispatch(args, &mut out).and_then(|exit| {
         out.flush()?;
         Ok(exit)
@@ -73,6 +75,34 @@ fn prints_lines(command: &Command) -> bool {
 fn watch(args: &WatchArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, CliError> {
     let context = Context::read(global, Flags::default())?;
     command::watch(&context, args, global.record.as_deref(), out)
+}
+
+/// Warns on standard error about unused lines of `--topic-config`, unless the command lists them among its findings.
+fn warn_of_unused_topic_config(args: &Args) {
+    let is_exempt = matches!(
+        args.command,
+        Some(
+            Command::Scan(_)
+                | Command::Recover(_)
+                | Command::Truncate(_)
+                | Command::Cleanup(_)
+                | Command::Segments(_)
+                // These two run on data of their own.
+                | Command::Demo(_)
+                | Command::Job(_)
+        )
+    );
+    if is_exempt {
+        return;
+    }
+    // The command itself reports settings that cannot be read.
+    let Ok(context) = Context::read(&args.global, Flags::default()) else {
+        return;
+    };
+    for finding in topic_config_problems(&context) {
+        let line = format!("warning: {}. {}", finding.text, finding.next);
+        let _ = writeln!(io::stderr().lock(), "{}", line.trim_end());
+    }
 }
 
 /// Runs one command.

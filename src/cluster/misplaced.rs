@@ -79,20 +79,33 @@ fn of_topic(key: &str, value: &str, version: KafkaVersion) -> Option<String> {
         let known = version >= KafkaVersion::new(4, 2, 0);
         return (!known).then(|| format!("an empty {key} is not taken before 4.2"));
     }
-    let known = ConfigKey::ALL.iter().any(|of| of.topic == key) || OTHER_TOPIC_KEYS.contains(&key);
-    if known {
-        return None;
+    ConfigKey::why_not_a_topic_key(key)
+}
+
+impl ConfigKey {
+    /// Explains why no Kafka release has the topic setting `key`. Returns `None` for a valid key.
+    pub(crate) fn why_not_a_topic_key(key: &str) -> Option<String> {
+        let known = Self::ALL.iter().any(|of| of.topic == key)
+            || OTHER_TOPIC_KEYS.contains(&key)
+            || UP_TO_3.contains(&key)
+            || key.starts_with("confluent.");
+        if known {
+            return None;
+        }
+        let meant = Self::ALL
+            .iter()
+            .find(|of| of.broker.iter().any(|(broker, _)| *broker == key));
+        Some(match meant {
+            Some(of) => format!(
+                "{key} is a broker's key and has no effect on a topic: {}",
+                of.topic
+            ),
+            None => format!(
+                "{} is no key of a topic, and has no effect",
+                key.escape_debug()
+            ),
+        })
     }
-    let meant = ConfigKey::ALL
-        .iter()
-        .find(|of| of.broker.iter().any(|(broker, _)| *broker == key));
-    Some(match meant {
-        Some(of) => format!(
-            "{key} is a broker's key and has no effect on a topic: {}",
-            of.topic
-        ),
-        None => format!("{key} is no key of a topic, and has no effect"),
-    })
 }
 
 /// Returns what is wrong with a broker's own keys, dynamic and in its file, as sentences.

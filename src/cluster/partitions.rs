@@ -24,6 +24,18 @@ pub struct PartitionImage {
     pub last_known_elr: BrokerIds,
 }
 
+impl PartitionImage {
+    /// Returns the brokers from which the controller elects a leader without an unclean election being enabled.
+    ///
+    /// With eligible leader replicas (KIP-966) the ISR becomes empty when its last member stops. The controller then elects
+    /// from the ELR, and if that is empty too, it waits for the last known leader.
+    pub(crate) fn leader_candidates(&self) -> &[i32] {
+        let lists = [&self.isr, &self.elr, &self.last_known_elr];
+        let first = lists.into_iter().find(|list| !list.is_empty());
+        first.map_or(&[], |list| list)
+    }
+}
+
 /// The partitions of a topic by number.
 ///
 /// A sorted list: the controller writes them in order, which would leave each node of a tree half empty.

@@ -13,7 +13,7 @@ use crate::app::state::FreeOffer;
 use crate::app::{Event, Level};
 use crate::cli::args::{Answers, CleanupArgs, CleanupWhat};
 use crate::cli::cleanup_look::{
-    CleanupAsked, cleanup_asked, dirs_of_volume, only_leftovers, shared_quarantine,
+    CleanupAsked, StartupSpace, cleanup_asked, dirs_of_volume, only_leftovers, shared_quarantine,
 };
 use crate::cli::free_offer::free_offer;
 use crate::cli::{CliError, Context, Look, Whose};
@@ -44,7 +44,15 @@ pub(super) fn clean_up(
     let (context, look) = (at_present(context), Arc::clone(look));
     let told = news.clone();
     tell_event(news, move || {
-        match make_plan(&context, &look, (&cleanup, &told)) {
+        let made = make_plan(&context, &look, (&cleanup, &told));
+        if let (Ok(made), Ok(on)) = (&made, dirs_of_volume(&look, cleanup.on.as_deref())) {
+            let volumes = StartupSpace::measure(&made.made.plan, &on);
+            for finding in volumes.iter().filter_map(StartupSpace::warning_for_plan) {
+                let (level, text) = (Level::Warn, finding.text);
+                let _ = told.send(News::Event(Event::Notice { level, text }));
+            }
+        }
+        match made {
             Ok(made) if is_by_another_clock(&context, &made) => Event::Planned {
                 hash: made.made.hash(),
                 plan: Arc::new(made.made.plan),

@@ -21,11 +21,13 @@ pub(super) fn read_retention(
     tell_event(news, move || {
         let is_wanted = || !listener.is_closed();
         let (living, silence) = match &look.presence {
-            Presence::Running { .. } => match ask(&context, &look) {
+            Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => {
+                (None, None)
+            }
+            _ => match ask(&context, &look) {
                 Ok(living) => (Some(living), None),
                 Err(error) => (None, Some(error.in_one_line())),
             },
-            Presence::Down | Presence::Unknown { .. } => (None, None),
         };
         let read = read_living_logs(&context, &look, (None, living.as_ref()), &is_wanted);
         Event::Retention(

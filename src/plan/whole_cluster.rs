@@ -32,6 +32,9 @@ pub struct HeldEnd {
     pub recovered_first: bool,
     /// Who is in sync, by this host's copy of the metadata; `None` if that is not known.
     pub isr: Option<Vec<i32>>,
+    /// The eligible leader replicas: brokers outside the ISR that may lead when no ISR member is up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub elr: Vec<i32>,
 }
 
 impl HeldEnd {
@@ -193,7 +196,9 @@ fn newest(
         vote.map(HostVote::age)
     };
     let told = held.iter().filter(|(_, end)| end.isr.is_some());
-    let isr = told.max_by_key(knows).and_then(|(_, end)| end.isr.clone());
+    // All brokers are down, so the ISR empties and the eligible leader replicas can be elected too.
+    let newest = told.max_by_key(knows);
+    let isr = newest.and_then(|(_, end)| Some([end.isr.as_deref()?, &end.elr].concat()));
     let may_lead = |id: &i32| isr.as_ref().is_none_or(|isr| isr.contains(id));
     let is_newest = |end: &HeldEnd| end.age() == best;
     let behind = held.iter().filter(|(_, end)| !is_newest(end));
@@ -325,6 +330,7 @@ mod tests {
             log_end_offset: Offset(end),
             recovered_first: true,
             isr: Some(isr.to_vec()),
+            elr: Vec::new(),
         }
     }
 
@@ -430,6 +436,20 @@ mod tests {
         assert_eq!(ids(&found.order), [2, 1], "20 records are fewer than 300");
         assert_eq!(found.order[0].endangers, ["orders-0"]);
         assert!(found.order[1].endangers.is_empty());
+    }
+
+    #[test]
+    fn an_eligible_leader_replica_may_lead_although_the_isr_is_empty() {
+        let stopped = |log_end| HeldEnd {
+            elr: vec![1, 2],
+            ..end(0, 5, log_end, &[])
+        };
+        let hosts =
+            [(1, 700), (2, 900), (3, 600)].map(|(id, end)| host(id, vec![stopped(end)], 90));
+        let found = plan_cold_start(&hosts);
+        let behind = found.partitions[0].behind.iter();
+        let may_lead: Vec<_> = behind.map(|of| (of.broker, of.may_lead)).collect();
+        assert_eq!(may_lead, [(1, true), (3, false)]);
     }
 
     #[test]

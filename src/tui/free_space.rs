@@ -219,6 +219,9 @@ fn below(dialog: &FreeDialog, offer: &FreeOffer, theme: &Theme) -> Vec<Vec<(Stri
         style,
     ));
     below.push(pair("next boot", words::boot_needs(offer), theme.text));
+    if let Some(missing) = words::still_missing(offer, freed) {
+        below.push(pair("missing", missing, theme.danger));
+    }
     if let Some(error) = &dialog.error {
         below.push(vec![(error.clone(), theme.warn)]);
     }

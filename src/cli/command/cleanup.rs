@@ -10,7 +10,9 @@ use crate::app::free_words;
 use crate::app::state::FreeOffer;
 use crate::app::text::{bytes, plural};
 use crate::cli::args::CleanupArgs;
-use crate::cli::cleanup_look::{cleanup_asked, dirs_of_volume, only_leftovers, shared_quarantine};
+use crate::cli::cleanup_look::{
+    StartupSpace, cleanup_asked, dirs_of_volume, only_leftovers, shared_quarantine,
+};
 use crate::cli::free_offer::{free_offer, missing};
 use crate::cli::look::{BesideBroker, Look};
 use crate::cli::report::{
@@ -21,8 +23,8 @@ use crate::cli::{CliError, Context, Exit};
 use crate::disk::RealStorage;
 use crate::engine::{MadeCleanup, PlanStore, Reading, StoredPlan, make_cleanup};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::PlanAct;
 use crate::plan::cleanup::LeftoverProof;
+use crate::plan::{PlanAct, RecoveryPlan};
 
 /// Runs `cleanup`.
 pub(in crate::cli) fn cleanup(
@@ -53,7 +55,10 @@ pub(in crate::cli) fn cleanup(
         let stored = PlanStore::new(&context.state_dir()?.value).find(&hash.0)?;
         check_stored(&stored, args)?;
         check_quarantine(context, &stored)?;
-        return run.apply_stored(&stored);
+        let exit = run.apply_stored(&stored)?;
+        let dirs = stored.plan.log_dirs.iter().map(|dir| dir.path.clone());
+        warn_if_still_full(&mut run, &stored.plan, &dirs.collect::<Vec<_>>())?;
+        return Ok(exit);
     }
     let mut look = Look::open(context, BesideBroker::StructureOnly)?;
     look.read_metadata(context)?;
@@ -67,7 +72,9 @@ pub(in crate::cli) fn cleanup(
     let line = look.run_line(context, "cleanup", Reading::Structure);
     run.with_report(|report| Ok(report.run(&line)?))?;
     let mut asked = cleanup_asked(context, args, &look, &on)?;
-    for (dir, finding) in &asked.findings {
+    // The findings about the topics' settings are printed with the plan.
+    let is_new = |(_, finding): &&(_, Finding)| !look.topics.findings.contains(finding);
+    for (dir, finding) in asked.findings.iter().filter(is_new) {
         run.with_report(|report| Ok(report.finding(dir.as_deref(), None, finding)?))?;
     }
     let mut cleanup = make_cleanup(&RealStorage, &asked.spec)?;
@@ -84,10 +91,19 @@ pub(in crate::cli) fn cleanup(
         asked.spec.quarantine = None;
         cleanup = make_cleanup(&RealStorage, &asked.spec)?;
     }
+    // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
+    if cleanup.chosen.choices.is_empty() && asked.has_unknown_retention {
+        run.leaves = 1;
+    }
     let dir = args.on.as_deref().or(on.first().map(PathBuf::as_path));
     let place = (dir.unwrap_or(Path::new("")), args.what.free.unwrap_or(0));
     let offer = free_offer(context, &look, place, (&asked, &cleanup));
     tell(&mut run, (&cleanup, &offer), args)?;
+    for volume in StartupSpace::measure(&cleanup.made.plan, &on) {
+        if let Some(finding) = volume.warning_for_plan() {
+            run.with_report(|report| Ok(report.finding(Some(&volume.dir), None, &finding)?))?;
+        }
+    }
     if answers.apply && cleanup.chosen.missing > 0 {
         return Err(CliError::refused(missing(&cleanup))
         .hint(format!("Ask for less: --free {}.", cleanup.chosen.freed))
@@ -104,7 +120,24 @@ pub(in crate::cli) fn cleanup(
         return run.show(&look, &kept);
     }
     let kept = run.store(cleanup.made)?;
-    run.show(&look, &kept)
+    let exit = run.show(&look, &kept)?;
+    if let (Kept::Stored(stored), true) = (&kept, answers.apply) {
+        warn_if_still_full(&mut run, &stored.plan, &on)?;
+    }
+    Ok(exit)
+}
+
+/// Measures the volumes again after `plan` was applied, and says how much space startup still lacks.
+fn warn_if_still_full(
+    run: &mut PlanRun<'_>,
+    plan: &RecoveryPlan,
+    on: &[PathBuf],
+) -> Result<(), CliError> {
+    let volumes = StartupSpace::measure(plan, on);
+    for finding in volumes.iter().filter_map(StartupSpace::warning_now) {
+        run.note(&format!("{} {}", finding.text, finding.next))?;
+    }
+    Ok(())
 }
 
 /// Tells what can go and what was chosen of it, what was left, and what the next boot needs.

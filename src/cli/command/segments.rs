@@ -10,10 +10,9 @@ use crate::cli::report::{
     JsonReport, Line, Report, Summary, TextReport, log_line, segment_lines, setting_lines,
     write_segments, write_topics,
 };
-use crate::cli::target::{HostLogs, read_living_logs};
-use crate::cli::{CliError, Context, Exit, LivingLogs, clock};
+use crate::cli::target::{HostLogs, read_logs_with_cluster};
+use crate::cli::{CliError, Context, Exit, clock};
 use crate::engine::Reading;
-use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::retention::{LogRetention, WhatIf, WhatIfScope};
 use crate::terms::TopicPartition;
 
@@ -25,16 +24,7 @@ pub(in crate::cli) fn segments(
 ) -> Result<Exit, CliError> {
     let look = Look::open(context, BesideBroker::StructureOnly)?;
     let selection = super::scan::select(&args.partition);
-    let (living, silence) = match LivingLogs::ask(context, &look) {
-        Some(Ok(living)) => (Some(living), None),
-        Some(Err(error)) => (None, Some(error.in_one_line())),
-        None => (None, None),
-    };
-    let mut read = read_living_logs(context, &look, (selection, living.as_ref()), &|| true)?;
-    if let Some(why) = silence {
-        read.findings.push((None, not_asked(&why)));
-        read.sources.silence = Some(why);
-    }
+    let mut read = read_logs_with_cluster(context, &look, selection)?;
     check_selection(args, &read)?;
     let wish = args.what_if.unwrap_or_default();
     for log in &mut read.host.logs {
@@ -102,14 +92,6 @@ fn write_text(
         writeln!(out, "{sources}")?;
     }
     Ok(())
-}
-
-/// Says that the brokers were to be asked, and that files count instead.
-fn not_asked(why: &str) -> Finding {
-    let text = format!("the brokers were not asked, files count instead: {why}");
-    Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text).next(
-        "High watermarks, log starts and settings are as old as the files that say them; name a broker that is up.",
-    )
 }
 
 /// Prints what was seen.

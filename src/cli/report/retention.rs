@@ -27,6 +27,10 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) retention_ms_source: String,
     pub(crate) retention_bytes: i64,
     pub(crate) retention_bytes_source: String,
+    /// False if one of the limits above is only assumed. An assumed limit deletes nothing.
+    pub(crate) retention_known: bool,
+    /// Whether the topic has or may have segments in tiered storage.
+    pub(crate) tiered: bool,
     pub(crate) log_start_offset: i64,
     /// Once the next pass is done.
     pub(crate) log_start_offset_after: i64,
@@ -36,7 +40,7 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) high_watermark_source: Option<&'static str>,
     /// `broker` (this host's was asked) or `checkpoint`.
     pub(crate) log_start_offset_source: &'static str,
-    /// `broker` (this host's was asked) or `files`: the metadata log, `server.properties`, `--topic-config`.
+    /// `broker` (this host's was asked), `other_brokers` (it is down) or `files`: the metadata log, `server.properties`, `--topic-config`.
     pub(crate) settings_source: &'static str,
     /// When the brokers were asked, RFC 3339; null if they were not.
     pub(crate) asked_at: Option<String>,
@@ -212,6 +216,8 @@ pub(crate) fn log_line<'a>(
         retention_ms_source: words::source(&log.config.retention_ms),
         retention_bytes: log.limits.retention_bytes,
         retention_bytes_source: words::source(&log.config.retention_bytes),
+        retention_known: log.limits.evidence.is_sufficient(),
+        tiered: log.limits.may_be_tiered(),
         log_start_offset: facts.log_start_offset.0,
         log_start_offset_after: judged.log_start_offset.0,
         log_end_offset: number(facts.log_end_offset),
@@ -226,7 +232,11 @@ pub(crate) fn log_line<'a>(
             sources.log_starts.contains(&facts.topic_partition),
             "checkpoint",
         ),
-        settings_source: told(sources.settings.contains(topic), "files"),
+        settings_source: if log.limits.evidence.from_other_brokers {
+            "other_brokers"
+        } else {
+            told(sources.settings.contains(topic), "files")
+        },
         asked_at: sources.asked.map(Timestamp::rfc3339),
         rolls_at: number(judged.rolls_at),
         active_rolls_at: judged.active_rolls_at.map(Timestamp::rfc3339),

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::unsure::{Unsure, unsure_topics};
-use super::{EffectiveConfig, Presence, topic_settings};
+use super::evidence::{Unsure, assess};
+use super::topic_file::overruled;
+use super::{EffectiveConfig, Presence, topic_list, topic_settings};
 use crate::cli::{CliError, Context, LivingLogs, Look};
 use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
 use crate::disk::RealStorage;
@@ -22,7 +23,7 @@ use crate::terms::{Timestamp, TopicPartition};
 /// Says that verdicts are given without the topics' overrides.
 fn unknown_overrides() -> Finding {
     let text = "no metadata log of KRaft that can be read lies here (a broker of ZooKeeper's has none): overrides of topics are \
-                not known, and every verdict is by the broker's own limits";
+                not known";
     Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text).next(
         "Save what kafka-topics.sh --describe or kafka-configs.sh --describe prints, and name it: --topic-config FILE; with a broker \
          up, --bootstrap HOST:PORT reads them live."
@@ -31,17 +32,12 @@ fn unknown_overrides() -> Finding {
 
 /// Says of which topics the running broker does not tell the settings; `has_files` says whether files here stand in for them.
 fn untold(living: &LivingLogs, has_files: bool) -> Option<Finding> {
-    const NAMED: usize = 4;
     let (_, code) = living.refused.first_key_value()?;
-    let names = living.refused.keys().take(NAMED).cloned();
-    let mut names = names.collect::<Vec<_>>().join(", ");
-    if living.refused.len() > NAMED {
-        names = format!("{names} and {} more", living.refused.len() - NAMED);
-    }
+    let names = topic_list(living.refused.keys().map(String::as_str));
     let instead = if has_files {
         "what files here say of them counts, which may be old"
     } else {
-        "no file here says them either: their overrides are not known, and their verdicts are by the broker's own limits"
+        "no file here says them either: their overrides are not known"
     };
     let text = format!("the broker does not tell the settings of {names} ({code}): {instead}");
     let finding = Finding::new(FindingCode::TopicConfigUnknown, Severity::Warning, text);
@@ -97,7 +93,15 @@ fn retained(
     let in_image = image.and_then(|image| image.partition(&facts.topic_partition));
     RetainedLog {
         config: Arc::clone(config),
-        limits: RetentionLimits::of(topic, config, broker),
+        // A broker that holds a tiered topic has tiered storage enabled, whether or not its configuration was read.
+        limits: RetentionLimits::of(
+            topic,
+            config,
+            BrokerRules {
+                remote_storage: true,
+                ..broker
+            },
+        ),
         gave_up: None,
         leads: in_image
             .zip(broker_id)
@@ -138,6 +142,32 @@ pub fn read_host_logs(
     read_living_logs(context, look, (selection, None), is_wanted)
 }
 
+/// Reads the logs of a broker for retention, with the settings of the cluster that `--bootstrap` names, if any. A cluster that
+/// does not answer is reported as a finding.
+pub(crate) fn read_logs_with_cluster(
+    context: &Context,
+    look: &Look,
+    selection: Option<BTreeSet<TopicPartition>>,
+) -> Result<HostLogs, CliError> {
+    let answer = LivingLogs::ask(context, look);
+    let living = answer.as_ref().and_then(|answer| answer.as_ref().ok());
+    let mut read = read_living_logs(context, look, (selection, living), &|| true)?;
+    if let Some(Err(error)) = answer {
+        let why = error.in_one_line();
+        read.findings.push((None, not_asked(&why)));
+        read.sources.silence = Some(why);
+    }
+    Ok(read)
+}
+
+/// Says that the brokers were to be asked, and that files count instead.
+fn not_asked(why: &str) -> Finding {
+    let text = format!("the brokers were not asked, files count instead: {why}");
+    Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text).next(
+        "High watermarks, log starts and settings are as old as the files that say them; name a broker that is up.",
+    )
+}
+
 /// Reads the logs of a broker for retention. What the brokers said counts before what lies in files. The metadata log is read
 /// beside a living broker too: it is small, and without it no verdict can be given.
 ///
@@ -154,9 +184,13 @@ pub fn read_living_logs(
     let configured = look.candidate.broker.node_id.as_ref().map(|id| id.value);
     let broker_id = configured.or(look.identity.node_id);
     let version = look.version.version;
-    let config = EffectiveConfig::new(&look.candidate, &topics, broker_id, version);
-    let told = living.map(|living| living.settings.clone());
-    let config = Arc::new(config.told(told.unwrap_or_default()));
+    let config = EffectiveConfig::new(&look.candidate, &topics, broker_id, version)
+        .for_log_dirs_of(look.identity.node_id);
+    let config = Arc::new(match living {
+        Some(living) if living.answered_by.is_some() => config.with_other_brokers(&living.settings),
+        Some(living) => config.told(living.settings.clone()),
+        None => config,
+    });
     let asked = Arc::clone(&config);
     let compacted = Arc::clone(&config);
     let spec = RetentionSpec {
@@ -182,7 +216,7 @@ pub fn read_living_logs(
     let cleaner = cleaner_log(look);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();
-    let logs: Vec<RetainedLog> = reading
+    let mut logs: Vec<RetainedLog> = reading
         .logs
         .into_iter()
         .map(|mut facts| {
@@ -202,7 +236,9 @@ pub fn read_living_logs(
         })
         .collect();
     let is_named = context.settings.topic_config.is_some();
-    let unsure = unsure_topics(&logs, (&topics, is_named), &config);
+    let assessment = assess(&mut logs, look, &topics, &config);
+    let file = topics.file.iter();
+    let overruled = file.flat_map(|file| overruled(file, config.live_settings()));
     let has_files = topics.image.is_some() || is_named;
     let is_blind = living.is_none() && !has_files;
     let untold = living.and_then(|living| untold(living, has_files));
@@ -213,6 +249,8 @@ pub fn read_living_logs(
         .filter(|_| !is_blind)
         .chain(is_blind.then(unknown_overrides))
         .chain(untold)
+        .chain(overruled)
+        .chain(assessment.findings)
         .chain(config.findings(by_topic.keys().map(String::as_str)))
         .map(|finding| (None, finding))
         .collect();
@@ -232,11 +270,8 @@ pub fn read_living_logs(
         },
         findings,
         newest_write: reading.newest_write,
-        settings_source: match living {
-            Some(living) => format!("this host's broker, asked at {}", living.at.rfc3339()),
-            None => topics.source,
-        },
-        unsure,
+        settings_source: living.map_or(topics.source, LivingLogs::source),
+        unsure: assessment.unsure,
         settings: Arc::new(config.table()),
         sources: sources(living, reading.checkpoints, metadata),
     })

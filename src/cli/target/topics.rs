@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::Candidate;
 use super::identity::read_meta;
+use super::topic_file::check_file;
 use crate::cli::CliError;
 use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
 use crate::disk::RealStorage;
@@ -15,7 +16,8 @@ use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::LogConfig;
-use crate::settings::{Overrides, Settings, apply_overrides, read_topic_config};
+use crate::settings::topic_config::TopicConfigFile;
+use crate::settings::{Overrides, Settings, apply_overrides};
 
 /// How many records that could not be used are named.
 const MAX_FINDINGS: usize = 5;
@@ -53,6 +55,8 @@ pub struct TopicSettings {
     default: LogConfig,
     /// Overrides by topic, as the operator's file has them.
     pub named: BTreeMap<String, Overrides>,
+    /// The same file with its line numbers.
+    pub(super) file: Option<Arc<TopicConfigFile>>,
     /// The metadata of this host, where it was read.
     pub image: Option<Arc<MetadataImage>>,
     /// Why the image may lack settings.
@@ -140,7 +144,10 @@ pub fn topic_settings(
     topics.image = image.map(|(image, _)| Arc::new(image));
     if let Some(file) = &settings.topic_config {
         topics.source = file.value.display().to_string();
-        topics.named = read_topic_config(&file.value)?;
+        let file = TopicConfigFile::read(&file.value)?;
+        topics.findings.extend(check_file(&file, log_dirs));
+        topics.named = file.overrides();
+        topics.file = Some(Arc::new(file));
         for (topic, overrides) in &topics.named.clone() {
             topics.add(topic, overrides);
         }

@@ -100,6 +100,13 @@ pub struct BootNeeds {
     pub reads: u64,
 }
 
+impl MadeCleanup {
+    /// Estimates the free bytes that startup needs for one log dir. [`Self::boot`] has the sum over all volumes.
+    pub(crate) fn startup_bytes(storage: &dyn Storage, path: &Path) -> Result<u64, EngineError> {
+        Ok(CleanupDir::read(storage, path)?.boot_needs().free)
+    }
+}
+
 /// Plans a cleanup; nothing is changed.
 ///
 /// # Errors
@@ -272,12 +279,16 @@ impl CleanupDir {
                     dir_name: log.name.clone(),
                     files: files.iter().map(|file| file.name.clone()).collect(),
                     kind,
-                    removes_dir: log.kind_goes_whole(),
+                    // The empty cache directory stays, because it tells later cleanups that the broker uses tiered storage.
+                    removes_dir: log.kind_goes_whole() && kind != UsageKind::IndexCache,
                     allocated: files.iter().map(|file| file.stat.allocated).sum(),
                     log_bytes: files.iter().filter(is_log).map(|file| file.stat.len).sum(),
                     proof,
                 }
             };
+            if kind == UsageKind::IndexCache && log.files.is_empty() && log.error.is_none() {
+                continue;
+            }
             if log.kind_goes_whole() {
                 let proof = match kind {
                     _ if log.files.iter().any(|file| !is_plain(file)) => {

@@ -11,4 +11,14 @@ pub struct FirstPass {
     pub bytes: u64,
     /// The topics that lose them, with what each loses, the most bytes first.
     pub topics: Vec<(String, u64)>,
+    /// The topics whose retention is unknown. The pass may delete more of them than the numbers above include.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_topics: Vec<String>,
+}
+
+impl FirstPass {
+    /// Checks whether the numbers cover every topic.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.unknown_topics.is_empty()
+    }
 }

@@ -18,7 +18,7 @@ pub fn freeable(
         || is_internal(topic)
         || topic.starts_with("__")
         || limits.policy.compacts()
-        || limits.tiered;
+        || limits.may_be_tiered();
     if is_kept {
         return None;
     }

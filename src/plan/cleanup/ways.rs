@@ -58,7 +58,7 @@ pub fn shorten_ways(
             && !topic.starts_with("__")
             && log.limits.policy.deletes()
             && !log.limits.policy.compacts()
-            && !log.limits.tiered
+            && !log.limits.may_be_tiered()
     };
     let mut logs: Vec<&RetainedLog> = logs.iter().filter(can_go).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();

@@ -1,6 +1,7 @@
 //! The verdict on every segment of a log.
 
 use super::compaction::{CompactionFacts, DirtyPart};
+use super::evidence::hold_unproven;
 use super::facts::LogFacts;
 use super::limits::RetentionLimits;
 use super::passes::{Passes, Victims};
@@ -11,8 +12,16 @@ use crate::terms::Timestamp;
 /// How far the outlook goes.
 const DAY_MS: i64 = 86_400_000;
 
-/// Judges every segment of a log as a pass of the broker at `now` would.
+/// Judges every segment of a log as a pass of the broker at `now` would. A limit that is only assumed deletes nothing.
 pub fn plan_retention(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> LogRetention {
+    let assumed = apply_limits(log, limits, now);
+    if limits.evidence.is_sufficient() {
+        return assumed;
+    }
+    hold_unproven(log, apply_limits(log, &limits.only_known(), now), &assumed)
+}
+
+fn apply_limits(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> LogRetention {
     let dirty = limits
         .policy
         .compacts()
@@ -271,7 +280,7 @@ mod tests {
     use super::*;
     use crate::cluster::CleanupPolicy;
     use crate::plan::retention::facts::{HighWatermark, LogRole, SegmentFacts, TimeSource};
-    use crate::plan::retention::{OpenTransaction, WhatIf};
+    use crate::plan::retention::{OpenTransaction, RetentionEvidence, WhatIf};
     use crate::terms::{Offset, ProducerId, TopicPartition};
 
     const NOW: i64 = 1_700_300_000_000;
@@ -324,6 +333,7 @@ mod tests {
             min_compaction_lag_ms: 0,
             max_compaction_lag_ms: i64::MAX,
             min_cleanable_dirty_ratio: 0.5,
+            evidence: RetentionEvidence::COMPLETE,
         }
     }
 
@@ -562,6 +572,22 @@ mod tests {
             judged.segments[3].changes_at,
             Some(Timestamp(NOW + DAY + DAY / 2 + 1))
         );
+    }
+
+    #[test]
+    fn an_assumed_time_limit_deletes_nothing_and_a_known_size_limit_still_does() {
+        let log = log(&[(100, 9 * DAY), (100, 9 * DAY), (100, DAY), (100, 0)]);
+        let mut limits = limits(7 * DAY, 300);
+        limits.evidence.time_known = false;
+        let judged = plan_retention(&log, &limits, Timestamp(NOW));
+        let unknown = ["held retention_unknown", "keep retention_unknown"];
+        assert_eq!(
+            words(&judged),
+            ["delete size", unknown[0], unknown[1], "keep active"]
+        );
+        assert_eq!(judged.log_start_offset, Offset(1000));
+        assert_eq!((judged.deleted(), judged.totals.held.segments), (1, 1));
+        assert_eq!(judged.segments[1].over_ms, None);
     }
 
     #[test]

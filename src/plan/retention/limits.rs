@@ -1,5 +1,6 @@
 //! What a log's configuration says of its retention.
 
+use super::evidence::RetentionEvidence;
 use super::what_if::WhatIf;
 use crate::cluster::{CleanupPolicy, LogConfig};
 
@@ -56,6 +57,8 @@ pub struct RetentionLimits {
     pub max_compaction_lag_ms: i64,
     /// The part of dirty bytes above which a log is compacted.
     pub min_cleanable_dirty_ratio: f64,
+    /// Which of these values are known, and which are only assumed.
+    pub evidence: RetentionEvidence,
 }
 
 impl RetentionLimits {
@@ -87,6 +90,7 @@ impl RetentionLimits {
             min_compaction_lag_ms: config.min_compaction_lag_ms.value,
             max_compaction_lag_ms: config.max_compaction_lag_ms.value,
             min_cleanable_dirty_ratio: config.min_cleanable_dirty_ratio.value,
+            evidence: RetentionEvidence::COMPLETE,
         }
     }
 
@@ -95,7 +99,32 @@ impl RetentionLimits {
     pub fn what_if(mut self, wish: WhatIf) -> Self {
         self.retention_ms = wish.retention_ms.unwrap_or(self.retention_ms);
         self.retention_bytes = wish.retention_bytes.unwrap_or(self.retention_bytes);
+        self.evidence.time_known |= wish.retention_ms.is_some();
+        self.evidence.size_known |= wish.retention_bytes.is_some();
         self
+    }
+
+    /// Returns the limits as if every assumed value were right.
+    pub(crate) fn as_assumed(self) -> Self {
+        Self {
+            evidence: RetentionEvidence::COMPLETE,
+            ..self
+        }
+    }
+
+    /// Returns the limits with every unknown one turned off.
+    pub(super) fn only_known(self) -> Self {
+        let or_unlimited = |applies: bool, limit: i64| if applies { limit } else { -1 };
+        Self {
+            retention_ms: or_unlimited(self.evidence.time_applies(), self.retention_ms),
+            retention_bytes: or_unlimited(self.evidence.size_applies(), self.retention_bytes),
+            ..self.as_assumed()
+        }
+    }
+
+    /// Checks whether the topic has or may have segments in tiered storage.
+    pub(crate) fn may_be_tiered(&self) -> bool {
+        self.tiered || self.evidence.may_have_remote_data
     }
 
     /// Says whether size and time limits count.

@@ -9,6 +9,7 @@
 
 mod arithmetic;
 mod compaction;
+mod evidence;
 mod facts;
 mod host;
 mod judge;
@@ -21,6 +22,7 @@ mod what_if;
 
 pub use arithmetic::TopicBudget;
 pub use compaction::{CompactionFacts, DirtyPart};
+pub use evidence::{PolicyEvidence, RetentionEvidence};
 pub use facts::{
     HighWatermark, LeftoverKind, LeftoverSegment, LogFacts, LogRole, OpenTransaction, SegmentFacts,
     TimeSource,

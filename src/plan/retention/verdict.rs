@@ -64,6 +64,8 @@ pub enum RetentionReason {
     Cleaned,
     /// Its file takes the place of others at the next boot.
     Swap,
+    /// The topic's retention settings are unknown.
+    RetentionUnknown,
 }
 
 impl RetentionVerdict {
@@ -102,6 +104,7 @@ impl RetentionReason {
             Self::Deleted => "deleted",
             Self::Cleaned => "cleaned",
             Self::Swap => "swap",
+            Self::RetentionUnknown => "retention_unknown",
         }
     }
 }

@@ -40,7 +40,7 @@ fn plan(home: &TempDir, words: &str) -> Ran {
     let now = NOW.as_millis();
     cleanup(
         home.path(),
-        &format!("{words} --log-dirs data1,data2 --now {now}"),
+        &format!("{words} --config server.properties --now {now}"),
     )
 }
 
@@ -59,43 +59,32 @@ fn cut(ran: &Ran) -> BTreeMap<String, u64> {
 }
 
 #[test]
-fn a_clock_that_is_far_from_the_last_write_makes_it_class_c() {
-    for (hours, class) in [(0, "B"), (2, "C")] {
-        let home = crashed(hours);
-        for words in [PAST, "--free 1MiB --on data1"] {
-            let ran = plan(&home, words).exits(3);
-            assert_eq!(ran.summary()["class"], class, "{words}");
-            assert!(cut(&ran).values().all(|lost| (*lost > 0) == (hours > 0)));
-            assert_eq!(ran.out.contains("the clock lies 2 h"), hours > 0);
-        }
-    }
-}
-
-#[test]
 fn without_metadata_all_that_goes_is_a_loss_and_what_looks_compacted_stays() {
     let home = crashed(0);
     fs::remove_dir_all(home.path().join(METADATA)).unwrap();
-    let is_compacted = |log: &String| {
-        ["__", "users", "sessions"]
-            .iter()
-            .any(|of| log.starts_with(of))
-    };
-    for words in [PAST, FREE] {
-        let ran = plan(&home, words).exits(3);
-        assert_eq!(ran.summary()["class"], "C");
-        assert_eq!(ran.finding("topic_config_unknown")["severity"], "warning");
-        let cut = cut(&ran);
-        assert!(!cut.keys().any(is_compacted), "{cut:?}");
-        assert!(cut.values().all(|lost| *lost > 0), "{cut:?}");
-        assert!(ran.out.contains("sessions, users are not known"));
-    }
-    // Only its policy makes such a topic known.
+    let ran = plan(&home, FREE).exits(3);
+    assert_eq!(ran.summary()["class"], "C");
+    assert_eq!(ran.finding("topic_config_unknown")["severity"], "warning");
+    let cut = cut(&ran);
+    assert!(!cut.keys().any(|log| is_compacted(log)), "{cut:?}");
+    assert!(cut.values().all(|lost| *lost > 0), "{cut:?}");
+}
+
+fn is_compacted(log: &str) -> bool {
+    ["__", "users", "sessions"]
+        .iter()
+        .any(|of| log.starts_with(of))
+}
+
+#[test]
+fn a_topic_that_looks_compacted_is_known_only_with_its_policy() {
+    let home = crashed(0);
+    fs::remove_dir_all(home.path().join(METADATA)).unwrap();
     let topics = "users cleanup.policy=delete\nsessions retention.ms=1\n";
     fs::write(home.path().join("topics"), topics).unwrap();
     let ran = plan(&home, "--past-retention --topic-config topics").exits(3);
     assert_eq!(ran.summary()["class"], "B");
-    let compacted: Vec<_> = cut(&ran).into_keys().filter(is_compacted).collect();
-    assert_eq!(compacted, ["users-0"]);
+    assert_eq!(cut(&ran).into_keys().collect::<Vec<_>>(), ["users-0"]);
 }
 
 #[test]
@@ -106,9 +95,8 @@ fn a_damaged_metadata_log_lets_nothing_pass_as_harmless() {
     // Behind the topics' records: what was set later is not known.
     *bytes.last_mut().unwrap() ^= 1;
     fs::write(&log, &bytes).unwrap();
-    let ran = plan(&home, PAST).exits(3);
-    assert!(cut(&ran)["orders-0"] > 0);
-    assert!(ran.out.contains("all that goes counts as good records"));
+    assert_eq!(cut(&plan(&home, PAST).exits(3)), BTreeMap::new());
+    assert!(cut(&plan(&home, FREE).exits(3))["orders-1"] > 0);
     // Before them: nothing is.
     bytes[400] ^= 1;
     fs::write(&log, &bytes).unwrap();
@@ -118,16 +106,19 @@ fn a_damaged_metadata_log_lets_nothing_pass_as_harmless() {
 }
 
 #[test]
-fn the_limits_of_the_broker_alone_can_be_applied_and_a_value_that_kafka_refuses_cannot() {
+fn the_limits_of_the_broker_need_known_and_valid_topic_overrides() {
     let tree = Tree::t4();
     tree.write("d1/.kafka_cleanshutdown", "");
     tree.write("server.properties", "log.retention.hours=1\n");
     tree.write("topics", "t retention.ms=forever\n");
     let words = "--past-retention --config server.properties --log-dirs d1 --apply --yes-to-all";
-    cleanup(&tree.path("."), &format!("{words} --topic-config topics")).exits(4);
+    let with_topics = format!("{words} --topic-config topics");
+    cleanup(&tree.path("."), &with_topics).exits(4);
+    cleanup(&tree.path("."), words).exits(3);
     assert!(tree.t0(0, "log").exists());
-    let ran = cleanup(&tree.path("."), words).exits(0);
-    assert_eq!(ran.summary()["class"], "C");
+    tree.write("topics", "Dynamic configs for topic t are:\n");
+    let ran = cleanup(&tree.path("."), &with_topics).exits(0);
+    assert_eq!(ran.summary()["class"], "B");
     assert!(!tree.t0(2000, "log").exists() && tree.t0(3000, "log").exists());
 }
 

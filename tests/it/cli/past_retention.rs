@@ -141,8 +141,8 @@ fn topics_that_are_named_go_alone_and_one_that_is_not_there_is_refused() {
 #[test]
 fn a_clock_that_is_far_from_the_last_write_takes_no_more_than_a_size_without_metadata() {
     let tree = tree();
-    let written = std::fs::metadata(tree.path("topics")).unwrap();
-    let old = written.modified().unwrap() - Duration::from_hours(2);
+    // The broker last wrote an hour after the first record, when nothing had expired.
+    let old = std::time::UNIX_EPOCH + Duration::from_secs(1_700_003_600);
     let all = walk(&tree.path("d1"));
     for path in all {
         let file = std::fs::File::open(path).unwrap();
@@ -152,7 +152,7 @@ fn a_clock_that_is_far_from_the_last_write_takes_no_more_than_a_size_without_met
     let ran = cleanup(&tree, &["--json"]);
     assert_eq!(ran.summary()["class"], json!(null));
     let said = cleanup(&tree, &[]).out;
-    assert!(said.contains("the clock lies 2 h"), "{said}");
+    assert!(said.contains("this host's clock is wrong"), "{said}");
     let free = [
         "cleanup",
         "--free",

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crossterm::event::KeyCode;
 use krescue::app::effect::{CleanupAsk, CleanupRequest, Copies, FreeWhat};
 use krescue::app::facts::{BrokerFacts, Presence};
-use krescue::app::state::{FreeOffer, KeptLeftover, VolumesFacts, free_lines};
+use krescue::app::state::{FreeLine, FreeOffer, KeptLeftover, VolumesFacts, free_lines};
 use krescue::app::{Effect, Event, Scope};
 use krescue::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
 use krescue::plan::cleanup::{
@@ -376,6 +376,18 @@ fn the_first_line_tells_of_a_full_volume() {
     assert!(screen.contains("data1 is offline since 2026-"), "{screen}");
     session.type_keys("1");
     keep("overview-volumes", &mut session);
+}
+
+#[test]
+fn the_dialog_says_how_much_space_startup_still_lacks() {
+    let mut session = on_pane(false);
+    session.type_keys(":free 76GiB data1\n");
+    let mut offer = offer(76 * GIB);
+    let marked: u64 = offer.lines.iter().map(FreeLine::freed).sum();
+    offer.boot_free = marked + 3 * GIB;
+    session.event(Event::FreeOffer(Ok(Arc::new(offer))));
+    let screen = session.screen(120, 32);
+    assert!(screen.contains("3.00 GiB more must be freed"), "{screen}");
 }
 
 #[test]

@@ -39,13 +39,19 @@ fn mirror() -> Mirror {
         text.replace(&format!("{TOPIC} 0 350"), &format!("{TOPIC} 0 3000")),
     )
     .unwrap();
+    // The broker and the topic use Kafka's default retention.
+    fs::write(mirror.path("server.properties"), "log.dirs=primary\n").unwrap();
+    let topics = format!("Dynamic configs for topic {TOPIC} are:\n");
+    fs::write(mirror.path("topics"), topics).unwrap();
     mirror
 }
 
 fn cleanup(mirror: &Mirror, words: &[&str]) -> Ran {
     let common = [
-        "--log-dirs",
-        "primary",
+        "--config",
+        "server.properties",
+        "--topic-config",
+        "topics",
         "--kafka-version",
         "4.3.1",
         "cleanup",

@@ -2,6 +2,7 @@
 
 use crate::cli::look::Look;
 use crate::cli::target::Presence;
+use crate::cluster::PartitionImage;
 use crate::disk::RealStorage;
 use crate::engine::read_follower_logs;
 use crate::format::quorum_state::QuorumState;
@@ -21,6 +22,10 @@ pub(super) fn ends(look: &Look, facts: &BootFacts) -> Option<Vec<HeldEnd>> {
         isr: image
             .and_then(|image| image.partition(&partition))
             .map(|known| known.isr.to_vec()),
+        elr: image
+            .and_then(|image| image.partition(&partition))
+            .map(eligible)
+            .unwrap_or_default(),
         topic: partition.topic,
         partition: partition.partition,
         dir: held.log_dir.display().to_string(),
@@ -29,6 +34,15 @@ pub(super) fn ends(look: &Look, facts: &BootFacts) -> Option<Vec<HeldEnd>> {
         recovered_first: held.is_recovered,
     });
     Some(end.collect())
+}
+
+/// Returns the brokers outside the ISR that the controller may elect once the ISR is empty.
+fn eligible(partition: &PartitionImage) -> Vec<i32> {
+    if partition.isr.is_empty() {
+        partition.leader_candidates().to_vec()
+    } else {
+        partition.elr.to_vec()
+    }
 }
 
 /// Returns this host's part in the quorum of controllers; `None` while its broker runs, or without a metadata log.

@@ -1,17 +1,20 @@
 //! What may go of a broker's log dirs, and what makes room without deleting anything.
 
-use std::collections::BTreeSet;
+mod deletable;
+mod shortfall;
+
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
+use self::deletable::deletable_logs;
+pub(crate) use self::shortfall::StartupSpace;
 use super::args::CleanupArgs;
-use super::cleanup_mirrors::with_mirrors;
 use super::leftover_proof::LeftoverJudge;
-use super::target::{HostLogs, Presence, Unsure, read_host_logs};
+use super::target::{Presence, Unsure, read_logs_with_cluster};
 use super::{CliError, Context, Look, volumes_look};
-use crate::app::text::{bytes, duration};
+use crate::app::text::bytes;
 use crate::disk::{RealStorage, needless_files};
 use crate::engine::{
     AskGroups, CleanupSpec, FactsRequest, MadeCleanup, read_group_commits, volume_facts,
@@ -19,16 +22,10 @@ use crate::engine::{
 use crate::log::{Finding, FindingCode, Severity};
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::plan::Class;
-use crate::plan::cleanup::{
-    CleanupWish, FreeableLog, GroupCommits, OtherWay, Room, freeable, move_ways, past_retention,
-    shorten_ways,
-};
-use crate::plan::retention::{LogRole, RetainedLog, plan_retention};
+use crate::plan::cleanup::{CleanupWish, GroupCommits, OtherWay, Room, move_ways, shorten_ways};
+use crate::plan::retention::RetainedLog;
 use crate::plan::volumes::{VolumeReport, VolumeRow};
 use crate::terms::TopicPartition;
-
-/// How far the clock may lie from the newest write before what it says of age is doubted.
-const CLOCK_TRUSTED_MS: u64 = 3_600_000;
 
 /// Which share of another volume stays free: one part of so many.
 const KEPT_FREE: u64 = 20;
@@ -88,6 +85,8 @@ pub(crate) struct CleanupAsked {
     pub(crate) spec: CleanupSpec,
     /// What is doubtful about it, a sentence each.
     pub(crate) doubts: Vec<String>,
+    /// Whether the retention of a requested topic is unknown.
+    pub(crate) has_unknown_retention: bool,
     /// What was seen when the logs were read, of a log dir or of the host.
     pub(crate) findings: Vec<(Option<PathBuf>, Finding)>,
     /// The logs of which something may go, as they were read; empty where only leftovers are meant.
@@ -103,14 +102,14 @@ pub(crate) fn cleanup_asked(
 ) -> Result<CleanupAsked, CliError> {
     let read = match wish(args) {
         CleanupWish::Free(_) | CleanupWish::PastRetention => {
-            Some(read_host_logs(context, look, None, &|| true)?)
+            Some(read_logs_with_cluster(context, look, None)?)
         }
         CleanupWish::Leftovers | CleanupWish::Strays => None,
     };
     let offered = read
         .as_ref()
-        .map(|read| offered_logs(context, args, (look, on), read));
-    let (logs, doubts) = offered.transpose()?.unwrap_or_default();
+        .map(|read| deletable_logs(context, args, look, on, read));
+    let deletable = offered.transpose()?.unwrap_or_default();
     let judge = LeftoverJudge::of(look);
     let spec = CleanupSpec {
         log_dirs: if args.beside_broker {
@@ -121,7 +120,7 @@ pub(crate) fn cleanup_asked(
         on: on.to_vec(),
         wish: wish(args),
         only: None,
-        logs,
+        logs: deletable.logs,
         kafka_version: look.version.version,
         version_source: look.version.source.clone(),
         now: context.now,
@@ -133,7 +132,8 @@ pub(crate) fn cleanup_asked(
     };
     let mut asked = CleanupAsked {
         spec,
-        doubts,
+        doubts: deletable.notes,
+        has_unknown_retention: deletable.has_unknown_retention,
         findings: Vec::new(),
         logs: Vec::new(),
     };
@@ -146,69 +146,6 @@ pub(crate) fn cleanup_asked(
         });
     }
     Ok(asked)
-}
-
-/// Returns the logs from whose start segments may go, and what is doubtful about them.
-fn offered_logs(
-    context: &Context,
-    args: &CleanupArgs,
-    (look, on): (&Look, &[PathBuf]),
-    read: &HostLogs,
-) -> Result<(Vec<FreeableLog>, Vec<String>), CliError> {
-    let by_retention = wish(args) == CleanupWish::PastRetention;
-    let mut clock = clock_in_doubt(context, read);
-    let mut logs;
-    if by_retention {
-        // No size bounds what a wrong clock takes here.
-        logs = past_retention_logs(context, args, read, clock.is_none())?;
-        clock = clock.map(|why| format!("{why}, and stays where no metadata says who else has it"));
-    } else {
-        logs = freeable_logs(context, &read.host.logs, on);
-        let mut segments = logs.iter().flat_map(|log| &log.segments);
-        clock = clock.filter(|_| segments.any(|of| of.past_retention));
-    }
-    let unsure = |log: &FreeableLog| read.unsure.get(&log.topic_partition.topic).copied();
-    let [presumed, unknown] = [Unsure::Presumed, Unsure::Unknown].map(|how| {
-        let logs = logs.iter().filter(|log| unsure(log) == Some(how));
-        unsure_in_words(
-            how,
-            &logs.map(|log| log.topic_partition.topic.as_str()).collect(),
-        )
-    });
-    logs.retain(|log| unsure(log) != Some(Unsure::Unknown));
-    if let Some(why) = unknown.as_ref().filter(|_| by_retention && logs.is_empty()) {
-        return Err(CliError::refused(why.clone())
-            .hint("--topic-config FILE takes what kafka-topics.sh --describe or kafka-configs.sh --describe prints."));
-    }
-    let may_read = look.presence == Presence::Down || args.beside_broker;
-    let (mut logs, of_mirrors) = with_mirrors(context, look, logs, may_read);
-    for log in &mut logs {
-        if clock.is_some() || unsure(log).is_some() {
-            log.doubt_verdicts();
-        }
-    }
-    let doubts = [unknown, presumed, clock].into_iter().flatten();
-    Ok((logs, doubts.chain(of_mirrors).collect()))
-}
-
-/// Says what becomes of topics whose settings are not known; `None` if there are none.
-fn unsure_in_words(how: Unsure, topics: &BTreeSet<&str>) -> Option<String> {
-    const NAMED: usize = 4;
-    let first: Vec<&str> = topics.iter().copied().take(NAMED).collect();
-    let names = match topics.len() {
-        0 => return None,
-        1..=NAMED => first.join(", "),
-        all => format!("{} and {} more", first.join(", "), all - NAMED),
-    };
-    let then = match how {
-        Unsure::Presumed => {
-            "all that goes counts as good records (class C) until --topic-config FILE names them"
-        }
-        Unsure::Unknown => "nothing goes until --topic-config FILE names them, with cleanup.policy",
-    };
-    Some(format!(
-        "the settings of {names} are not known, and may be to compact or to keep longer: {then}"
-    ))
 }
 
 /// Returns the question what groups have committed, which is answered once: beside a living broker only if krescue is to act
@@ -276,80 +213,6 @@ pub(crate) fn other_ways(
     };
     ways.extend(move_ways(&made.partitions, &rooms, target, class));
     ways
-}
-
-/// Returns the logs from whose start segments could go.
-fn freeable_logs(context: &Context, logs: &[RetainedLog], on: &[PathBuf]) -> Vec<FreeableLog> {
-    logs.iter()
-        .filter(|log| on.contains(&log.facts.log_dir))
-        .filter_map(|log| {
-            let judged = plan_retention(&log.facts, &log.limits, context.now);
-            freeable(&log.facts, &log.limits, &judged)
-        })
-        .collect()
-}
-
-/// Returns the segments that retention deletes at the next pass, of the topics that were named.
-fn past_retention_logs(
-    context: &Context,
-    args: &CleanupArgs,
-    read: &HostLogs,
-    trusts_clock: bool,
-) -> Result<Vec<FreeableLog>, CliError> {
-    let topics = args.what.past_retention.as_deref().unwrap_or_default();
-    let logs = read.host.logs.iter();
-    let topics_here: BTreeSet<&str> = logs
-        .map(|log| log.facts.topic_partition.topic.as_str())
-        .collect();
-    // A topic's name may look like a partition's, and counts first.
-    let is_named = |name: &String, partition: &TopicPartition| {
-        if topics_here.contains(name.as_str()) {
-            partition.topic == *name
-        } else {
-            partition.to_string() == *name
-        }
-    };
-    let lies_here = |name: &String| {
-        let mut logs = read.host.logs.iter();
-        logs.any(|log| is_named(name, &log.facts.topic_partition))
-    };
-    if let Some(missing) = topics.iter().find(|topic| !lies_here(topic)) {
-        return Err(
-            CliError::usage(format!("no log dir holds {missing}, or a partition of it"))
-                .hint("krescue segments lists the topics there are."),
-        );
-    }
-    let certain = args.what_if.is_none() && trusts_clock;
-    let wish = args.what_if.unwrap_or_default();
-    let logs = read
-        .host
-        .logs
-        .iter()
-        .filter(|log| {
-            let partition = &log.facts.topic_partition;
-            topics.is_empty() || topics.iter().any(|name| is_named(name, partition))
-        })
-        .filter(|log| log.facts.role == LogRole::Current)
-        .filter_map(|log| {
-            let limits = log.limits.what_if(wish);
-            let judged = plan_retention(&log.facts, &limits, context.now);
-            past_retention(&log.facts, &judged, certain)
-        })
-        .collect();
-    Ok(logs)
-}
-
-/// Says why the clock or the data may be wrong: the last write lies far from it.
-fn clock_in_doubt(context: &Context, read: &HostLogs) -> Option<String> {
-    let away = read.newest_write.map(|at| context.now.0.abs_diff(at.0));
-    if away.is_some_and(|away| away <= CLOCK_TRUSTED_MS) {
-        return None;
-    }
-    let away = away.map_or_else(|| "?".to_owned(), |away| duration(away / 1000));
-    Some(format!(
-        "the clock lies {away} from the last write in these log dirs: what is past retention by it counts as good records \
-         (class C)"
-    ))
 }
 
 /// Returns space that costs no data on the volume of `on`, or on all, with its command; none is run.

@@ -1,0 +1,97 @@
+//! Which retention settings of a log are known, and the verdicts when some are not.
+//!
+//! A limit that is only assumed deletes nothing. Every command that predicts or applies retention gets its verdicts from
+//! [`super::plan_retention`], so they all follow this rule.
+
+use super::facts::LogFacts;
+use super::totals::RetentionTotals;
+use super::verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
+
+/// What is known about the retention settings of a log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub struct RetentionEvidence {
+    /// Whether the time limit is the one that the broker uses.
+    pub time_known: bool,
+    /// Whether the size limit is the one that the broker uses. An assumed "no limit" counts as known, because it deletes
+    /// nothing.
+    pub size_known: bool,
+    /// How `cleanup.policy` is known.
+    pub policy: PolicyEvidence,
+    /// Whether the topic has or may have segments in tiered storage. Raising its log start offset deletes those too.
+    pub may_have_remote_data: bool,
+    /// Whether the topic's overrides were fetched from other brokers while this one was down.
+    pub from_other_brokers: bool,
+}
+
+/// How the cleanup policy of a log is known.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PolicyEvidence {
+    /// The settings were read.
+    Known,
+    /// No setting gives the policy, but the cleaner checkpoint shows that the topic was never compacted.
+    NeverCompacted,
+    /// The topic may be compacted, or its settings are unusable.
+    Unknown,
+}
+
+impl RetentionEvidence {
+    /// The evidence for a topic without tiered storage whose settings were all read.
+    pub const COMPLETE: Self = Self {
+        time_known: true,
+        size_known: true,
+        policy: PolicyEvidence::Known,
+        may_have_remote_data: false,
+        from_other_brokers: false,
+    };
+
+    /// Checks whether the time limit may delete segments.
+    pub(crate) fn time_applies(self) -> bool {
+        self.time_known && self.policy != PolicyEvidence::Unknown
+    }
+
+    /// Checks whether the size limit may delete segments.
+    pub(crate) fn size_applies(self) -> bool {
+        self.size_known && self.policy != PolicyEvidence::Unknown
+    }
+
+    /// Checks whether both limits are known.
+    pub(crate) fn is_sufficient(self) -> bool {
+        self.time_applies() && self.size_applies()
+    }
+}
+
+/// Combines the verdicts under the known limits with those under the assumed ones. A segment that only an assumed limit
+/// would delete is held.
+pub(super) fn hold_unproven(
+    log: &LogFacts,
+    mut known: LogRetention,
+    assumed: &LogRetention,
+) -> LogRetention {
+    use RetentionReason::{RetentionUnknown, Size, Time, Unlimited};
+    use RetentionVerdict::{Delete, Held, Keep};
+    let mut totals = RetentionTotals {
+        next_day: known.totals.next_day,
+        ..RetentionTotals::default()
+    };
+    let pairs = known.segments.iter_mut().zip(&assumed.segments);
+    for ((segment, assumed), facts) in pairs.zip(&log.segments) {
+        let (verdict, reason, held_by) = match (segment.verdict, assumed.verdict, segment.reason) {
+            (Delete | Held, ..) => (segment.verdict, segment.reason, segment.held_by),
+            (_, Delete, _) => (Held, RetentionUnknown, None),
+            (_, Held, _) => (Held, assumed.reason, assumed.held_by),
+            (Keep, _, Time | Size | Unlimited) => (Keep, RetentionUnknown, None),
+            (verdict, _, reason) => (verdict, reason, None),
+        };
+        *segment = SegmentRetention {
+            verdict,
+            reason,
+            held_by,
+            ..*segment
+        };
+        totals.add(verdict, facts.freed);
+    }
+    LogRetention { totals, ..known }
+}

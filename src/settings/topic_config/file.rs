@@ -1,0 +1,336 @@
+//! The parser of a `--topic-config` file. Every line is used, recorded as unused, or rejected.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::{Overrides, apply_overrides};
+use crate::plan::LogConfig;
+use crate::settings::SettingsError;
+
+const BYTE_ORDER_MARK: char = '\u{feff}';
+/// The longest topic name that Kafka accepts.
+const MAX_TOPIC_LEN: usize = 249;
+
+/// A parsed `--topic-config` file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct TopicConfigFile {
+    pub(crate) path: PathBuf,
+    pub(crate) topics: BTreeMap<String, TopicEntry>,
+    /// Values that a later line replaces with a different one.
+    pub(crate) replaced: Vec<ReplacedValue>,
+    /// Lines of `kafka-configs.sh --describe --all` that show a default of the broker that answered. They are not used,
+    /// because this broker may have other defaults.
+    pub(crate) broker_default_lines: Vec<usize>,
+}
+
+/// The settings that the file gives for one topic.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct TopicEntry {
+    /// The first line that names the topic, counted from 1.
+    pub(crate) line: usize,
+    pub(crate) values: BTreeMap<String, LineValue>,
+    /// Whether a Kafka tool printed the entry. The tools print all overrides of a topic and spell its name correctly.
+    pub(crate) from_kafka_tool: bool,
+}
+
+/// A value and the line that sets it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LineValue {
+    pub(crate) line: usize,
+    pub(crate) value: String,
+}
+
+/// A key that the file sets twice for one topic.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReplacedValue {
+    pub(crate) key: String,
+    pub(crate) line: usize,
+    pub(crate) by_line: usize,
+}
+
+impl TopicConfigFile {
+    /// Reads and parses the file at `path`.
+    pub(crate) fn read(path: &Path) -> Result<Self, SettingsError> {
+        let bytes = std::fs::read(path).map_err(|source| SettingsError::Read {
+            path: path.to_owned(),
+            source,
+        })?;
+        let parsed = match bytes.as_slice() {
+            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => Err((
+                1,
+                "the file is encoded as UTF-16; convert it with iconv -f UTF-16 -t UTF-8"
+                    .to_owned(),
+            )),
+            bytes => Self::parse(&String::from_utf8_lossy(bytes)),
+        };
+        let file = parsed.map_err(|(line, cause)| SettingsError::TopicConfig {
+            path: path.to_owned(),
+            line,
+            cause,
+        })?;
+        Ok(Self {
+            path: path.to_owned(),
+            ..file
+        })
+    }
+
+    /// Returns the overrides by topic, without line numbers.
+    pub(crate) fn overrides(&self) -> BTreeMap<String, Overrides> {
+        let of_entry = |entry: &TopicEntry| {
+            let values = entry.values.iter();
+            values
+                .map(|(key, set)| (key.clone(), set.value.clone()))
+                .collect()
+        };
+        let topics = self.topics.iter();
+        topics
+            .map(|(topic, entry)| (topic.clone(), of_entry(entry)))
+            .collect()
+    }
+
+    /// Parses the text. An error is the line number, counted from 1, and the cause.
+    fn parse(text: &str) -> Result<Self, (usize, String)> {
+        let mut file = Self::default();
+        let mut heading = None;
+        for (number, line) in (1..).zip(text.lines()) {
+            // Files that were joined with `cat` have a mark at the start of each part.
+            let line = line.trim_start_matches(BYTE_ORDER_MARK);
+            let line = line.split('#').next().unwrap_or_default().trim();
+            if !line.is_empty() {
+                file.add_line(number, line, &mut heading)
+                    .map_err(|cause| (number, cause))?;
+            }
+        }
+        Ok(file)
+    }
+
+    /// Adds one line. `heading` is the topic of the `kafka-configs.sh` section that the line may belong to.
+    fn add_line<'a>(
+        &mut self,
+        number: usize,
+        line: &'a str,
+        heading: &mut Option<&'a str>,
+    ) -> Result<(), String> {
+        if let Some((pair, synonyms)) = line.split_once(" sensitive=") {
+            let topic = heading.ok_or(
+                "this kafka-configs.sh line names no topic; keep the line \"Dynamic configs for topic NAME are:\" above it",
+            )?;
+            if is_broker_default(synonyms) {
+                self.broker_default_lines.push(number);
+                return Ok(());
+            }
+            let (key, value) = pair.split_once('=').ok_or_else(|| not_a_pair(pair))?;
+            return self.add(number, topic, vec![(key, value.to_owned())], true);
+        }
+        *heading = kafka_configs_heading(line);
+        if let Some(topic) = *heading {
+            return self.add(number, topic, Vec::new(), true);
+        }
+        // `kafka-configs.sh --zookeeper` prints a topic on one line.
+        if let Some(rest) = line.strip_prefix("Configs for topic '")
+            && let Some((topic, list)) = rest.split_once("' are")
+        {
+            return self.add(number, topic, split_pairs(list)?, true);
+        }
+        if let Some(rest) = line.strip_prefix("Topic:") {
+            return self.add_kafka_topics_line(number, rest);
+        }
+        let (topic, list) = line
+            .split_once(char::is_whitespace)
+            .ok_or("not of the form TOPIC KEY=VALUE[,KEY=VALUE]")?;
+        self.add(number, topic, split_pairs(list)?, false)
+    }
+
+    /// Adds a line of `kafka-topics.sh --describe`, given without its leading `Topic:`.
+    fn add_kafka_topics_line(&mut self, number: usize, rest: &str) -> Result<(), String> {
+        let topic = rest.split_whitespace().next();
+        let topic = topic.ok_or("no topic name after \"Topic:\"")?;
+        match rest.split_once("Configs:") {
+            Some((_, list)) => {
+                let list = list.split("MarkedForDeletion:").next().unwrap_or_default();
+                self.add(number, topic, split_pairs(list)?, true)
+            }
+            // The line of a partition carries no settings.
+            None if rest.contains("Partition:") => Ok(()),
+            None => Err(
+                "this kafka-topics.sh line has no \"Configs:\" part; save the whole output"
+                    .to_owned(),
+            ),
+        }
+    }
+
+    fn add(
+        &mut self,
+        line: usize,
+        topic: &str,
+        pairs: Vec<(&str, String)>,
+        from_kafka_tool: bool,
+    ) -> Result<(), String> {
+        check_topic_name(topic)?;
+        let values = pairs.iter().map(|(key, value)| (*key, value.as_str()));
+        apply_overrides(LogConfig::default(), values)
+            .map_err(|(key, cause)| format!("{key}: {cause}"))?;
+        let entry = self.topics.entry(topic.to_owned());
+        let entry = entry.or_insert_with(|| TopicEntry {
+            line,
+            ..TopicEntry::default()
+        });
+        entry.from_kafka_tool |= from_kafka_tool;
+        for (key, value) in pairs {
+            if let Some(earlier) = entry.values.get(key).filter(|set| set.value != value) {
+                self.replaced.push(ReplacedValue {
+                    key: key.to_owned(),
+                    line: earlier.line,
+                    by_line: line,
+                });
+            }
+            entry
+                .values
+                .insert(key.to_owned(), LineValue { line, value });
+        }
+        Ok(())
+    }
+}
+
+/// Returns the topic of a heading that `kafka-configs.sh --describe` prints.
+fn kafka_configs_heading(line: &str) -> Option<&str> {
+    let rest = line.strip_prefix("Dynamic configs for topic ");
+    let rest = rest.or_else(|| line.strip_prefix("All configs for topic "))?;
+    rest.strip_suffix(" are:")
+}
+
+/// Checks whether a value comes from the answering broker's own settings. The first synonym is the one in effect.
+fn is_broker_default(synonyms: &str) -> bool {
+    synonyms.split_once("synonyms={").is_some_and(|(_, list)| {
+        !list.starts_with("DYNAMIC_TOPIC_CONFIG:")
+            && !list.starts_with("DYNAMIC_DEFAULT_BROKER_CONFIG:")
+    })
+}
+
+fn check_topic_name(topic: &str) -> Result<(), String> {
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    if (1..=MAX_TOPIC_LEN).contains(&topic.len()) && topic.chars().all(is_legal) {
+        return Ok(());
+    }
+    Err(format!(
+        "{topic:?} is not a topic name; write TOPIC KEY=VALUE[,KEY=VALUE] with only letters, digits, '.', '_' and '-' in TOPIC"
+    ))
+}
+
+/// Splits `KEY=VALUE,KEY=VALUE`. A part without `=` continues a list value, as in `cleanup.policy=compact,delete`.
+fn split_pairs(list: &str) -> Result<Vec<(&str, String)>, String> {
+    let mut pairs: Vec<(&str, String)> = Vec::new();
+    let parts = list.split(',').map(str::trim);
+    for part in parts.filter(|part| !part.is_empty()) {
+        match (part.split_once('='), pairs.last_mut()) {
+            (Some((_, value)), _) if value.contains('=') => {
+                return Err(format!(
+                    "{part:?} holds more than one setting; separate settings with commas"
+                ));
+            }
+            (Some((key, value)), _) => pairs.push((key.trim(), value.trim().to_owned())),
+            (None, Some((key, value))) if takes_list(key) => {
+                value.push(',');
+                value.push_str(part);
+            }
+            (None, _) => return Err(not_a_pair(part)),
+        }
+    }
+    Ok(pairs)
+}
+
+/// Checks whether a key's value can contain commas. Some of Confluent's keys hold JSON.
+fn takes_list(key: &str) -> bool {
+    key.ends_with("cleanup.policy")
+        || key.ends_with(".throttled.replicas")
+        || key.starts_with("confluent.")
+}
+
+fn not_a_pair(part: &str) -> String {
+    format!("{part:?} is not of the form KEY=VALUE")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn overrides(text: &str) -> BTreeMap<String, Overrides> {
+        TopicConfigFile::parse(text).unwrap().overrides()
+    }
+
+    #[test]
+    fn plain_lines_and_kafka_topics_output_are_read() {
+        let topics = overrides(
+            "# overrides\n\
+             orders   segment.bytes=1048576, index.interval.bytes = 0\n\
+             Topic: a.b-c\tTopicId: xyz\tPartitionCount: 1\tReplicationFactor: 1\tConfigs: cleanup.policy=compact,delete,preallocate=true\n\
+             \tTopic: a.b-c\tPartition: 0\tLeader: 1\tReplicas: 1\tIsr: 1\n\
+             Topic: bare\tTopicId: x\tPartitionCount: 1\tReplicationFactor: 1\tConfigs: \n",
+        );
+        assert_eq!(topics["orders"]["index.interval.bytes"], "0");
+        assert_eq!(topics["a.b-c"]["cleanup.policy"], "compact,delete");
+        assert_eq!(topics["a.b-c"]["preallocate"], "true");
+        assert!(topics["bare"].is_empty());
+    }
+
+    #[test]
+    fn byte_order_marks_and_carriage_returns_are_ignored() {
+        let topics = overrides("\u{feff}a retention.ms=1\r\n\u{feff}b retention.ms=2\r\n");
+        assert_eq!(topics["a"]["retention.ms"], "1");
+        assert_eq!(topics["b"]["retention.ms"], "2");
+    }
+
+    #[test]
+    fn kafka_configs_output_is_read() {
+        let topics = overrides(
+            "Dynamic configs for topic a are:\n  \
+             cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, DEFAULT_CONFIG:log.cleanup.policy=delete}\n\
+             Dynamic configs for topic b are:\n\
+             Configs for topic 'c' are retention.ms=5,segment.ms=7\n",
+        );
+        assert_eq!(topics["a"]["cleanup.policy"], "compact,delete");
+        assert!(topics["b"].is_empty());
+        assert_eq!(topics["c"]["segment.ms"], "7");
+    }
+
+    #[test]
+    fn defaults_of_the_answering_broker_are_not_overrides() {
+        let file = TopicConfigFile::parse(
+            "All configs for topic a are:\n  \
+             retention.ms=604800000 sensitive=false synonyms={}\n  \
+             segment.ms=5 sensitive=false synonyms={STATIC_BROKER_CONFIG:log.roll.ms=5}\n  \
+             retention.bytes=9 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.bytes=9}\n",
+        )
+        .unwrap();
+        assert_eq!(file.broker_default_lines, [2, 3]);
+        let keys: Vec<_> = file.topics["a"].values.keys().collect();
+        assert_eq!(keys, ["retention.bytes"]);
+    }
+
+    #[test]
+    fn a_replaced_value_is_recorded() {
+        let text = "a retention.ms=1\na retention.ms=1\na retention.ms=2\n";
+        let file = TopicConfigFile::parse(text).unwrap();
+        let lines: Vec<_> = file.replaced.iter().map(|r| (r.line, r.by_line)).collect();
+        assert_eq!(lines, [(2, 3)]);
+    }
+
+    #[test]
+    fn a_malformed_line_is_rejected_with_its_number() {
+        for (text, line) in [
+            ("\norders\n", 2),
+            ("orders segment.bytes\n", 1),
+            ("orders segment.bytes=1\n", 1),
+            ("a preallocate=true\nb preallocate=maybe\n", 2),
+            ("orders: retention.ms=1\n", 1),
+            ("ord\u{200b}ers retention.ms=1\n", 1),
+            ("orders compression.type=lz4 retention.ms=1\n", 1),
+            ("orders compression.type=lz4,retention.ms:1\n", 1),
+            ("Topic: orders\tPartitionCount: 3\n", 1),
+            ("a flush.ms=1\n  retention.ms=1 sensitive=false\n", 2),
+            ("Dynamic configs for broker 1 are:\n", 1),
+        ] {
+            assert_eq!(TopicConfigFile::parse(text).unwrap_err().0, line, "{text}");
+        }
+    }
+}

@@ -1,0 +1,99 @@
+//! Topic overrides from a file, where the metadata log is not at hand (`--topic-config`).
+//!
+//! A line each, `#` begins a comment:
+//!
+//! ```text
+//! orders           segment.bytes=104857600,index.interval.bytes=1024
+//! clicks           preallocate=true
+//! ```
+//!
+//! The output of `kafka-configs.sh --describe --entity-type topics` and of `kafka-topics.sh --describe` is accepted as it is,
+//! so it can be saved on another host and passed here.
+
+mod file;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+pub(crate) use self::file::{TopicConfigFile, TopicEntry};
+use super::SettingsError;
+use crate::plan::LogConfig;
+
+/// A topic's overrides, by Kafka's key.
+pub type Overrides = BTreeMap<String, String>;
+
+/// Returns `base` with the overrides that recovery depends on; the keys are the topic's (`segment.bytes`).
+///
+/// # Errors
+///
+/// A value that Kafka would not take, as `(key, cause)`.
+pub fn apply_overrides<'a>(
+    base: LogConfig,
+    overrides: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> Result<LogConfig, (String, String)> {
+    let mut config = base;
+    let (mut segment_bytes, mut internal_segment_bytes) = (None, None);
+    for (key, value) in overrides {
+        let value = value.trim();
+        let number = |at_least: i32| match value.parse::<i32>() {
+            Ok(number) if number >= at_least => Ok(number),
+            _ => Err((
+                key.to_owned(),
+                format!("\"{value}\" is not an integer of at least {at_least}"),
+            )),
+        };
+        match key {
+            "index.interval.bytes" => config.index_interval_bytes = number(0)?,
+            "segment.index.bytes" => config.segment_index_bytes = number(4)?,
+            "segment.bytes" => segment_bytes = Some(number(14)?),
+            "internal.segment.bytes" => internal_segment_bytes = Some(number(1)?),
+            "cleanup.policy" => config.compact = LogConfig::is_compact(value),
+            "preallocate" => {
+                config.preallocate = match value.to_ascii_lowercase().as_str() {
+                    "true" => true,
+                    "false" => false,
+                    _ => {
+                        let cause = format!("\"{value}\" is neither true nor false");
+                        return Err((key.to_owned(), cause));
+                    }
+                };
+            }
+            _ => {}
+        }
+    }
+    if let Some(bytes) = internal_segment_bytes.or(segment_bytes) {
+        config.segment_bytes = bytes;
+    }
+    Ok(config)
+}
+
+/// Reads a file of topic overrides.
+///
+/// # Errors
+///
+/// A file that cannot be read, or a line that says nothing or a value that Kafka would not take.
+pub fn read_topic_config(path: &Path) -> Result<BTreeMap<String, Overrides>, SettingsError> {
+    Ok(TopicConfigFile::read(path)?.overrides())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_internal_segment_size_wins_wherever_it_stands() {
+        for pairs in [
+            [
+                ("segment.bytes", "1048576"),
+                ("internal.segment.bytes", "20000"),
+            ],
+            [
+                ("internal.segment.bytes", "20000"),
+                ("segment.bytes", "1048576"),
+            ],
+        ] {
+            let config = apply_overrides(LogConfig::default(), pairs).unwrap();
+            assert_eq!(config.segment_bytes, 20_000);
+        }
+    }
+}

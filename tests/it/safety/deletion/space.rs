@@ -1,0 +1,64 @@
+//! A cleanup that frees less than startup needs says how much is missing.
+
+use std::fs;
+use std::io::Write as _;
+
+use crate::support::apply::copy_tree;
+use crate::support::fixture::Tree;
+use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::{Ran, run};
+
+const PAGE: usize = 4096;
+
+/// Returns a tree with the log dir `volume/d1` on a full volume, in which one stale file has `stale_bytes`.
+fn full_volume(stale_bytes: usize) -> Tree {
+    let tree = Tree::t4();
+    tree.write("d1/.kafka_cleanshutdown", "");
+    tree.write(
+        "d1/t-0/00000000000000000007.log.deleted",
+        vec![7; stale_bytes],
+    );
+    mount_tmpfs(&tree.path("volume"), "size=2m");
+    copy_tree(&tree.path("d1"), &tree.path("volume/d1"));
+    let mut filler = fs::File::create(tree.path("volume/filler")).unwrap();
+    while filler.write_all(&[0; PAGE]).is_ok() {}
+    tree
+}
+
+fn cleanup(tree: &Tree, more: &str) -> Ran {
+    let line = format!("--log-dirs volume/d1 --kafka-version 4.4.0 cleanup --leftovers {more}");
+    run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
+}
+
+#[test]
+fn the_plan_names_the_missing_bytes() {
+    if !inside() {
+        return;
+    }
+    let ran = cleanup(&full_volume(PAGE), "--json").exits(3);
+    let needed = ran.kind("boot_needs")[0]["free_bytes"].as_u64().unwrap();
+    let next = ran.finding("space_still_missing")["next"].to_string();
+    let command = format!("--free {} --on", needed - PAGE as u64);
+    assert!(next.contains(&command), "{next}");
+}
+
+#[test]
+fn the_last_line_after_applying_a_stored_plan_names_the_missing_space() {
+    if !inside() {
+        return;
+    }
+    let tree = full_volume(PAGE);
+    let hash = cleanup(&tree, "--json").summary()["plan"].clone();
+    let ran = cleanup(&tree, &format!("--apply --yes {}", hash.as_str().unwrap())).exits(0);
+    let last = ran.out.lines().last().unwrap();
+    assert!(last.contains("is still 16.0 KiB short"), "{}", ran.out);
+}
+
+#[test]
+fn a_cleanup_that_frees_enough_does_not_warn() {
+    if !inside() {
+        return;
+    }
+    let ran = cleanup(&full_volume(20 * PAGE), "--apply --yes-to-all").exits(0);
+    assert!(!ran.out.contains("Kafka needs about"), "{}", ran.out);
+}
