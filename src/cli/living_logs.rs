@@ -109,6 +109,11 @@ pub(super) async fn ask(
         let text = format!("it is the cluster {theirs}; these log dirs belong to {ours}");
         return Err(CliError::failed(text));
     }
+    if let Some(reason) = client.unconfirmed() {
+        return Err(CliError::failed(format!(
+            "the cluster cannot be confirmed: {reason}"
+        )));
+    }
     let id = host.node_id;
     let mut living = LivingLogs {
         at,

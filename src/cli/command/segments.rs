@@ -98,12 +98,12 @@ fn write_text(
 fn findings(look: &Look, read: &HostLogs, report: &mut dyn Report) -> Result<(), CliError> {
     let broken = look.findings().into_iter().filter(|(dir, _)| dir.is_some());
     for (dir, finding) in broken.chain(read.findings.iter().cloned()) {
-        report.finding(dir.as_deref(), None, &finding)?;
+        report.finding(dir.as_deref(), None, &look.unknown_if_denied(finding))?;
     }
     for log in &read.host.logs {
         let dir = log.facts.log_dir.join(&log.facts.dir_name);
         for finding in &log.facts.findings {
-            report.finding(Some(&dir), None, finding)?;
+            report.finding(Some(&dir), None, &look.unknown_if_denied(finding.clone()))?;
         }
     }
     Ok(())

@@ -108,7 +108,7 @@ fn write_row(row: &VolumeRow, out: &mut dyn Write) -> std::io::Result<()> {
     writeln!(
         out,
         "  Kafka {} · not Kafka {} · {}{}{}",
-        bytes(row.kafka()),
+        known((!row.has_unreadable_parts()).then(|| row.kafka())),
         known(row.foreign),
         plural(facts.usage.logs.len() as u64, "dir", "dirs"),
         row.imbalance.map_or_else(String::new, |percent| format!(
@@ -167,6 +167,7 @@ impl VolumeLine {
         let facts = &row.facts;
         let space = facts.space;
         let kafka = row.kinds.kafka();
+        let is_counted = facts.usage.is_whole && !row.has_unreadable_parts();
         let rates = row
             .growth
             .map(|growth| growth.map(|growth| growth.bytes_per_s));
@@ -200,13 +201,10 @@ impl VolumeLine {
             used_percent: space.map(|space| space.used_percent()),
             inodes: space.and_then(|space| space.inodes),
             free_inodes: space.and_then(|space| space.free_inodes),
-            kafka: facts.usage.is_whole.then_some(kafka.allocated),
-            kafka_logical: facts.usage.is_whole.then_some(kafka.len),
+            kafka: is_counted.then_some(kafka.allocated),
+            kafka_logical: is_counted.then_some(kafka.len),
             foreign: row.foreign,
-            foreign_in_dir: facts
-                .usage
-                .is_whole
-                .then(|| row.kinds.of(UsageKind::Foreign).allocated),
+            foreign_in_dir: is_counted.then(|| row.kinds.of(UsageKind::Foreign).allocated),
             kinds: row
                 .kinds
                 .kinds()
