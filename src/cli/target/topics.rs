@@ -11,7 +11,7 @@ use super::topic_file::check_file;
 use crate::cli::CliError;
 use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
 use crate::disk::RealStorage;
-use crate::engine::{TopicConfigs, read_metadata_dir, read_node_files};
+use crate::engine::{InspectedDir, TopicConfigs, inspect_metadata_dir, read_node_files};
 use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::log::{Finding, FindingCode, Severity};
@@ -59,6 +59,8 @@ pub struct TopicSettings {
     pub(super) file: Option<Arc<TopicConfigFile>>,
     /// The metadata of this host, where it was read.
     pub image: Option<Arc<MetadataImage>>,
+    /// The check of the metadata log for damage, from the same pass that read `image`.
+    pub(in crate::cli) inspected: Option<InspectedDir>,
     /// Why the image may lack settings.
     pub(super) damage: Option<MetadataDamage>,
     /// What the disk says of the node's quorum and format; `None` without a metadata log.
@@ -237,12 +239,14 @@ fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> 
 
 /// Folds the metadata log.
 fn read_image(dir: &Path, topics: &mut TopicSettings) -> Option<FoldedDir> {
+    let (inspected, folded) = inspect_metadata_dir(&RealStorage, dir);
+    topics.inspected = Some(inspected);
     let findings = &mut topics.findings;
     let finding = |text: String| {
         Finding::new(FindingCode::TopicConfigUnknown, Severity::Routine, text)
             .next("Name the topics' settings with --topic-config FILE.")
     };
-    match read_metadata_dir(&RealStorage, dir, None) {
+    match folded {
         Ok(Some(folded)) => {
             for (file, error) in &folded.given_up {
                 findings.push(finding(format!(
