@@ -154,7 +154,7 @@ impl Look {
             let (dir, text) = broken_dir(error);
             let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text)
                 .next("Mount or repair it, or take it out of log.dirs; the other log dirs are looked at without it.");
-            (dir, self.unknown_if_denied(finding))
+            (dir, finding)
         });
         let release = (!self.version.version.is_compared()).then(|| {
             let text = format!(
