@@ -222,8 +222,21 @@ pub fn catch_up(seen: &CatchUp, now: Timestamp) -> String {
     format!("{state}, {sync} (metadata log, {age})")
 }
 
-/// Returns what the first retention pass of a boot deletes; `None` where it deletes nothing.
+/// Describes what the first retention pass after startup deletes. Returns `None` if it is known to delete nothing.
 pub fn first_pass(pass: &FirstPass) -> Option<String> {
+    let unknown = (!pass.unknown_topics.is_empty()).then(|| {
+        format!(
+            "the retention of {} is unknown, so the first retention pass may delete from them (see krescue segments)",
+            text::plural(pass.unknown_topics.len() as u64, "topic", "topics")
+        )
+    });
+    match (known_deletions(pass), unknown) {
+        (Some(known), Some(unknown)) => Some(format!("{known}; {unknown}")),
+        (known, unknown) => known.or(unknown),
+    }
+}
+
+fn known_deletions(pass: &FirstPass) -> Option<String> {
     if pass.segments == 0 {
         return None;
     }

@@ -264,8 +264,16 @@ fn boot_line<'a>(
             // What the metadata log says of the run before is no news.
             seen.fenced.map(|_| seen.not_in_sync)
         }),
-        retention_segments: look.first_pass.as_ref().map(|pass| pass.segments),
-        retention_bytes: look.first_pass.as_ref().map(|pass| pass.bytes),
+        retention_segments: look
+            .first_pass
+            .as_ref()
+            .filter(|pass| pass.is_complete())
+            .map(|pass| pass.segments),
+        retention_bytes: look
+            .first_pass
+            .as_ref()
+            .filter(|pass| pass.is_complete())
+            .map(|pass| pass.bytes),
         advice: foresight.advice,
         dirs: look
             .dirs
