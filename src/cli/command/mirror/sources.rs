@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::live;
 use crate::app::state::MirrorWorld;
 use crate::cli::args::{ClusterAt, ClusterPlace, MirrorSources};
+use crate::cli::boot_config::refuse_mount_points;
 use crate::cli::context::demo_folder;
 use crate::cli::live::ExpectedCluster;
 use crate::cli::{CliError, Context};
@@ -200,6 +201,7 @@ fn from_disk(
     log_dirs: &[PathBuf],
     thinning: Thinning,
 ) -> Result<ClusterFacts, CliError> {
+    refuse_mount_points(log_dirs, "--cluster")?;
     let counter = AtomicU64::new(0);
     let request = FactsRequest {
         log_dirs,
