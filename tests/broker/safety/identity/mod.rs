@@ -132,22 +132,19 @@ fn topics_and_groups_that_acls_hide_are_unknown() {
         .out;
     assert!(out.contains("all 4 partitions in sync"), "{out}");
 
-    for line in [
-        "delete-records orders-0 --to-offset 50",
-        "retention orders --set retention.ms=1",
-    ] {
-        let plan = guest(&format!("{line} --json")).exits(3).lines.remove(0);
-        assert_eq!(plan["groups"], json!([]), "{plan}");
-        assert_ne!(plan["groups_unasked"], json!([]), "{plan}");
-        assert_ne!(plan["mirrors_unread"], json!([]), "{plan}");
-        let plan = super_user(&format!("{line} --json"))
-            .exits(3)
-            .lines
-            .remove(0);
-        assert_eq!(plan["groups"][0]["group"], "billing", "{plan}");
-        assert_eq!(plan["groups_unasked"], json!([]), "{plan}");
-        assert_eq!(plan["mirrors_unread"], json!([]), "{plan}");
-    }
+    let line = "delete-records orders-0 --to-offset 50 --json";
+    let plan = guest(line).exits(3).lines.remove(0);
+    assert_eq!(plan["groups"], json!([]), "{plan}");
+    assert_ne!(plan["groups_unasked"], json!([]), "{plan}");
+    assert_ne!(plan["mirrors_unread"], json!([]), "{plan}");
+    let plan = super_user(line).exits(3).lines.remove(0);
+    assert_eq!(plan["groups"][0]["group"], "billing", "{plan}");
+    assert_eq!(plan["groups_unasked"], json!([]), "{plan}");
+    assert_eq!(plan["mirrors_unread"], json!([]), "{plan}");
+
+    // A retention plan needs the sizes of the replicas, and so the permission that also shows all groups.
+    let err = guest("retention orders --set retention.ms=1").exits(1).err;
+    assert!(err.contains("CLUSTER_AUTHORIZATION_FAILED"), "{err}");
 
     let facts = guest(&format!("mirror facts --cluster a={guest_address}"));
     let cluster = &facts.lines[0]["facts"]["clusters"]["a"];

@@ -107,3 +107,20 @@ fn mirror_does_not_take_hidden_groups_for_none() {
         "{facts}"
     );
 }
+
+#[test]
+fn a_failover_warns_that_groups_may_be_hidden() {
+    let cluster = without_permissions();
+    cluster
+        .tree
+        .write("mm2.properties", "clusters=a,b\na->b.enabled=true\n");
+    let sources = format!(
+        "--mm2 mm2.properties --cluster a=./d1 --cluster b={}",
+        cluster.address()
+    );
+    let out = cluster
+        .run(&format!("mirror failover a->b {sources}"))
+        .exits(3)
+        .out;
+    assert!(out.contains(&format!("b groups: {HIDDEN_GROUPS}")), "{out}");
+}

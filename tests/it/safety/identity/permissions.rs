@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::support::fixture::Tree;
 use crate::support::program::{Ran, ran, run};
+use crate::support::skip::skip;
 
 const NOBODY: u32 = 65_534;
 
@@ -45,6 +46,15 @@ impl Host {
             set_mode(&tree.path(path), if is_root() { 0o700 } else { 0o000 });
         }
         Self { tree, closed }
+    }
+
+    /// Returns a host whose readable files belong to another user than the one who runs krescue. Only root can set that up.
+    fn of_another_user(closed: &'static [&'static str]) -> Option<Self> {
+        if !is_root() {
+            skip("root");
+            return None;
+        }
+        Some(Self::with_closed(closed))
     }
 
     /// Runs krescue as a user who cannot read the closed paths. Root becomes `nobody` for that.
@@ -92,12 +102,16 @@ fn assert_unknown(status: &Value) {
 fn status_of_closed_log_dirs_is_unknown() {
     let status = Host::with_closed(&["d1", "d2"]).status();
     assert_unknown(&status);
+    assert_eq!(status["broker"], "unknown");
     assert_eq!(status["unreadable"].as_array().unwrap().len(), 2);
 }
 
 #[test]
 fn status_of_a_closed_partition_dir_is_unknown() {
-    let status = Host::with_closed(&["d1/t-0"]).status();
+    let Some(host) = Host::of_another_user(&["d1/t-0"]) else {
+        return;
+    };
+    let status = host.status();
     assert_unknown(&status);
     assert_eq!(status["dirs"][0]["scan_bytes"], json!(null));
     assert_ne!(status["dirs"][1]["scan_bytes"], json!(null));
@@ -107,6 +121,7 @@ fn status_of_a_closed_partition_dir_is_unknown() {
 fn volumes_reports_a_closed_log_dir_as_unknown() {
     let ran = Host::with_closed(&["d2"]).run("volumes --json").exits(3);
     assert_eq!(ran.kind("volume")[1]["state"], "unknown");
+    assert_eq!(ran.kind("volume")[1]["kafka"], json!(null));
     assert_eq!(ran.finding("unreadable")["severity"], "warning");
 }
 
@@ -139,4 +154,90 @@ fn the_merged_table_shows_unknown_counts() {
     let row: Vec<_> = out.lines().nth(1).unwrap().split_whitespace().collect();
     // FATAL, LOSS and BOOT READS.
     assert_eq!([row[3], row[4], row[6]], ["?"; 3], "{out}");
+}
+
+/// Fails unless `line` reports the closed paths as unreadable and nothing as fatal or lost.
+#[track_caller]
+fn assert_only_unknown(host: &Host, line: &str) {
+    let ran = host.run(line).exits(3);
+    assert_eq!(ran.finding("unreadable")["severity"], "warning");
+    for finding in ran.kind("finding") {
+        assert!(
+            finding["severity"] != "fatal" && finding["severity"] != "loss",
+            "{finding}"
+        );
+    }
+}
+
+#[test]
+fn preflight_of_closed_log_dirs_is_unknown() {
+    assert_only_unknown(&Host::with_closed(&["d1", "d2"]), "preflight --json");
+}
+
+#[test]
+fn preflight_of_a_closed_partition_dir_is_unknown() {
+    if let Some(host) = Host::of_another_user(&["d1/t-0"]) {
+        assert_only_unknown(&host, "preflight --json");
+    }
+}
+
+#[test]
+fn segments_of_a_closed_log_dir_are_unknown() {
+    if let Some(host) = Host::of_another_user(&["d2"]) {
+        assert_only_unknown(&host, "segments --json");
+    }
+}
+
+#[test]
+fn segments_of_a_closed_partition_dir_are_unknown() {
+    if let Some(host) = Host::of_another_user(&["d1/t-0"]) {
+        assert_only_unknown(&host, "segments --json");
+    }
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_dashboard_shows_a_closed_log_dir_as_unknown() {
+    let Some(host) = Host::of_another_user(&["d2"]) else {
+        return;
+    };
+    let mut command = portable_pty::CommandBuilder::new("setpriv");
+    command.args([
+        "--reuid=65534",
+        "--regid=65534",
+        "--clear-groups",
+        "./krescue",
+    ]);
+    command.args(["--log-dirs", "d1,d2", "--state-dir", "out/state"]);
+    command.cwd(host.tree.path("."));
+    let mut terminal = crate::support::terminal::Terminal::open(command, (200, 40));
+    terminal.see("t-0");
+    let screen = terminal.see("d2 unknown");
+    assert!(
+        !screen.contains("fail") && !screen.contains("missing"),
+        "{screen}"
+    );
+    terminal.type_keys("q");
+    assert!(terminal.end());
+}
+
+#[test]
+fn a_dir_that_the_brokers_own_user_cannot_read_is_fatal() {
+    let Some(host) = Host::of_another_user(&["d1/t-0"]) else {
+        return;
+    };
+    std::os::unix::fs::chown(host.tree.path("d1/meta.properties"), Some(NOBODY), None).unwrap();
+    let status = host.status();
+    assert_ne!(status["preflight"]["fatal"], 0, "{status}");
+    assert_eq!(status["unreadable"], json!([]));
+}
+
+#[test]
+fn status_names_a_saved_change_that_cannot_be_read() {
+    let host = Host::with_closed(&[]);
+    fs::create_dir_all(host.tree.path("out/state/live/in-force")).unwrap();
+    host.tree.write("out/state/live/in-force/x.json", "{");
+    let changes = host.run("status --json").lines()[0]["in_force"].clone();
+    assert_eq!(changes.as_array().unwrap().len(), 1, "{changes}");
+    assert!(changes[0].as_str().unwrap().contains("x.json"), "{changes}");
 }
