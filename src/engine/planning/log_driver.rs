@@ -140,8 +140,39 @@ impl LogDriver<'_> {
         };
         if self.reading == Reading::Everything {
             self.read_the_rest(source, &mut plan, damage, buffer)?;
+        } else {
+            self.check_log_end(source, &plan, damage, buffer)?;
         }
         Ok(plan)
+    }
+
+    /// Scans the active segment of a cleanly stopped log if its end differs from the recovery point as one flipped bit would.
+    ///
+    /// After a clean stop, Kafka takes the log end offset from the last batch's header and checks nothing.
+    fn check_log_end(
+        &self,
+        source: Source<'_>,
+        plan: &PartitionPlan,
+        damage: &mut ScannedDamage,
+        buffer: &mut WindowBuffer,
+    ) -> Result<(), EngineError> {
+        let inputs = &self.target.inputs;
+        let ends = plan.log_end_offset.zip(inputs.recovery_point);
+        let is_suspect = inputs.is_clean()
+            && inputs.truncation.is_none()
+            && ends.is_some_and(|(end, flushed)| end.0.abs_diff(flushed.0).is_power_of_two());
+        let Some(&(base, len)) = self.target.segments.last().filter(|_| is_suspect) else {
+            return Ok(());
+        };
+        let request = self.target.scan_of(base, len);
+        self.expect_bytes(len);
+        match self.reader.scan_batches(source, &request, buffer) {
+            Ok(scan) => damage.add(self.target, &request, &scan, ReadFor::Verification),
+            Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
+            // Startup does not read these bytes, so the plan stays valid. `verify` reports the error.
+            Err(ReadFailure::Unreadable(_)) => {}
+        }
+        Ok(())
     }
 
     /// Reads what a boot would not.

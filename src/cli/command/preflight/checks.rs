@@ -15,7 +15,7 @@ pub(super) const LOG_RULE: &str = "log";
 /// The rules report these in full, so the plan's copies are dropped.
 const BY_RULES: [FindingCode; 2] = [FindingCode::DuplicatePartition, FindingCode::IndexMissing];
 
-/// Returns what a boot meets in the logs themselves, beside what the rules told already.
+/// Returns the findings of the partitions that the rules have not reported already.
 pub(in crate::cli::command) fn log_problems(plan: &RecoveryPlan, told: &[Problem]) -> Vec<Problem> {
     let mut problems = Vec::new();
     for dir in &plan.log_dirs {
@@ -30,7 +30,7 @@ pub(in crate::cli::command) fn log_problems(plan: &RecoveryPlan, told: &[Problem
                     && problem.dir.as_deref() == Some(&dir.path)
                     && problem.partition.as_deref() == Some(&log.dir_name)
             });
-            // Nobody is served from what was set aside.
+            // Kafka does not serve a stray partition.
             let is_aside = matches!(DirName::parse(&log.dir_name), DirName::Stray(_));
             for finding in &log.findings {
                 if BY_RULES.contains(&finding.code)

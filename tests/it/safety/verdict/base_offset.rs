@@ -110,6 +110,17 @@ fn a_wrong_log_end_offset_forbids_a_start() {
 }
 
 #[test]
+fn preflight_finds_a_wrong_log_end_offset_after_a_clean_stop() {
+    let tree = log_of(&[&[80, 90, 100]], 110);
+    tree.write("d1/.kafka_cleanshutdown", "");
+    run_on(&tree, &["preflight"]).exits(0);
+    flip(&tree, 80, 2, 10);
+    let ran = run_on(&tree, &["preflight", "--json"]).exits(3);
+    assert_eq!(damage(&ran), [json!([100, 109, 110])]);
+    assert_eq!(ran.summary()["verdict"], "do_not_start");
+}
+
+#[test]
 fn the_index_is_not_blamed_for_a_wrong_base_offset() {
     let tree = Tree::t4();
     // The fifth batch has the first index entry.
