@@ -157,12 +157,12 @@ fn failure_reason(fatal: &[&Problem]) -> Option<String> {
     Some(format!("{outcome}{cause}"))
 }
 
-fn loss_reason(loss: &[&Problem]) -> Option<String> {
-    if loss.first()?.at_boot == AtBoot::MarksStray {
-        return failure_reason(loss);
+fn loss_reason(problems: &[&Problem]) -> Option<String> {
+    if problems.first()?.at_boot == AtBoot::MarksStray {
+        return failure_reason(problems);
     }
     let mut records: BTreeMap<String, u64> = BTreeMap::new();
-    for problem in loss {
+    for problem in problems {
         let place = subject(problem).unwrap_or_else(|| "this broker".to_owned());
         let sum = records.entry(place).or_default();
         *sum = sum.saturating_add(problem.finding.lost_records.unwrap_or(0));

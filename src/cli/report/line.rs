@@ -10,6 +10,7 @@ use super::live::{
     BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
     MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
 };
+use super::start_line::StartLine;
 
 use crate::app::start_verdict::StartVerdict;
 use crate::log::{FindingCode, Severity};
@@ -395,27 +396,6 @@ pub(crate) struct PreflightCounts {
     pub(crate) routine: u64,
     /// The worst, as sentences; at most five.
     pub(crate) worst: Vec<String>,
-}
-
-/// What `status` says about starting the broker.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
-pub(crate) struct StartLine {
-    /// `null` while the broker is running.
-    pub(crate) verdict: Option<StartVerdict>,
-    pub(crate) verdict_text: Option<String>,
-    /// The damage that earlier scans found and that is still on disk.
-    pub(crate) damaged: Vec<DamagedLine>,
-}
-
-/// A damaged place of a segment.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct DamagedLine {
-    pub(crate) dir: String,
-    pub(crate) partition: String,
-    pub(crate) file: String,
-    pub(crate) code: FindingCode,
-    #[serde(flatten)]
-    pub(crate) damage: crate::log::Damage,
 }
 
 /// The state of a broker's log dirs.

@@ -9,6 +9,7 @@ mod live;
 mod mirror_line;
 mod progress;
 mod retention;
+mod start_line;
 mod text;
 mod text_words;
 mod volume;
@@ -21,8 +22,8 @@ pub(super) use columns::{Align, Columns};
 pub(super) use free::{BootNeedsLine, DoubtLine, freeable_lines, way_lines, write_offer};
 pub(super) use json::{JsonReport, log_bytes};
 pub(super) use line::{
-    DamagedLine, JobLine, KeptLine, Line, MetadataLine, PreflightCounts, ProgressLine, RunLine,
-    StartLine, StatusLine, StatusLogDir, VerifiedLine, state_name, time,
+    JobLine, KeptLine, Line, MetadataLine, PreflightCounts, ProgressLine, RunLine, StatusLine,
+    StatusLogDir, VerifiedLine, state_name, time,
 };
 pub(super) use live::{
     BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
@@ -35,6 +36,7 @@ pub(super) use mirror_line::{
 };
 pub(super) use progress::ProgressReport;
 pub(super) use retention::{log_line, segment_lines, setting_lines, write_segments, write_topics};
+pub(super) use start_line::{DamagedLine, StartLine};
 pub(super) use text::TextReport;
 pub(super) use volume::VolumeLine;
 

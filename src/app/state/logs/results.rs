@@ -11,10 +11,12 @@ use crate::app::confirm::PlanSummary;
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::facts::LogDirFacts;
 use crate::engine::LogState;
-use crate::format::file_name::DirName;
 use crate::log::{Finding, Severity};
 use crate::plan::{OnLoss, PartitionPlan, PlanAct, RecoveryPlan, Verdict};
 use crate::terms::Timestamp;
+
+/// The partition dir of the KRaft metadata log.
+const METADATA_LOG: &str = "__cluster_metadata-0";
 
 /// A row whose scan is not complete.
 #[derive(Debug, Clone, PartialEq)]
@@ -308,7 +310,7 @@ fn is_recovery(plan: &RecoveryPlan) -> bool {
 fn is_selected(log: &PartitionPlan) -> bool {
     !matches!(log.verdict, Verdict::Skipped { .. })
         || !log.segments.is_empty()
-        || DirName::parse(&log.dir_name).is_cluster_metadata()
+        || log.dir_name == METADATA_LOG
 }
 
 /// Checks whether a finding shows that startup removes bytes, before the plan's steps are known.
