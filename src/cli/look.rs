@@ -151,10 +151,13 @@ impl Look {
     /// Returns what was seen beside log dirs and logs.
     pub fn findings(&self) -> Vec<(Option<PathBuf>, Finding)> {
         let broken = self.broken.iter().map(|error| {
+            if let Some((dir, finding)) = super::boot_config::subfolder_finding(error) {
+                return (Some(dir), finding);
+            }
             let (dir, text) = broken_dir(error);
             let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text)
                 .next("Mount or repair it, or take it out of log.dirs; the other log dirs are looked at without it.");
-            (dir, finding)
+            (dir, self.unknown_if_denied(finding))
         });
         let release = (!self.version.version.is_compared()).then(|| {
             let text = format!(
@@ -287,12 +290,17 @@ pub(super) fn broken_dir(error: &SettingsError) -> (Option<PathBuf>, String) {
         | SettingsError::LogDirDangling { path, .. }
         | SettingsError::LogDirNoDirectory { path, .. }
         | SettingsError::LogDirUnreadable { path, .. }
+        | SettingsError::LogDirInSubfolder { path, .. }
         | SettingsError::LogDirIsPartition { path, .. } => Some(path.clone()),
         _ => None,
     };
     let text = match std::error::Error::source(error) {
         Some(cause) => format!("{error}: {cause}"),
         None => error.to_string(),
+    };
+    let text = match super::boot_config::subfolder_advice(error) {
+        Some(advice) => format!("{text}. {advice}"),
+        None => text,
     };
     (dir, text)
 }

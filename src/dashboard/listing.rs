@@ -1,7 +1,7 @@
 //! What a listing of the log dirs adds for the screen.
 
 use crate::app::facts::LogDirFacts;
-use crate::log::Severity;
+use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
 
 /// Adds what stands in the way of a boot to the dir that it is about; what the listing says of the same file goes, as it says
@@ -26,7 +26,9 @@ pub(super) fn add_problems(facts: &mut [LogDirFacts], problems: &[Problem]) {
             continue;
         };
         dir.findings.retain(|known| {
-            let is_same = known.file == finding.file && known.file.is_some();
+            let is_same = known.file == finding.file
+                && known.file.is_some()
+                && finding.code != FindingCode::ConfigInvalid;
             !(is_same && known.severity == finding.severity) && known.text != finding.text
         });
         dir.findings.push(finding);

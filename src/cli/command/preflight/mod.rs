@@ -19,7 +19,7 @@ use crate::cli::args::PreflightArgs;
 use crate::cli::boot_facts::{Ports, boot_facts, boot_problems, stop_facts};
 use crate::cli::look::{self, BesideBroker, Look};
 use crate::cli::report::{JsonReport, Report as _, RunLine};
-use crate::cli::target::{Presence, find_candidates, only_candidate};
+use crate::cli::target::{Found, Presence, only_candidate};
 use crate::cli::{CliError, Context, Exit};
 use crate::engine::{MadePlan, PlanStore, Reading};
 use crate::log::{FindingCode, Severity};
@@ -60,7 +60,7 @@ pub(in crate::cli) fn preflight(
     } else {
         BesideBroker::StructureOnly
     };
-    let candidate = only_candidate(find_candidates(context)?)?;
+    let candidate = only_candidate(Found::to_check(context)?)?;
     let look = Look::whatever_is_there(context, candidate, beside)?;
     let wants_plan = args.fix || answers.apply;
     if wants_plan {
