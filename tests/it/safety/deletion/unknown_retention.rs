@@ -1,8 +1,15 @@
 //! Kafka's 7-day default is not evidence of a broker's retention.
 
+use std::fs::File;
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+
 use super::host::{
     CONFIG, DIRS_ONLY, FREE_ALL, Host, PAST_RETENTION, topics_deleted_from, verdicts,
 };
+use crate::cli::watch::{BEGUN, say};
+use crate::support::fake_broker::FakeBroker;
+use crate::support::program::program;
 
 #[test]
 fn past_retention_without_server_properties_deletes_nothing_and_names_the_remedy() {
@@ -103,4 +110,28 @@ fn a_compacted_topic_is_protected_when_its_policy_may_be_a_broker_default() {
     assert!(topics_deleted_from(&ran).is_empty());
     let next = ran.finding("retention_unknown")["next"].to_string();
     assert!(next.contains("cleanup.policy"), "{next}");
+}
+
+#[test]
+fn watch_predicts_no_first_pass_by_an_assumed_limit() {
+    let host = Host::without_metadata();
+    let log = File::create(host.path("server.log")).unwrap();
+    let broker = FakeBroker::writing(&host.path("server.properties"), log.try_clone().unwrap());
+    say(&log, BEGUN[0]);
+    let mut watch = program(&host.path("."))
+        .args(CONFIG.split(' '))
+        .args(["--now", &host.now.to_string(), "watch"])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(watch.stdout.take().unwrap()).lines();
+    let mut first_lines = lines.by_ref().take(60).map(Result::unwrap);
+    let line = first_lines.find(|line| line.contains("retention"));
+    drop(broker);
+    watch.wait().unwrap();
+    let line = line.unwrap();
+    assert!(
+        line.contains("is unknown") && !line.contains("retention deletes"),
+        "{line}"
+    );
 }
