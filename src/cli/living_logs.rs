@@ -134,6 +134,10 @@ pub(super) async fn ask(
         let others = brokers().filter(|broker| *broker != id);
         let (other, answer) = settings_from_any(client, others, &topics).await?;
         (living.settings, living.refused) = answer;
+        // The metadata log and deleted topics have directories but no settings.
+        living
+            .refused
+            .retain(|_, code| *code != KafkaError::UNKNOWN_TOPIC_OR_PARTITION);
         living.answered_by = Some(other);
         return Ok(living);
     }
