@@ -46,7 +46,13 @@ fn a_log_dir_two_levels_down_is_found() {
 fn the_other_commands_suggest_it_too() {
     let node = mounted("kafka-log1", "");
     for command in [
-        "scan", "verify", "recover", "cleanup", "segments", "volumes", "status",
+        "scan",
+        "verify",
+        "recover",
+        "cleanup --leftovers",
+        "segments",
+        "volumes",
+        "status",
     ] {
         assert_suggests(
             &node,

@@ -265,3 +265,15 @@ fn a_file_without_any_sign_of_a_mode_is_a_warning() {
         &["neither process.roles nor zookeeper.connect"],
     );
 }
+
+#[test]
+fn a_log_dir_that_was_dropped_from_the_list_is_a_loss() {
+    let ran = Node::with("log.dirs={home}/data1")
+        .preflight("4.4.0")
+        .exits(3);
+    let mut findings = ran.kind("finding");
+    findings.retain(|line| line["severity"] == "loss");
+    assert_eq!(findings.len(), 1, "{findings:#?}");
+    assert_eq!(findings[0]["line"], Node::LINES + 1);
+    assert!(text_of(&findings[0]).contains("is not in log.dirs"));
+}

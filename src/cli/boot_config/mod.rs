@@ -1,5 +1,7 @@
 //! Checks the broker's configuration before a startup.
 
+mod dropped_dirs;
+
 use std::path::{Path, PathBuf};
 
 use crate::app::lines::quote;
@@ -38,6 +40,10 @@ pub(super) fn check_config(look: &Look, facts: &BootFacts, problems: &mut Vec<Pr
     replace_problems_of_mounts(look, problems);
     protect_nested_log_dirs(problems);
     problems.extend(kraft_files_in_zookeeper_mode(look, facts));
+    // With --log-dirs the operator may have left a log dir out on purpose.
+    if look.candidate.own_log_dirs() {
+        problems.extend(dropped_dirs::dropped_partitions(facts));
+    }
     // Kafka reads its configuration first, so these come first among equals.
     problems.splice(..0, setting_problems(look));
     problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
