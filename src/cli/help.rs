@@ -192,12 +192,12 @@ JSON lines (--json)
 /// Behind the options of `jobs`.
 pub(super) const JOBS_EXIT_CODES: &str = "\
 Exit codes
-  0 they were listed, 1 failed, 2 usage";
+  0 they were listed, 3 the record of a job cannot be read, 1 failed, 2 usage";
 
 /// Behind the options of `jobs` with `--help`.
 pub(super) const JOBS: &str = "\
 Exit codes
-  0 they were listed, 1 failed, 2 usage
+  0 they were listed, 3 the record of a job cannot be read, 1 failed, 2 usage
 
 JSON lines (--json)
   job        id state (running, done, done_but_left, refused, stopped, failed,

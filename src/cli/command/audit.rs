@@ -28,10 +28,21 @@ pub(in crate::cli) fn audit(
             .any(|plan| plan.starts_with(&wanted.0))
     };
     let entries = entries.iter().filter(of_plan);
+    let warning = (damaged > 0).then(|| {
+        format!(
+            "The audit in {} is incomplete: {} cannot be read. A write was interrupted, or the file was edited.",
+            state_dir.display(),
+            plural(damaged, "line", "lines")
+        )
+    });
     if args.json {
         let mut report = JsonReport::new(out);
         for entry in entries {
             report.line(&Line::Audit(entry))?;
+        }
+        // Programs expect only audit entries on the standard output.
+        if let Some(warning) = warning {
+            writeln!(std::io::stderr().lock(), "{warning}")?;
         }
         return Ok(Exit::Ok);
     }
@@ -45,15 +56,10 @@ pub(in crate::cli) fn audit(
             }
         }
     }
-    if !any {
+    if let Some(warning) = warning {
+        writeln!(out, "{warning}")?;
+    } else if !any {
         writeln!(out, "nothing was done with {}", state_dir.display())?;
-    }
-    if damaged > 0 {
-        let lines = plural(damaged, "line does", "lines do");
-        writeln!(
-            out,
-            "{lines} not decode: a write was cut short, or somebody changed it"
-        )?;
     }
     Ok(Exit::Ok)
 }

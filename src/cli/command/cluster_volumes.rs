@@ -5,9 +5,10 @@ use std::io::Write;
 use crate::app::cluster_volumes::{CAVEAT, TITLES, cells};
 use crate::cli::args::VolumesArgs;
 use crate::cli::live::Live;
-use crate::cli::report::{JsonReport, Line, Summary};
+use crate::cli::report::{BootFindingLine, JsonReport, Line, Summary};
 use crate::cli::{CliError, Context, Exit};
 use crate::client::ClientError;
+use crate::log::Severity;
 use crate::observe::cluster::BrokerVolume;
 
 /// Asks every broker and prints its log dirs, the fullest first.
@@ -44,6 +45,17 @@ pub(super) fn cluster_volumes(
         let mut json = JsonReport::new(out);
         for line in lines {
             json.line(&Line::BrokerVolume(line))?;
+        }
+        for (broker, cause) in &silent {
+            json.line(&Line::BootFinding(BootFindingLine {
+                code: "cluster_not_asked",
+                severity: Severity::Warning,
+                dir: None,
+                partition: None,
+                lost_bytes: None,
+                text: &format!("the log dirs of broker {broker} are unknown: {cause}"),
+                next: "krescue replicas",
+            }))?;
         }
         json.end(&Summary {
             exit,

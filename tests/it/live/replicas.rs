@@ -92,3 +92,15 @@ fn a_follower_with_more_than_its_leader_is_ahead() {
     let out = cluster.run("replicas --broker 2 --wait-in-sync 1s").out;
     assert!(out.contains("200 records ahead of its leader"), "{out}");
 }
+
+#[test]
+fn volumes_names_a_broker_that_does_not_answer() {
+    let cluster = Scripted::start();
+    cluster.script().frozen = Some(3);
+    let line = format!("--bootstrap {} volumes --json", cluster.address());
+    let finding = cluster.run(&line).exits(3).finding("cluster_not_asked");
+    assert!(
+        finding["text"].as_str().unwrap().contains("broker 3"),
+        "{finding}"
+    );
+}

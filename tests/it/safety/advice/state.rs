@@ -24,3 +24,28 @@ fn a_job_with_a_damaged_record_is_reported() {
 fn a_job_that_never_started_is_not_reported() {
     assert_eq!(jobs_with_spec("").exits(0).out, "");
 }
+
+fn with_damaged_audit(options: &[&str]) -> Ran {
+    let home = tempfile::tempdir().unwrap();
+    fs::create_dir(home.path().join("kept")).unwrap();
+    fs::write(home.path().join("kept/audit.jsonl"), "{\"at\":\n").unwrap();
+    run(
+        home.path(),
+        &[&["--state-dir", "kept", "audit"], options].concat(),
+    )
+    .exits(0)
+}
+
+#[test]
+fn a_damaged_audit_does_not_claim_that_nothing_was_done() {
+    let out = with_damaged_audit(&[]).out;
+    assert!(out.contains("1 line cannot be read"), "{out}");
+    assert!(!out.contains("nothing was done"), "{out}");
+}
+
+#[test]
+fn a_damaged_audit_is_reported_beside_json_output() {
+    let ran = with_damaged_audit(&["--json"]);
+    assert_eq!(ran.out, "");
+    assert!(ran.err.contains("1 line cannot be read"), "{}", ran.err);
+}
