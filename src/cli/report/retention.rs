@@ -16,6 +16,7 @@ use crate::terms::{Offset, Timestamp};
 
 /// A log as `segments` judges it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "fields of a JSON line")]
 pub(crate) struct RetentionLine<'a> {
     pub(crate) dir: String,
     pub(crate) dir_name: &'a str,

@@ -15,6 +15,7 @@ use crate::terms::{KafkaVersion, TopicPartition};
 
 /// All levels of a broker's log settings.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct EffectiveConfig {
     image: Option<Arc<MetadataImage>>,
     named: BTreeMap<String, Overrides>,

@@ -92,6 +92,7 @@ pub(super) fn assess(
 
 /// The inputs that would make the unknown settings known.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct MissingInputs {
     server_properties: bool,
     overrides: bool,
