@@ -1,12 +1,12 @@
 //! Gathers the facts for the check of the KRaft metadata log.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::cli::boot_ports::has_role;
 use crate::cli::look::Look;
 use crate::cli::target::{Presence, VersionBasis};
 use crate::disk::RealStorage;
-use crate::engine::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
+use crate::engine::{inspect_metadata_dir, read_bootstrap_file};
 use crate::plan::preflight::{
     BootFacts, LogContents, METADATA_LOG_DIR, MetadataLogFacts, QuorumConfig,
 };
@@ -57,11 +57,11 @@ pub(in crate::cli) fn metadata_log_facts(
     }
 }
 
-fn contents(look: &Look, dir: &std::path::Path, while_running: WhileRunning) -> LogContents {
+fn contents(look: &Look, dir: &Path, while_running: WhileRunning) -> LogContents {
     if !dir.is_dir() {
         return LogContents::Absent;
     }
-    let known: Option<&InspectedDir> = None;
+    let known = look.topics.inspected.as_ref();
     let result = match (
         known.filter(|known| known.path == dir),
         &look.presence,

@@ -2,6 +2,7 @@
 
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::batch::{FrameEnd, frame};
+use crate::format::control_record::ControlType;
 use crate::format::metadata_record::MetadataRecord;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{HEADER_LEN, UncheckedBatch};
@@ -67,14 +68,19 @@ fn read_batch(
     let header = batch.header();
     let plain = plain_records(header, payload, MAX_PLAIN_BYTES).ok()?;
     for record in Records::new(header, &plain) {
-        let value = record.ok()?.value?;
+        let record = record.ok()?;
         if header.attributes.is_control() {
-            continue;
+            match ControlType::decode_key(record.key?).ok()? {
+                ControlType::Abort | ControlType::Commit | ControlType::Unknown(_) => return None,
+                _ => continue,
+            }
         }
-        if let MetadataRecord::FeatureLevel { name, level } = MetadataRecord::decode(value).ok()?
-            && name == METADATA_VERSION
-        {
-            *metadata_version = Some(level);
+        match MetadataRecord::decode(record.value?).ok()? {
+            MetadataRecord::FeatureLevel { name, level } if name == METADATA_VERSION => {
+                *metadata_version = Some(level)
+            }
+            MetadataRecord::Other(kind) if kind.is_unknown() => return None,
+            _ => {}
         }
     }
     Some(())

@@ -266,3 +266,109 @@ fn inspect_files<E>(
     let folded = FoldedDir::of(fold, newest.map(|newest| newest.name.clone()), Vec::new());
     Ok((inspection, Some(folded)))
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+    use std::convert::Infallible;
+
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::cluster::fold_dir;
+    use crate::format::file_name::PartitionFile;
+
+    /// Returns the files of a real node's metadata log.
+    fn real_log() -> BTreeMap<String, Vec<u8>> {
+        let archive = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/golden/damaged-metadata/combined-4.4.0.tar.zst"
+        );
+        let folder = tempfile::tempdir().unwrap();
+        crate::disk::unpack(&std::fs::read(archive).unwrap(), folder.path()).unwrap();
+        let entries = std::fs::read_dir(folder.path().join("data1/__cluster_metadata-0")).unwrap();
+        let files = entries.map(Result::unwrap).map(|entry| {
+            let name = entry.file_name().into_string().unwrap();
+            let bytes = if name.ends_with("index") {
+                Vec::new()
+            } else {
+                std::fs::read(entry.path()).unwrap()
+            };
+            (name, bytes)
+        });
+        files.collect()
+    }
+
+    static REAL_LOG: std::sync::LazyLock<BTreeMap<String, Vec<u8>>> =
+        std::sync::LazyLock::new(real_log);
+
+    fn window(bytes: &[u8], position: u64, count: usize) -> Vec<u8> {
+        bytes
+            .iter()
+            .skip(usize::try_from(position).unwrap())
+            .take(count)
+            .copied()
+            .collect()
+    }
+
+    /// Returns the results of the inspection, and the name of each file for each read.
+    fn inspected(
+        files: &BTreeMap<String, Vec<u8>>,
+    ) -> (LogInspection, Option<FoldedDir>, Vec<String>) {
+        let sizes: Vec<_> = files
+            .iter()
+            .map(|(name, bytes)| (name.clone(), bytes.len() as u64))
+            .collect();
+        let mut reads = Vec::new();
+        let Ok((inspection, folded)) = inspect::<Infallible>(&sizes, |name, position, count| {
+            reads.push(name.to_owned());
+            Ok(window(&files[name], position, count))
+        });
+        (inspection, folded, reads)
+    }
+
+    fn segment_names() -> Vec<String> {
+        let names = REAL_LOG
+            .keys()
+            .filter(|name| PartitionFile::parse(name).is_log());
+        names.cloned().collect()
+    }
+
+    #[test]
+    fn an_intact_log_is_read_once() {
+        let (_, _, reads) = inspected(&REAL_LOG);
+        let snapshot = "00000000000000000193-0000000002.checkpoint".to_owned();
+        assert_eq!(reads, [vec![snapshot], segment_names()].concat());
+    }
+
+    #[test]
+    fn an_intact_log_gives_the_same_image_as_a_fold() {
+        let names: Vec<String> = REAL_LOG.keys().cloned().collect();
+        let Ok(expected) = fold_dir::<Infallible>(&names, None, |name, position, count| {
+            Ok(window(&REAL_LOG[name], position, count))
+        });
+        assert!(expected.is_some());
+        assert_eq!(inspected(&REAL_LOG).1, expected);
+    }
+
+    proptest! {
+        #[test]
+        fn a_flipped_bit_in_any_segment_is_found(segment: prop::sample::Index, byte: prop::sample::Index, bit in 0..8) {
+            let mut files = REAL_LOG.clone();
+            let name = segment.get(&segment_names()).clone();
+            let bytes = files.get_mut(&name).unwrap();
+            let position = byte.index(bytes.len());
+            bytes[position] ^= 1 << bit;
+            let (inspection, ..) = inspected(&files);
+            // A changed leader epoch can still be in order, so it is not always found here.
+            let mut start = 0;
+            let original = &REAL_LOG[&name];
+            let size = |start: usize| 12 + u32::from_be_bytes(original[start + 8..start + 12].try_into().unwrap()) as usize;
+            while start + size(start) <= position {
+                start += size(start);
+            }
+            let is_epoch = (12..16).contains(&(position - start));
+            prop_assert!(is_epoch || !inspection.damage.is_empty(), "{name} byte {position}");
+        }
+    }
+}

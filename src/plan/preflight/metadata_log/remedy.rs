@@ -4,7 +4,7 @@ use super::METADATA_LOG_DIR;
 use super::node::{Node, Role};
 use super::prediction::{Cause, Outcome, Prediction, QuorumMismatch, Repair};
 use super::wording::{printable, release_text};
-use crate::cluster::inspection::BOOTSTRAP_FILE;
+use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection};
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::{FileKind, QUORUM_STATE, segment_file_name};
 
@@ -73,6 +73,9 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
             format!("If this controller has run before, start it only while {OTHER_VOTERS_UP}. {ALL_VOTERS_DOWN}")
         }
         Cause::NoRecords if outcome == Outcome::MayLoseMetadata => "If this controller has run before:".to_owned(),
+        Cause::Damage { truncation: Some(_), .. } if outcome == Outcome::Tolerated && node.serves_other_brokers() => {
+            "Stop the broker-only nodes first, because they must truncate their copies to match. Check the disk for errors.".to_owned()
+        }
         _ if prediction.repair != Repair::None => String::new(),
         _ => match (outcome, node.role) {
             (Outcome::Refetches | Outcome::LosesMetadata, Role::Voter) => {
@@ -143,8 +146,23 @@ fn repair_step(node: &Node<'_>, repair: &Repair<'_>) -> String {
         Repair::RestoreCopy => format!(
             "Stop all broker-only nodes before this controller starts, because they hold the only other copies. \
              Keep a backup of {METADATA_LOG_DIR}, and replace it with the longest copy from a broker, without \
-             {QUORUM_STATE}. If no broker has a copy, use a backup or rebuild the metadata from the partition dirs. \
-             If the node already ran on the damaged log: restore it, rename the -stray dirs back, and start again."
+             {QUORUM_STATE}. Without a copy or a backup, {} If the node already ran on the damaged log: restore it, \
+             rename the -stray dirs back, and start again.",
+            last_resort(node)
         ),
+    }
+}
+
+/// Describes the repair that remains if no other copy of the log exists. krescue cannot apply it.
+fn last_resort(node: &Node<'_>) -> &'static str {
+    let is_usable = |log: &LogInspection| {
+        log.snapshot_damage.is_none() && log.start_without_snapshot().is_none()
+    };
+    if node.has_records() && node.inspection.is_some_and(is_usable) {
+        "one new snapshot must be written from the newest snapshot and all valid batches after it, with any lost \
+         topics added from the partition dirs."
+    } else {
+        "one new snapshot must be written from the partition dirs. That loses topic settings, ACLs, SCRAM \
+         credentials and quotas."
     }
 }
