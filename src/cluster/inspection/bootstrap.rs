@@ -77,7 +77,7 @@ fn read_batch(
         }
         match MetadataRecord::decode(record.value?).ok()? {
             MetadataRecord::FeatureLevel { name, level } if name == METADATA_VERSION => {
-                *metadata_version = Some(level)
+                *metadata_version = Some(level);
             }
             MetadataRecord::Other(kind) if kind.is_unknown() => return None,
             _ => {}

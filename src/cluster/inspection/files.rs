@@ -48,7 +48,7 @@ impl Files {
                     has_index: false,
                 }),
                 PartitionFile::Segment { offset, kind } => {
-                    files.companions.push((offset, kind, name))
+                    files.companions.push((offset, kind, name));
                 }
                 PartitionFile::MetadataSnapshot { end_offset, epoch } => {
                     files.snapshots.push(SnapshotFile {
@@ -70,9 +70,9 @@ impl Files {
             .companions
             .iter()
             .filter(|(_, kind, _)| *kind == FileKind::Index);
-        let indexed: BTreeSet<Offset> = indexes.map(|(offset, ..)| *offset).collect();
+        let with_index: BTreeSet<Offset> = indexes.map(|(offset, ..)| *offset).collect();
         for segment in &mut files.segments {
-            segment.has_index = indexed.contains(&segment.base_offset);
+            segment.has_index = with_index.contains(&segment.base_offset);
         }
         files
     }

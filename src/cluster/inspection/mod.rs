@@ -80,6 +80,7 @@ pub(crate) enum DamageKind {
 
 /// What Kafka's recovery removes from the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Truncation {
     /// The index of the cause in [`LogInspection::damage`].
     pub(crate) cause: usize,
@@ -97,6 +98,7 @@ pub(crate) struct Truncation {
 
 /// What Kafka replays: the newest snapshot, then the log up to the truncation.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct Replayed {
     /// The first record that sets each feature to each level.
     pub(crate) feature_records: BTreeMap<(String, i16), Place>,
@@ -353,12 +355,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_flipped_bit_in_any_segment_is_found(segment: prop::sample::Index, byte: prop::sample::Index, bit in 0..8) {
+        fn a_flipped_bit_in_any_segment_is_found(segment: prop::sample::Index, byte: prop::sample::Index, bit in 0..8_u8) {
             let mut files = REAL_LOG.clone();
             let name = segment.get(&segment_names()).clone();
             let bytes = files.get_mut(&name).unwrap();
             let position = byte.index(bytes.len());
-            bytes[position] ^= 1 << bit;
+            bytes[position] ^= 1_u8 << bit;
             let (inspection, ..) = inspected(&files);
             // A changed leader epoch can still be in order, so it is not always found here.
             let mut start = 0;

@@ -71,6 +71,7 @@ struct Jump<'a> {
     is_segment_covered: bool,
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 struct Scan<'a> {
     inspection: &'a mut LogInspection,
     loader: &'a mut Loader,

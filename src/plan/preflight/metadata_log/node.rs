@@ -24,6 +24,7 @@ pub(crate) struct MetadataLogFacts {
 
 /// What the configuration says about the node and its quorum.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "the facts are independent")]
 pub(crate) struct QuorumConfig {
     pub(crate) is_broker: bool,
     pub(crate) is_controller: bool,

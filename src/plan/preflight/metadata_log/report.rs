@@ -119,8 +119,7 @@ fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
             problem.finding = problem.finding.offset(*end_offset);
             return problem;
         }
-        Cause::SmallFile { file, .. } => Some(*file),
-        Cause::FileName { file } => Some(*file),
+        Cause::SmallFile { file, .. } | Cause::FileName { file } => Some(*file),
         Cause::NoSnapshot { first } => Some(first.name.as_str()),
         Cause::NotFound
         | Cause::InUse

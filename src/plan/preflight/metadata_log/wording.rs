@@ -1,6 +1,7 @@
 //! Words a prediction: the cause, then what Kafka will do.
 
 use std::fmt::Write as _;
+use std::ops::RangeInclusive;
 
 use super::METADATA_LOG_DIR;
 use super::node::{LogContents, Node, Role};
@@ -12,6 +13,7 @@ use crate::cluster::release_support::{METADATA_VERSION, first_release_with};
 use crate::cluster::replay::ReplayFault;
 use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
 use crate::plan::preflight::PartitionFacts;
+use crate::terms::KafkaVersion;
 
 /// The most topics or partitions that one message names.
 const MAX_NAMES: usize = 6;
@@ -117,28 +119,13 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
             level,
             supported,
             ..
-        } => format!(
-            "The metadata sets {} to level {level}, but Kafka {version} supports only {}.",
-            printable(name),
-            match supported.end() {
-                0 => "level 0 (off)".to_owned(),
-                highest => format!("levels {} to {highest}", supported.start()),
-            }
-        ),
+        } => feature_text(name, *level, supported, version),
         Cause::NoMetadataVersion => {
             format!(
                 "The metadata has topics but no {METADATA_VERSION}, which Kafka {version} requires."
             )
         }
-        Cause::QuorumMismatch(QuorumMismatch::Voters { stored, configured }) => format!(
-            "{QUORUM_STATE} lists the voters {stored:?}, but controller.quorum.voters lists {configured:?}."
-        ),
-        Cause::QuorumMismatch(QuorumMismatch::VoteOfObserver) => {
-            format!("{QUORUM_STATE} holds a vote, but this node is not a voter.")
-        }
-        Cause::QuorumMismatch(QuorumMismatch::DataVersion(found)) => {
-            format!("{QUORUM_STATE} has data_version {found}, which Kafka {version} cannot read.")
-        }
+        Cause::QuorumMismatch(mismatch) => mismatch_text(mismatch, version),
         Cause::NoVoters => {
             "The metadata log belongs to a static quorum, but controller.quorum.voters is not set. \
              This controller will not be a voter."
@@ -149,6 +136,36 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
              This controller will not be a voter."
         ),
     }
+}
+
+fn mismatch_text(mismatch: &QuorumMismatch, version: KafkaVersion) -> String {
+    match mismatch {
+        QuorumMismatch::Voters { stored, configured } => format!(
+            "{QUORUM_STATE} lists the voters {stored:?}, but controller.quorum.voters lists {configured:?}."
+        ),
+        QuorumMismatch::VoteOfObserver => {
+            format!("{QUORUM_STATE} holds a vote, but this node is not a voter.")
+        }
+        QuorumMismatch::DataVersion(found) => {
+            format!("{QUORUM_STATE} has data_version {found}, which Kafka {version} cannot read.")
+        }
+    }
+}
+
+fn feature_text(
+    name: &str,
+    level: i16,
+    supported: &RangeInclusive<i16>,
+    version: KafkaVersion,
+) -> String {
+    let supported = match supported.end() {
+        0 => "level 0 (off)".to_owned(),
+        highest => format!("levels {} to {highest}", supported.start()),
+    };
+    let name = printable(name);
+    format!(
+        "The metadata sets {name} to level {level}, but Kafka {version} supports only {supported}."
+    )
 }
 
 /// Names the releases that support a feature level.
