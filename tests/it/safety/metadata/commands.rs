@@ -210,9 +210,5 @@ fn an_unreadable_segment_leaves_the_log_not_checked() {
         "preflight",
         "--json",
     ]);
-    let ran = ran(command.output().unwrap()).exits(3);
-    assert_eq!(ran.summary()["verdict"], "start_with_care");
-    Found::only(&ran)
-        .is("unreadable", "warning")
-        .says(&segment(35));
+    assert_not_checked(&ran(command.output().unwrap()).exits(3));
 }
