@@ -216,7 +216,8 @@ Exit codes
 pub(super) const REPLICAS: &str = "\
 Exit codes
   0 every replica is in sync, 3 some are not (or were not within
-  --wait-in-sync), or a broker does not answer; 1 failed, 2 usage
+  --wait-in-sync), a broker does not answer, or ACLs hide topics; 4 the
+  cluster is not that of this host's log dirs; 1 failed, 2 usage
 
 Each replica is asked for its own log end offset, followers too; its lag is
 the difference to its leader's, asked before (lag_records) and after
@@ -246,7 +247,8 @@ JSON lines (--json)
   progress   replicas_total replicas_in_sync lag_records in_sync_in_s text
              (with --wait-in-sync)
   summary    partitions replicas out_of_sync offline under_min_isr
-             without_leader only_one_in_sync will_cut_records exit cause";
+             without_leader only_one_in_sync will_cut_records hidden_topics
+             hidden_partitions exit cause";
 
 /// Behind the options of `mirror` with `--help`.
 pub(super) const MIRROR: &str = "\
@@ -285,7 +287,7 @@ JSON lines (--json)
               target_commit checkpoint position told_by (target_commit,
               checkpoint, translation, all_syncs) read_again notes (active,
               rewound, target_ahead, beyond_end, before_start, target_reset,
-              filter_unknown)
+              filter_unknown, not_on_target)
   finding     code (of lint: the rule, E-, W- or I- and a name) severity
               (routine, warning, error) flow place text next
   silent      code missing (a rule, and the fact that it needs)
