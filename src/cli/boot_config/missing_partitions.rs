@@ -1,55 +1,122 @@
-//! Finds partitions whose log dir is no longer in `log.dirs`. Kafka starts without a word and creates them again, empty.
+//! Finds partitions that this broker should hold but that are not on disk. Kafka creates them again, empty, without an error.
 
 use std::collections::BTreeSet;
 
 use crate::format::meta_properties::MetaProperties;
+use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{AtBoot, BootFacts, LogDirFacts, Problem};
-use crate::terms::Uuid;
+use crate::plan::preflight::{AtBoot, BootFacts, DirState, LogDirFacts, Problem};
+use crate::terms::{TopicPartition, Uuid};
 
 /// How many partitions a message names.
 const MAX_NAMED: usize = 5;
 
-/// Reports the partitions of a dropped or replaced log dir that have no other replica in sync. The others are fetched again.
-pub(super) fn dropped_partitions(facts: &BootFacts) -> Option<Problem> {
-    let (image, node) = (facts.image.as_ref()?, facts.config.node_id?);
-    let file = facts.config.file.as_ref()?;
-    // A dir without a readable id may be the one, and has a finding of its own or gets a new id.
-    let id_of = |dir: &LogDirFacts| MetaProperties::parse(dir.meta.bytes()?).ok()?.directory_id;
-    let configured: BTreeSet<Uuid> = facts.dirs.iter().map(id_of).collect::<Option<_>>()?;
+/// Reports the missing partitions that have no other replica in sync. Kafka fetches the others again.
+pub(super) fn missing_partitions(facts: &BootFacts) -> Vec<Problem> {
+    // A log dir that is unreadable or not formatted may be their home, and has a finding of its own.
+    let meta_of = |dir: &LogDirFacts| {
+        let bytes = dir.meta.bytes().filter(|_| dir.state == DirState::Listed)?;
+        MetaProperties::parse(bytes).ok()
+    };
+    let Some(metas) = facts.dirs.iter().map(meta_of).collect::<Option<Vec<_>>>() else {
+        return Vec::new();
+    };
+    let Some(file) = &facts.config.file else {
+        return Vec::new();
+    };
+    let configured: Option<BTreeSet<Uuid>> = metas.iter().map(|meta| meta.directory_id).collect();
+    let is_dropped = |dir: &Uuid| {
+        !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(dir))
+    };
+    let written = partitions_with_records(facts);
+    let (mut dropped, mut removed, mut unproven) = (Vec::new(), Vec::new(), Vec::new());
+    for (partition, dir) in missing_sole_replicas(facts) {
+        let list = if dir.as_ref().is_some_and(is_dropped) {
+            &mut dropped
+        } else if written.contains(&partition) {
+            &mut removed
+        } else {
+            &mut unproven
+        };
+        list.push(partition);
+    }
+    let dropped = problem(
+        &dropped,
+        Severity::Loss,
+        "A log dir that this broker used is not in log.dirs, or its disk was replaced.",
+    )
+    .map(|problem| {
+        problem
+            .file(file.display().to_string())
+            .line(facts.config.log_dirs_line)
+            .next("Put the log dir back into log.dirs. If its disk is lost, starting the broker gives up these records.")
+    });
+    let restore = "Put the partition dirs back into a log dir. If they are lost, starting the broker gives up their records.";
+    let removed = problem(
+        &removed,
+        Severity::Loss,
+        "Partition dirs that held records are missing.",
+    );
+    let unproven = problem(
+        &unproven,
+        Severity::Warning,
+        "Partition dirs are missing. No checkpoint shows records in them, so they may be new or empty.",
+    );
+    let others = [removed, unproven].into_iter().flatten();
+    dropped
+        .into_iter()
+        .chain(others.map(|problem| problem.next(restore)))
+        .collect()
+}
+
+/// Returns each missing partition whose only in-sync replica is this broker's, with the id of its assigned log dir.
+fn missing_sole_replicas(facts: &BootFacts) -> Vec<(TopicPartition, Option<Uuid>)> {
+    let (Some(image), Some(node)) = (&facts.image, facts.config.node_id) else {
+        return Vec::new();
+    };
     let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
     let on_disk: BTreeSet<&str> = logs.map(|log| log.dir_name.as_str()).collect();
-    let mut dropped = Vec::new();
+    let mut missing = Vec::new();
     for (topic, of_topic) in image.topics() {
         for (number, partition) in of_topic.partitions.numbered() {
-            let at = partition.replicas.iter().position(|id| *id == node);
-            let dir = at.and_then(|at| partition.directories.get(at));
-            let is_dropped = dir.is_some_and(|dir| !dir.is_reserved() && !configured.contains(dir));
-            let is_alone = partition.isr.iter().all(|id| *id == node);
-            if is_dropped && is_alone {
-                dropped.push(format!("{topic}-{number}"));
+            if let Some(at) = partition.replicas.iter().position(|id| *id == node)
+                && partition.isr.iter().all(|id| *id == node)
+                && !on_disk.contains(format!("{topic}-{number}").as_str())
+            {
+                let dir = partition.directories.get(at).copied();
+                missing.push((TopicPartition::new(topic, *number), dir));
             }
         }
     }
-    dropped.retain(|name| !on_disk.contains(name.as_str()));
-    if dropped.is_empty() {
+    missing
+}
+
+/// Returns the partitions for which a checkpoint of a log dir has an offset above 0.
+fn partitions_with_records(facts: &BootFacts) -> BTreeSet<TopicPartition> {
+    let files = facts.dirs.iter().flat_map(|dir| &dir.checkpoints);
+    files
+        .filter_map(|checkpoint| OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok())
+        .flat_map(OffsetCheckpoint::into_entries)
+        .filter_map(|(partition, offset)| (offset.0 > 0).then_some(partition))
+        .collect()
+}
+
+fn problem(partitions: &[TopicPartition], severity: Severity, cause: &str) -> Option<Problem> {
+    if partitions.is_empty() {
         return None;
     }
-    let count = dropped.len();
-    if count > MAX_NAMED {
-        dropped.truncate(MAX_NAMED);
-        dropped.push("...".to_owned());
+    let named = partitions.iter().take(MAX_NAMED);
+    let mut names: Vec<String> = named.map(ToString::to_string).collect();
+    if partitions.len() > MAX_NAMED {
+        names.push("...".to_owned());
     }
     let text = format!(
-        "A log dir that this broker used is not in log.dirs, or its disk was replaced. \
-         It held the only in-sync replica of these partitions ({count} in all): {}. Kafka would create them again, empty.",
-        dropped.join(", ")
+        "{cause} This broker had the only in-sync replica of these partitions ({} in all): {}. \
+         Kafka would create them again, empty.",
+        partitions.len(),
+        names.join(", ")
     );
-    let problem = Problem::new(FindingCode::LogDir, AtBoot::Nothing, text)
-        .severity(Severity::Loss)
-        .file(file.display().to_string())
-        .line(facts.config.log_dirs_line)
-        .next("Put the log dir back into log.dirs. If its disk is lost, starting the broker gives up these records.");
+    let problem = Problem::new(FindingCode::LogDir, AtBoot::Nothing, text).severity(severity);
     Some(Problem {
         rule: "log_dir",
         ..problem

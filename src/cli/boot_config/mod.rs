@@ -1,11 +1,12 @@
 //! Checks the broker's configuration before a startup.
 
-mod dropped_dirs;
+mod missing_partitions;
 
 use std::path::{Path, PathBuf};
 
 use crate::app::lines::quote;
 use crate::cli::CliError;
+use crate::cli::boot_ports::has_role;
 use crate::cli::look::Look;
 use crate::cli::target::{Candidate, Presence, VersionBasis};
 use crate::format::file_name::META_PROPERTIES;
@@ -41,8 +42,8 @@ pub(super) fn check_config(look: &Look, facts: &BootFacts, problems: &mut Vec<Pr
     protect_nested_log_dirs(problems);
     problems.extend(kraft_files_in_zookeeper_mode(look, facts));
     // With --log-dirs the operator may have left a log dir out on purpose.
-    if look.candidate.own_log_dirs() {
-        problems.extend(dropped_dirs::dropped_partitions(facts));
+    if look.candidate.own_log_dirs() && has_role(&look.candidate.broker, "broker") {
+        problems.extend(missing_partitions::missing_partitions(facts));
     }
     // Kafka reads its configuration first, so these come first among equals.
     problems.splice(..0, setting_problems(look));

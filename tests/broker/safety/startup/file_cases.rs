@@ -79,11 +79,11 @@ const REMOVED: Harm = ("removed", |path, _| fs::remove_file(path).unwrap());
 const EMPTIED: Harm = ("emptied", |path, _| fs::write(path, b"").unwrap());
 const ZEROED: Harm = ("zeroed", |path, _| edit(path, |bytes| bytes.fill(0)));
 const GARBAGE: Harm = ("overwritten", |path, random| {
-    fs::write(path, random.bytes(64)).unwrap()
+    fs::write(path, random.bytes(64)).unwrap();
 });
 const TRUNCATED: Harm = ("truncated", |path, random| {
     edit(path, |bytes| {
-        bytes.truncate(random.between(1, bytes.len() - 2))
+        bytes.truncate(random.between(1, bytes.len() - 2));
     });
 });
 const FLIPPED: Harm = ("with a flipped bit", |path, random| {
@@ -95,7 +95,7 @@ const FLIPPED: Harm = ("with a flipped bit", |path, random| {
 /// No checksum covers the base offset and the leader epoch of a batch.
 const OFFSET_FLIPPED: Harm = ("with a flipped base offset", |path, random| {
     edit(path, |bytes| {
-        bytes[random.between(5, 7)] ^= 1 << random.below(8)
+        bytes[random.between(5, 7)] ^= 1 << random.below(8);
     });
 });
 const EPOCH_FLIPPED: Harm = ("with a flipped leader epoch", |path, random| {
@@ -143,7 +143,7 @@ pub(super) fn metadata_log() -> Vec<Case> {
 }
 
 pub(super) fn small_files() -> Vec<Case> {
-    combine(
+    let mut cases = combine(
         Kind::Damage,
         &[
             (QUORUM_STATE, &[EMPTIED, TRUNCATED, FLIPPED]),
@@ -158,7 +158,11 @@ pub(super) fn small_files() -> Vec<Case> {
             (EPOCHS, &[ZEROED, TRUNCATED]),
             (BOOTSTRAP, &[GARBAGE, EMPTIED]),
         ],
-    )
+    );
+    cases.push(case("a partition dir is removed", Kind::Damage, |node| {
+        fs::remove_dir_all(&node.partitions()[0]).unwrap();
+    }));
+    cases
 }
 
 pub(super) fn harmless() -> Vec<Case> {

@@ -277,3 +277,33 @@ fn a_log_dir_that_was_dropped_from_the_list_is_a_loss() {
     assert_eq!(findings[0]["line"], Node::LINES + 1);
     assert!(text_of(&findings[0]).contains("is not in log.dirs"));
 }
+
+/// Returns the findings about missing partition dirs after `orders-1`, which has records, was removed.
+fn without_orders_1(node: &Node) -> Vec<Value> {
+    fs::remove_dir_all(node.path("data1/orders-1")).unwrap();
+    let mut findings = node.preflight("4.4.0").exits(3).kind("finding");
+    findings.retain(|line| line["rule"] == "log_dir" && text_of(line).contains("orders-1"));
+    findings
+}
+
+#[test]
+fn a_missing_partition_dir_with_records_is_a_loss() {
+    let findings = without_orders_1(&Node::with(""));
+    assert_eq!(findings.len(), 1, "{findings:#?}");
+    assert_eq!(findings[0]["severity"], "loss");
+}
+
+#[test]
+fn a_missing_partition_dir_that_may_be_new_is_a_warning() {
+    let node = Node::with("");
+    for name in ["recovery-point", "replication"] {
+        fs::write(
+            node.path(&format!("data1/{name}-offset-checkpoint")),
+            "0\n0\n",
+        )
+        .unwrap();
+    }
+    let findings = without_orders_1(&node);
+    assert_eq!(findings.len(), 1, "{findings:#?}");
+    assert_eq!(findings[0]["severity"], "warning");
+}
