@@ -128,7 +128,7 @@ fn cpu_ms(id: u32) -> f64 {
     let stat = fs::read_to_string(format!("/proc/{id}/stat")).unwrap();
     let fields = stat.rsplit_once(") ").unwrap().1.split(' ');
     // User and system time, in hundredths of a second.
-    let ticks = fields.skip(11).take(2).map(|ticks| ticks.parse::<f64>());
+    let ticks = fields.skip(11).take(2).map(str::parse::<f64>);
     ticks.map(Result::unwrap).sum::<f64>() * 10.0
 }
 

@@ -153,7 +153,7 @@ pub(super) struct Wishes {
 /// What the loop woke up for.
 enum Wake {
     Input(Option<Input>),
-    News(Option<News>),
+    News(Option<Box<News>>),
     Tick,
     Frame,
     Resize,
@@ -274,7 +274,7 @@ impl Dashboard {
                 biased;
                 wake = signals.recv() => wake,
                 event = input.recv() => Wake::Input(event),
-                event = news.recv() => Wake::News(event),
+                event = news.recv() => Wake::News(event.map(Box::new)),
                 _ = ticks.tick() => Wake::Tick,
                 () = sleep_until(due), if self.wishes.draw => Wake::Frame,
             };
@@ -285,7 +285,7 @@ impl Dashboard {
                     self.on_input(&event);
                     now_drawn = true;
                 }
-                Wake::News(Some(item)) => self.on_news(item),
+                Wake::News(Some(item)) => self.on_news(*item),
                 Wake::Resize => self.wishes.draw = true,
                 Wake::News(None) | Wake::Frame => {}
                 Wake::Tick => self.on_tick(),

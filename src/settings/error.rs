@@ -57,7 +57,7 @@ pub enum SettingsError {
     LogDirMissing {
         /// The log dir.
         path: PathBuf,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
     },
     /// A log dir that is a symbolic link to nowhere.
@@ -67,7 +67,7 @@ pub enum SettingsError {
         path: PathBuf,
         /// Where it points to.
         target: PathBuf,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
     },
     /// A log dir that is no directory.
@@ -75,7 +75,7 @@ pub enum SettingsError {
     LogDirNoDirectory {
         /// The log dir.
         path: PathBuf,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
     },
     /// A log dir that cannot be looked at.
@@ -83,7 +83,7 @@ pub enum SettingsError {
     LogDirUnreadable {
         /// The log dir.
         path: PathBuf,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
         /// Why.
         #[source]
@@ -94,7 +94,7 @@ pub enum SettingsError {
     LogDirIsPartition {
         /// The dir.
         path: PathBuf,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
     },
     /// A directory, such as a volume's mount point, that is not a log dir but has one inside.
@@ -109,7 +109,7 @@ pub enum SettingsError {
         path: PathBuf,
         /// The log dirs inside it.
         inside: Vec<PathBuf>,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
     },
     /// Two log dirs that are one.
@@ -139,7 +139,7 @@ pub enum SettingsError {
         state: PathBuf,
         /// The log dir.
         log_dir: PathBuf,
-        /// Who names it.
+        /// The option, file or process that the value comes from.
         origin: Source,
     },
     /// Another place than the host's policy names.

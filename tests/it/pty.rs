@@ -535,7 +535,12 @@ fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
     let told = run(temp.path(), &["replay", &file]).exits(0).out;
-    for what in ["iB free", "data1/payments-1: ", "CRC", "with findings"] {
+    for what in [
+        "iB free",
+        "data1/payments-1: Corrupt batch at offsets 333 to 334",
+        "checksum mismatch",
+        "with findings",
+    ] {
         assert!(told.contains(what), "{what}: {told}");
     }
     let mut terminal = Terminal::krescue(&["replay", &file], temp.path(), (117, 32));

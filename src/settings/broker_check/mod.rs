@@ -57,7 +57,7 @@ pub struct ConfigIssue {
     pub key: String,
     /// Where the key is set.
     pub origin: ConfigOrigin,
-    /// What is wrong.
+    /// The message that names the key and why Kafka rejects it.
     pub text: String,
     /// What to do about it.
     pub next: String,

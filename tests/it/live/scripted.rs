@@ -50,6 +50,10 @@ macro_rules! fields {
 }
 
 /// What the brokers say and do.
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "independent switches of a mock"
+)]
 pub(crate) struct Script {
     /// An empty id is sent as null.
     pub(crate) cluster_id: &'static str,

@@ -7,6 +7,8 @@
     unused_imports,
     clippy::too_many_lines,
     clippy::let_underscore_future,
+    clippy::let_unit_value,
+    clippy::ignored_unit_patterns,
     reason = "this file only has to compile"
 )]
 

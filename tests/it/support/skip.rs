@@ -14,5 +14,6 @@ pub(crate) fn skip(requirement: &str) {
         "{test} needs {requirement}, and with CI=true no test may be skipped"
     );
     // The test harness captures `eprintln!` and hides it for a test that passes. It does not capture this.
-    writeln!(std::io::stderr(), "SKIPPED {test}: needs {requirement}").unwrap();
+    let line = format!("SKIPPED {test}: needs {requirement}\n");
+    std::io::stderr().write_all(line.as_bytes()).unwrap();
 }

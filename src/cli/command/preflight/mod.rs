@@ -1,4 +1,4 @@
-//! `preflight`: whether the broker can be started, and what mends what stands in its way.
+//! `preflight`: checks whether the broker can be started, and plans repairs.
 
 mod checks;
 mod text;
@@ -247,7 +247,7 @@ fn write_summary(
     Ok(exit)
 }
 
-/// Plans what a boot does to each log.
+/// Plans what startup does to each partition.
 fn plan_of_boot(
     run: &mut PlanRun<'_>,
     look: &Look,
@@ -259,7 +259,7 @@ fn plan_of_boot(
     Ok(made.plan)
 }
 
-/// Plans the fixes, and carries them out if that was asked for.
+/// Plans the fixes, and applies them on request.
 fn fix(
     run: &mut PlanRun<'_>,
     look: &Look,

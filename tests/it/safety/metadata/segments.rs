@@ -22,7 +22,7 @@ fn a_torn_last_batch_is_safe() {
 fn half_a_batch_after_the_last_one_is_safe() {
     let node = Node::only_voter();
     node.log.edit(&segment(347), |bytes| {
-        bytes.extend(&batch(352, 3, &[1; 40])[..65])
+        bytes.extend(&batch(352, 3, &[1; 40])[..65]);
     });
     node.assert_safe();
 }

@@ -43,7 +43,10 @@ fn host(screen: &str) -> Vec<String> {
     let rows = ["payments-1 ", "orders-1 ", "notifications-0 "].map(|name| {
         let mut lines = screen.lines().skip(3);
         let row = lines.find(|line| line.trim_start_matches([' ', '›']).starts_with(name));
-        row.expect(screen).replace('›', " ").trim().to_owned()
+        row.unwrap_or_else(|| panic!("{screen}"))
+            .replace('›', " ")
+            .trim()
+            .to_owned()
     });
     let verdict = verdict
         .split(" (~")

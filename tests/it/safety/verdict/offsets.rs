@@ -80,7 +80,7 @@ fn a_corrupt_length_has_its_offsets_too() {
 fn a_torn_tail_is_not_damage() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(3000, "log"), |bytes| {
-        bytes.truncate(BATCH * 99 + 500)
+        bytes.truncate(BATCH * 99 + 500);
     });
     let ran = run_on(&tree, &["scan", "--json"]).exits(3);
     assert_eq!(ran.finding("torn_tail").get("damage"), None);
