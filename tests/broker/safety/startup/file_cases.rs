@@ -236,6 +236,8 @@ fn segments(node: &Node) -> (Vec<PathBuf>, Vec<PathBuf>) {
     let snapshot = offset(&files(node, "checkpoint").pop().unwrap());
     let mut covered = files(node, "log");
     let first_needed = covered.iter().rposition(|path| offset(path) <= snapshot);
-    let later = covered.split_off(first_needed.unwrap());
+    let mut later = covered.split_off(first_needed.unwrap());
+    // A kill between a roll and the next append leaves an empty segment, which has no byte to damage.
+    later.retain(|path| fs::metadata(path).unwrap().len() > 0);
     (covered, later)
 }

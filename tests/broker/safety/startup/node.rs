@@ -33,6 +33,9 @@ const SETTINGS: [&str; 6] = [
 ];
 const SEGMENT_PER_BATCH: &str = "metadata.log.segment.ms=1";
 
+/// A starting broker that logs nothing for this long hangs, as it does on a gap at the end of its metadata log.
+const MAX_SILENCE: Duration = Duration::from_mins(1);
+
 /// The first words of the verdict of `preflight`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
@@ -158,7 +161,7 @@ impl Node {
     }
 }
 
-/// Waits until the broker has started. Returns its error if it gives up.
+/// Waits until the broker has started. Returns its error if it gives up or hangs.
 fn wait_for_start(process: &mut Process) -> Result<(), String> {
     let fatal = [
         "Exiting Kafka due to fatal",
@@ -166,6 +169,7 @@ fn wait_for_start(process: &mut Process) -> Result<(), String> {
         "Fatal error during",
     ];
     let deadline = Instant::now() + PATIENCE;
+    let (mut logged, mut last_output) = (0, Instant::now());
     loop {
         let has_ended = process.has_ended();
         let output = process.output();
@@ -179,10 +183,13 @@ fn wait_for_start(process: &mut Process) -> Result<(), String> {
         if output.contains("Kafka Server started") {
             return Ok(());
         }
-        assert!(
-            Instant::now() < deadline,
-            "the broker neither starts nor ends\n{output}"
-        );
+        if output.len() > logged {
+            (logged, last_output) = (output.len(), Instant::now());
+        }
+        if last_output.elapsed() > MAX_SILENCE || Instant::now() > deadline {
+            let last = output.lines().next_back().unwrap_or_default();
+            return Err(format!("hangs after: {last}"));
+        }
         std::thread::sleep(Duration::from_millis(100));
     }
 }
