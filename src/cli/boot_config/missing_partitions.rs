@@ -105,8 +105,8 @@ fn problem(partitions: &[TopicPartition], severity: Severity, cause: &str) -> Op
     if partitions.is_empty() {
         return None;
     }
-    let named = partitions.iter().take(MAX_NAMED);
-    let mut names: Vec<String> = named.map(ToString::to_string).collect();
+    let first = partitions.iter().take(MAX_NAMED);
+    let mut names: Vec<String> = first.map(ToString::to_string).collect();
     if partitions.len() > MAX_NAMED {
         names.push("...".to_owned());
     }
