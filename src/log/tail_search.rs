@@ -24,9 +24,9 @@ pub(crate) struct TailSearch {
     /// Bytes whose checksum may still be computed for candidates that turn out wrong.
     budget: u64,
     report: TailReport,
-    /// The position after the latest good batch, or `start`.
+    /// The position after the latest valid batch, or `start`.
     good_end: u64,
-    /// The offset after the latest good batch.
+    /// The offset after the latest valid batch.
     next_offset: Option<Offset>,
     ranges: Vec<BadRange>,
 }
@@ -71,7 +71,7 @@ impl TailSearch {
         self.report.clone()
     }
 
-    /// Returns the stretches without a good batch, in order.
+    /// Returns the byte ranges without a valid batch, in order.
     pub(super) fn bad_ranges(&self) -> Vec<BadRange> {
         let last = (self.good_end < self.len).then(|| self.range_until(self.len, None));
         self.ranges.iter().copied().chain(last).collect()

@@ -33,7 +33,7 @@ pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
         "heartbeats.topic.replication.factor" => flow.emits_heartbeats(),
         _ => true,
     });
-    // The worker's own topics, by the cluster's keys or the top level's; without the file nobody knows them.
+    // Connect's own topics take the cluster's keys or the top-level ones. Without the file their settings are unknown.
     if let Some(file) = &rules.facts.properties {
         for key in WORKER_FACTORS {
             let value = file

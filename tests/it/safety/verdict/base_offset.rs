@@ -40,7 +40,7 @@ fn flip(tree: &Tree, segment: i64, batch: usize, bit: usize) {
     });
 }
 
-/// Returns what `verify` reports beyond routine.
+/// Returns the findings of `verify`, without the harmless notes.
 fn verify(tree: &Tree) -> Vec<Finding> {
     let (version, now) = (KafkaVersion::new(4, 4, 0), Timestamp(1_700_000_400_000));
     let mut spec = PlanSpec::new(vec![tree.path("d1")], version, now);
