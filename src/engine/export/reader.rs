@@ -10,7 +10,9 @@ use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_contex
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::zeros::are_zeros;
-use crate::log::{BatchWalk, DamagedRange, Found, SegmentContext, SegmentSource as _};
+use crate::log::{
+    BatchWalk, DamagedRange, Found, SegmentContext, SegmentSource as _, shows_compaction,
+};
 use crate::terms::Offset;
 
 /// Progress is reported and the rate limit is applied after this many bytes.
@@ -93,6 +95,8 @@ impl<'a> Reader<'a> {
             source,
             log: SegmentContext {
                 epochs: read_epochs(storage, &source.dir),
+                // The last piece of a stray dir or a backup need not be the active segment, which is never compacted.
+                is_gapless: !source.is_compacted && source.high_watermark.is_some(),
                 checkpoints: [source.recovery_point, source.high_watermark],
                 ..SegmentContext::default()
             },
@@ -240,8 +244,7 @@ impl<'a> Reader<'a> {
     }
 
     fn advance(&mut self, header: &BatchHeader) {
-        let follows = self.next_offset.is_none_or(|it| it >= header.base_offset);
-        self.is_dense &= follows && header.records_count > header.last_offset_delta;
+        self.is_dense &= !shows_compaction(header, self.next_offset.unwrap_or(header.base_offset));
         self.next_offset = Some(header.next_offset());
         self.log.previous_epoch = Some(header.partition_leader_epoch);
     }

@@ -64,7 +64,7 @@ pub(crate) fn correct(
     range: &DamagedRange,
 ) -> Option<Corrected> {
     let position = range.position;
-    let stored = header_at(source, position)?;
+    let stored = header_at(source, position).filter(|_| range.defect != Defect::Overlap)?;
     let limit = range.end().min(position + MAX_BATCH);
     let (size, flipped) = if let Some(size) = checked_size(source, &stored, position..limit) {
         (size, None)

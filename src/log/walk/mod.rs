@@ -97,6 +97,8 @@ pub(crate) enum Defect {
     Invalid,
     /// The checksum is valid, but the base offset contradicts the neighbors.
     BaseOffset,
+    /// This batch overlaps the next valid one, and either base offset can be the wrong one. The range has both.
+    Overlap,
     /// The checksum is valid, but the leader epoch should be this one.
     Epoch(LeaderEpoch),
 }
@@ -189,8 +191,8 @@ impl<'a> BatchWalk<'a> {
             return Some(self.damaged(Defect::Invalid, after));
         };
         let end = position + header.size();
-        if let Some(defect) = self.defect(source, &header, end) {
-            let after = self.search.at_boundary(source, end, self.floor());
+        if let Some((defect, until)) = self.defect(source, &header, end) {
+            let after = self.search.at_boundary(source, until, self.floor());
             return Some(self.damaged(defect, after));
         }
         self.position = end;
@@ -225,71 +227,81 @@ impl<'a> BatchWalk<'a> {
         Found::Damaged(range)
     }
 
-    /// Checks the fields outside the checksum of the batch that ends at `end`.
+    /// Checks the fields outside the checksum of the batch that ends at `end`. A defect comes with its end position.
     fn defect(
         &mut self,
         source: &mut impl SegmentSource,
         header: &BatchHeader,
         end: u64,
-    ) -> Option<Defect> {
-        if header.base_offset != self.next_offset && self.is_misplaced(source, header, end) {
-            return Some(Defect::BaseOffset);
+    ) -> Option<(Defect, u64)> {
+        if header.base_offset != self.next_offset
+            && let Some(misplaced) = self.misplaced(source, header, end)
+        {
+            return Some(misplaced);
         }
-        epochs::right_epoch(source, self.segment, self.floor(), header, end).map(Defect::Epoch)
+        let epoch = epochs::right_epoch(source, self.segment, self.floor(), header, end)?;
+        Some((Defect::Epoch(epoch), end))
     }
 
     /// Judges a batch that does not start where the previous one ended. A gap alone proves nothing: compaction leaves gaps.
-    fn is_misplaced(
+    fn misplaced(
         &mut self,
         source: &mut impl SegmentSource,
         header: &BatchHeader,
         end: u64,
-    ) -> bool {
+    ) -> Option<(Defect, u64)> {
         let len = self.segment.len;
-        let direct = valid_at(source, end, len);
+        let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
+        let direct = valid_at(source, end, len).filter(|it| self.segment.can_hold(it));
+        let is_continued = direct.is_some_and(|it| it.base_offset == header.next_offset());
         if header.base_offset < self.next_offset {
             // The first batch of a follower's log can start below the segment's base offset.
-            return !(self.position == 0
-                && self.segment.can_hold(header)
-                && direct.is_some_and(|it| it.base_offset == header.next_offset()));
+            return wrong_if(
+                !(self.position == 0 && self.segment.can_hold(header) && is_continued),
+            );
         }
-        if direct.is_some_and(|it| it.base_offset == header.next_offset()) {
-            return false;
-        }
-        if !self.segment.can_hold(header) {
-            return true;
+        if is_continued || !self.segment.can_hold(header) {
+            return wrong_if(!is_continued);
         }
         let successor = direct
             .map(|it| (end, it))
             .or_else(|| self.search.at_boundary(source, end, self.floor()));
         match successor {
-            Some((_, next)) if next.base_offset >= header.next_offset() => false,
+            Some((_, next)) if next.base_offset >= header.next_offset() => None,
             Some((position, next)) => {
-                let third = valid_at(source, position + next.size(), len);
+                let after_both = position + next.size();
+                let third = valid_at(source, after_both, len);
                 let limit = third.map(|it| it.base_offset).or(self.segment.next_base);
-                self.causes_overlap(header, &next, limit)
+                let is_raised = self.causes_overlap(header, &next, limit);
+                is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
             }
-            None => self.segment.next_base.is_none() && self.raises_log_end(header),
+            None => wrong_if(self.segment.next_base.is_none() && self.raises_log_end(header)),
         }
     }
 
-    /// Decides whether this batch was raised, or the `next` one lowered. `limit` is the offset that follows both.
+    /// Decides whether this batch was raised, or the `next` one lowered; `None` if both fit equally well. `limit` is the
+    /// offset that follows both.
     fn causes_overlap(
         &self,
         header: &BatchHeader,
         next: &BatchHeader,
         limit: Option<Offset>,
-    ) -> bool {
+    ) -> Option<bool> {
         let room = next.base_offset.0.saturating_sub(span(header));
         if room < self.next_offset.0 {
-            return false;
-        }
-        if room == self.next_offset.0 || limit.is_some_and(|it| it < header.next_offset()) {
-            return true;
+            return Some(false);
         }
         let highest = limit.map_or(i64::MAX, |it| it.0.saturating_sub(span(next)));
-        is_one_bit_from(header.base_offset, self.next_offset.0, room)
-            || !is_one_bit_from(next.base_offset, header.next_offset().0, highest)
+        if room == self.next_offset.0 || highest < header.next_offset().0 {
+            return Some(true);
+        }
+        let may_be_raised = is_one_bit_from(header.base_offset, self.next_offset.0, room);
+        let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
+        if may_be_raised == may_be_lowered {
+            // Without compaction, the gap before this batch speaks against it.
+            return self.segment.is_gapless.then_some(true);
+        }
+        Some(may_be_raised)
     }
 
     /// Judges a gap before the last batch of the log, which no later batch can contradict.
@@ -309,6 +321,15 @@ impl<'a> BatchWalk<'a> {
                 is_one_bit && is_gapless && is_data
             }
     }
+}
+
+/// Checks whether a batch that follows the offset `expected` shows that the log was compacted.
+///
+/// A gap before an empty batch or a marker does not, because salvage leaves such gaps.
+pub(crate) fn shows_compaction(header: &BatchHeader, expected: Offset) -> bool {
+    let is_filler =
+        header.attributes.is_control() || header.records_count == 0 && span(header) == 1;
+    !is_filler && (header.base_offset > expected || i64::from(header.records_count) < span(header))
 }
 
 /// Returns how many offsets a batch covers.

@@ -159,3 +159,31 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_successor_that_the_segment_cannot_hold_confirms_no_gap() {
+    let mut bytes = log(3);
+    bytes[128 + 7] ^= 8;
+    bytes[2 * 128 + 6] ^= 8;
+    let mut segment = context(&bytes, 3, &[(0, 0), (2, 12)]);
+    segment.next_base = Some(Offset(24));
+    let ranges = damage(&bytes, &segment);
+    let places: Vec<_> = ranges.iter().map(|it| (it.position, it.len)).collect();
+    assert_eq!(places, [(128, 256)]);
+}
+
+#[test]
+fn an_overlap_that_one_bit_of_either_batch_explains_condemns_neither_alone() {
+    // 342 can be 278 with one more bit, and 288 can be 352 with one less.
+    let batches = [264, 342, 288, 358].map(|base| batch(base, 0, &[b"a"]));
+    let bytes = batches.concat();
+    let segment = context(&bytes, 100, &[]);
+    let ranges = damage(&bytes, &segment);
+    let size = batches[0].len() as u64;
+    let found: Vec<_> = ranges
+        .iter()
+        .map(|it| (it.position, it.len, it.defect))
+        .collect();
+    assert_eq!(found, [(size, 2 * size, Defect::Overlap)]);
+    assert_eq!(correct(&mut bytes.as_slice(), &segment, &ranges[0]), None);
+}

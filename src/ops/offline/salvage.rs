@@ -1,5 +1,6 @@
 //! Tells the engine where other copies of a partition are, and turns a refused salvage into an error.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -177,14 +178,18 @@ pub(crate) fn check_salvaged(
     let Some(log) = logs.find(|log| refusals(log).next().is_some()) else {
         return Ok(());
     };
-    let mut lines = refusals(log).flat_map(|it| {
+    let causes = refusals(log).map(|it| {
         let cause = it.text.strip_prefix(REFUSED).unwrap_or_default();
-        [
-            format!("cannot salvage {partition}{}", cause.trim_end_matches('.')),
-            it.next.clone(),
-        ]
+        cause.trim_start_matches(": ").trim_end_matches('.')
     });
-    let error = OpError::refused(lines.next().unwrap_or_default());
+    let causes = causes.collect::<Vec<_>>().join(". Also, ");
+    let error = OpError::refused(format!("cannot salvage {partition}: {causes}"));
+    let mut shown = BTreeSet::new();
+    let remedies = refusals(log).flat_map(|it| it.next.split_inclusive(". "));
+    let lines = remedies
+        .map(str::trim_end)
+        .filter(|it| shown.insert(*it))
+        .map(str::to_owned);
     let notes = log
         .findings
         .iter()

@@ -8,6 +8,9 @@ use crate::format::record_batch::{Batch, BatchHeader, CHECKED_FROM, HEADER_LEN};
 use crate::log::{DamagedRange, SegmentContext, SegmentSource};
 use crate::terms::Offset;
 
+/// How many bytes are asked for at once past the end of a truncated file.
+const REFILL_READ: u64 = 1 << 20;
+
 /// The role of one of the donor's batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DonorBatch {
@@ -31,6 +34,8 @@ pub(crate) struct DonorCheck<'a> {
     copied: u64,
     has_neighbor: bool,
     has_checksum: bool,
+    /// Whether the copied batches have a gap, as where the donor's own damage was skipped.
+    is_discontinuous: bool,
 }
 
 impl<'a> DonorCheck<'a> {
@@ -47,6 +52,7 @@ impl<'a> DonorCheck<'a> {
             copied: 0,
             has_neighbor: false,
             has_checksum: false,
+            is_discontinuous: false,
         }
     }
 
@@ -54,7 +60,35 @@ impl<'a> DonorCheck<'a> {
     pub(crate) fn wanted_bytes(&self, offset: Offset) -> u64 {
         let neighbors = self.neighbors.iter().flatten();
         let ahead = neighbors.filter(|it| it.last_offset() >= offset);
-        ahead.map(BatchHeader::size).sum::<u64>() + (self.range.len - self.copied)
+        let refill = if self.is_short() { REFILL_READ } else { 0 };
+        ahead.map(BatchHeader::size).sum::<u64>() + self.left().max(refill)
+    }
+
+    /// Returns the bytes of the range that no batch was copied for yet.
+    fn left(&self) -> u64 {
+        self.range.len.saturating_sub(self.copied)
+    }
+
+    /// Returns the offset that the range is known to reach: the next batch's, or else a checkpoint's.
+    fn known_end(&self) -> Option<Offset> {
+        let checkpoints = self.segment.checkpoints.into_iter().flatten();
+        self.range.resume_offset.or(checkpoints.max())
+    }
+
+    /// Checks whether offsets are missing although the file ends, so that the copy may be longer than the range.
+    ///
+    /// In a compacted log, only the length would show that a donor has other batches.
+    fn is_short(&self) -> bool {
+        self.segment.is_gapless
+            && self.range.after.is_none()
+            && self.known_end().is_some_and(|it| self.next_offset < it)
+    }
+
+    /// Checks whether the rest of the range is the end of the log above all checkpoints, which is a torn tail.
+    fn is_at_tail(&self) -> bool {
+        self.range.resume_offset.is_none()
+            && self.copied > 0
+            && self.known_end().is_some_and(|it| it <= self.next_offset)
     }
 
     /// Checks the donor's next batch. `local` is the damaged segment.
@@ -81,9 +115,29 @@ impl<'a> DonorCheck<'a> {
             return Ok(DonorBatch::Before);
         }
         let resume = self.range.resume_offset;
-        if resume.map_or(self.copied == self.range.len, |it| header.base_offset >= it) {
+        if resume.map_or(self.left() == 0 && !self.is_short(), |it| {
+            header.base_offset >= it
+        }) {
             return Ok(DonorBatch::After);
         }
+        match self.check_inside(local, batch) {
+            Err(_) if self.is_at_tail() => return Ok(DonorBatch::After),
+            checked => checked?,
+        }
+        self.copied += header.size();
+        self.is_discontinuous |= header.base_offset != self.next_offset;
+        self.next_offset = header.next_offset();
+        Ok(DonorBatch::Inside)
+    }
+
+    /// Checks that a batch fits the next place in the range.
+    fn check_inside(
+        &mut self,
+        local: &mut impl SegmentSource,
+        batch: Batch<'_>,
+    ) -> Result<(), String> {
+        let (header, resume) = (batch.header(), self.range.resume_offset);
+        let offsets = || offsets_text([header.base_offset, header.last_offset()]);
         if header.base_offset < self.next_offset
             || resume.is_some_and(|it| header.last_offset() >= it)
         {
@@ -92,7 +146,9 @@ impl<'a> DonorCheck<'a> {
                 offsets()
             ));
         }
-        if header.size() > self.range.len - self.copied {
+        let end = self.range.position + self.copied + header.size();
+        let may_refill = self.is_short() && i32::try_from(end).is_ok();
+        if header.size() > self.left() && !may_refill {
             let len = counted(self.range.len, "byte");
             return Err(format!(
                 "its batches are longer than the {len} of the damaged range"
@@ -111,19 +167,26 @@ impl<'a> DonorCheck<'a> {
                 offsets()
             ));
         }
-        self.copied += header.size();
-        self.next_offset = header.next_offset();
-        Ok(DonorBatch::Inside)
+        Ok(())
     }
 
     /// Ends the comparison. Returns whether a damaged header still had the checksum of the donor's batch.
     pub(crate) fn finish(&self) -> Result<bool, String> {
-        if self.copied != self.range.len {
+        if self.left() > 0 && !self.is_at_tail() {
             return Err(format!(
                 "it has {} of valid batches where the damaged range has {}",
                 counted(self.copied, "byte"),
                 self.range.len
             ));
+        }
+        if self.is_short() && (self.copied != self.range.len || self.copied == 0) {
+            return Err(format!(
+                "it has no valid batch at offset {}",
+                self.next_offset
+            ));
+        }
+        if self.is_discontinuous && self.copied > self.range.len {
+            return Err("it lacks some of the missing offsets too".to_owned());
         }
         if !self.has_neighbor {
             return Err(

@@ -26,6 +26,8 @@ pub(crate) struct Gap {
     pub(crate) last: Offset,
     /// The header of the range, if the range is one data batch with a plausible header.
     pub(crate) only_batch: Option<BatchHeader>,
+    /// Whether some of its offsets may have been in a deleted segment, whose `.txnindex` is gone too.
+    pub(super) may_lack_segment: bool,
     /// The leader epochs of the valid batches before and after the range.
     epochs: [Option<LeaderEpoch>; 2],
     /// The largest timestamp of the valid batch before the range. Without it, lookups by time can fail.
@@ -33,14 +35,17 @@ pub(crate) struct Gap {
 }
 
 impl Gap {
-    /// Describes `range`, which starts with the bytes of `header` and ends with the offset `last`.
+    /// Describes `range`, which starts with the bytes of `header` and ends with the offset `last`. No valid batch so
+    /// far has fewer than `min_bytes_per_offset`.
     pub(crate) fn new(
         segment: &SegmentContext,
         range: &DamagedRange,
         header: Option<BatchHeader>,
         last: Offset,
         before: Option<&BatchHeader>,
+        min_bytes_per_offset: u64,
     ) -> Self {
+        let offsets = super::count(&[[range.first_offset, last]]);
         let is_only_batch = |it: &BatchHeader| {
             it.size() == range.len
                 && it.size() != MARKER_SIZE
@@ -55,6 +60,8 @@ impl Gap {
             first: range.first_offset,
             last,
             only_batch: header.filter(is_only_batch),
+            may_lack_segment: range.after.is_none()
+                && offsets.saturating_mul(min_bytes_per_offset.min(MARKER_SIZE)) > range.len,
             epochs: [
                 range.epoch_before,
                 range.after.map(|it| it.partition_leader_epoch),

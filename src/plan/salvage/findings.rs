@@ -128,7 +128,7 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
         });
     let lost = range.lost(salvage.log_start);
     let text = match &range.repair {
-        RangeRepair::Copy { donor, .. } => format!("Copies {size} {place} from {donor}."),
+        RangeRepair::Copy { donor, .. } => format!("Copies the batches {place} from {donor}."),
         RangeRepair::Correct { corrections } if corrections.is_empty() => {
             format!(
                 "Rewrites the batch {place}. Its checksum shows that its unreadable bytes were zeros."
@@ -150,7 +150,11 @@ fn range_finding(salvage: &Salvage, range: &SalvagedRange) -> Finding {
             text
         }
         RangeRepair::Drop { markers } => {
-            let mut text = format!("Drops {size} of damaged bytes {place}.");
+            let mut text = if range.len == 0 {
+                format!("Marks the missing batches {place} as a gap.")
+            } else {
+                format!("Drops {size} of damaged bytes {place}.")
+            };
             if !lost.is_empty() {
                 let bound = if salvage.is_exact { "" } else { "up to " };
                 let records = counted(count(&lost), "record");

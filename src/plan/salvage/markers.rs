@@ -30,7 +30,7 @@ pub(crate) struct TxnIndex {
 }
 
 impl TxnIndex {
-    /// Decodes the entries up to the first invalid one. `bytes` is `None` if the file cannot be read.
+    /// Decodes the entries up to the first invalid one. `bytes` is `None` if the file cannot be trusted.
     pub(crate) fn new(bytes: Option<&[u8]>, offsets: Range<Offset>, is_flushed: bool) -> Self {
         let mut lowest = offsets.start;
         let is_valid = |it: &AbortedTxn| {
@@ -47,17 +47,20 @@ impl TxnIndex {
         }
     }
 
+    /// Checks whether the file has an entry for the ABORT at this offset.
+    fn lists(&self, abort: Offset) -> bool {
+        let entries = &self.entries;
+        entries
+            .binary_search_by_key(&abort, |it| it.last_offset)
+            .is_ok()
+    }
+
     /// Returns the offset below which the file lists every abort of its segment. `aborts` are the surviving ones.
     fn complete_until(&self, aborts: &[Offset]) -> Offset {
         let first = aborts.partition_point(|it| *it < self.offsets.start);
         let ours = aborts.iter().skip(first);
-        let is_listed = |it: &Offset| {
-            let found = self
-                .entries
-                .binary_search_by_key(it, |entry| entry.last_offset);
-            found.is_ok()
-        };
-        let lists_all = ours.take_while(|it| **it < self.offsets.end).all(is_listed);
+        let mut ours = ours.take_while(|it| **it < self.offsets.end);
+        let lists_all = ours.all(|it| self.lists(*it));
         match self.entries.last() {
             _ if !self.is_intact || !lists_all => self.offsets.start,
             _ if self.is_flushed => self.offsets.end,
@@ -97,6 +100,18 @@ enum Fate {
 }
 
 impl Transactions {
+    /// Returns the first ABORT among `offsets` that `index` lacks. Consumers would get its records.
+    pub(crate) fn unlisted_abort(
+        &self,
+        offsets: &Range<Offset>,
+        index: Option<&TxnIndex>,
+    ) -> Option<Offset> {
+        let first = self.aborts.partition_point(|it| *it < offsets.start);
+        let aborts = self.aborts.iter().skip(first).copied();
+        let mut inside = aborts.take_while(|it| *it < offsets.end);
+        inside.find(|it| !index.is_some_and(|index| index.lists(*it)))
+    }
+
     /// Returns the markers to write, by offset. Call this once, after the last batch.
     pub(crate) fn markers(
         &mut self,
@@ -244,7 +259,9 @@ impl Transactions {
             return Fate::Continues;
         }
         let is_not_aborted = covering.is_none()
-            && gaps.all(|gap| complete.get(&gap.segment).is_some_and(|it| gap.last < *it));
+            && gaps.all(|gap| {
+                !gap.may_lack_segment && complete.get(&gap.segment).is_some_and(|it| gap.last < *it)
+            });
         if is_not_aborted && ended_by.is_none() && crossing.commits_later {
             return Fate::Continues;
         }

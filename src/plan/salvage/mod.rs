@@ -20,7 +20,7 @@ pub(crate) use donor::{DonorBatch, DonorCheck};
 pub(crate) use fill::{Gap, filling};
 pub(crate) use findings::{Effects, findings, runs_text};
 pub(crate) use markers::{Evidence, TxnIndex};
-pub(crate) use rules::{REFUSED, Refusal, check_drop, check_large_correction};
+pub(crate) use rules::{REFUSED, Refusal, check_drop, check_large_correction, check_offsets};
 pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};
 pub(crate) use transactions::Transactions;
 

@@ -3,7 +3,10 @@
 use super::findings::{brokers_text, runs_text};
 use crate::format::compression::Compression;
 use crate::format::quantity::size_text;
-use crate::log::{Corrected, Correction, Finding, FindingCode, Severity};
+use crate::log::{
+    Corrected, Correction, DamagedRange, Defect, Finding, FindingCode, SegmentSource, Severity,
+    valid_at,
+};
 use crate::plan::RecoveryInputs;
 use crate::terms::{Offset, ProducerId, shell};
 
@@ -69,6 +72,15 @@ impl Refusal {
         Self::new(cause, USE_DONOR)
     }
 
+    pub(crate) fn unlisted_abort(offset: Offset) -> Self {
+        Self::new(
+            format!(
+                "the .txnindex that lists the aborted transaction at offset {offset} is lost, so consumers would get its records"
+            ),
+            "Refetch the replica from the leader, or copy the missing segment with all its files from a stopped replica.",
+        )
+    }
+
     pub(super) fn unused_decision(first: Offset) -> Self {
         Self::new(
             format!("--transaction names offset {first}, where no transaction needs a decision"),
@@ -93,6 +105,29 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
         );
         let next = format!("{USE_DONOR} To accept the risk, run krescue salvage with --accept-large-correction.");
         Refusal::new(cause, next)
+    })
+}
+
+/// Refuses to drop intact batches for which there is no room, because their neighbor may be the wrong one.
+pub(crate) fn check_offsets(
+    source: &mut impl SegmentSource,
+    range: &DamagedRange,
+    file: &str,
+) -> Option<Refusal> {
+    let room = range.resume_offset?.0.saturating_sub(range.first_offset.0);
+    let (mut position, mut offsets) = (range.position, 0_i64);
+    while offsets <= room
+        && let Some(header) = valid_at(source, position, range.end())
+    {
+        position += header.size();
+        offsets += i64::from(header.last_offset_delta) + 1;
+    }
+    (offsets > room || range.defect == Defect::Overlap).then(|| {
+        let cause = format!(
+            "the offsets of intact batches overlap near byte {} of {file}, and no file shows which ones are right",
+            range.position
+        );
+        Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
     })
 }
 

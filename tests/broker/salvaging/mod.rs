@@ -104,6 +104,10 @@ fn partitions(node: &Path) -> BTreeMap<String, PathBuf> {
         .collect()
 }
 
+fn is_compacted(partition: &str) -> bool {
+    partition.starts_with("compacted") || partition.starts_with("__consumer_offsets")
+}
+
 fn checkpointed(node: &Path, file: &str) -> BTreeMap<String, i64> {
     let entries = ["data1", "data2"].map(|dir| checkpoint::read(&node.join(dir).join(file)));
     let entries = entries.into_iter().flatten();
@@ -296,7 +300,9 @@ impl Trial {
         let donors = partitions(copy);
         for (number, case) in self.cases.iter_mut().enumerate() {
             let what = format!("{}, {:?}", case.name, case.kind);
-            if number % 5 == 0 && case.kind != Kind::Truncated {
+            // In a compacted log, only the length of a range shows that a donor has the same batches.
+            let has_length = case.kind != Kind::Truncated || !is_compacted(&case.name);
+            if number % 5 == 0 && has_length {
                 let damaged = segments(&case.dir);
                 let answer = case.salvage(
                     target,

@@ -129,3 +129,41 @@ fn a_donor_whose_batch_contradicts_a_surviving_header_is_refused() {
     });
     assert_refused(&tree, "compaction");
 }
+
+#[test]
+fn a_donor_refills_a_truncated_segment() {
+    for len in [0, 40 * BATCH, 40 * BATCH + 30, 40 * BATCH + 500] {
+        let tree = with_donor();
+        fs::write(tree.t0(1000, "log"), &segment(1000)[..len]).unwrap();
+        let ran = salvage(&tree, &["--from", "d2"]).exits(0);
+        assert_eq!(ranges(&ran, "repair"), json!(["copy"]), "{len}");
+        assert!(read(&tree, 1000) == segment(1000), "{len}");
+    }
+}
+
+#[test]
+fn a_donor_with_damage_of_its_own_refills_nothing() {
+    for (batch, why) in [(70, "lacks some"), (99, "no valid batch at offset 1990")] {
+        let tree = with_donor();
+        fs::write(tree.t0(1000, "log"), &segment(1000)[..40 * BATCH]).unwrap();
+        tree.edit(&tree.path("d2/t-0").join(file_name(1000, "log")), |bytes| {
+            bytes[batch * BATCH + 99] ^= 1;
+        });
+        assert_refused(&tree, why);
+    }
+}
+
+#[test]
+fn a_torn_tail_after_the_damage_stays_and_does_not_disprove_the_donor() {
+    for tail in [vec![0xee; 100], vec![0; 5 * BATCH]] {
+        let tree = with_donor();
+        fs::write(tree.t0(1000, "log"), segment(1000)).unwrap();
+        tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4000\n");
+        tree.edit(&tree.t0(3000, "log"), |bytes| {
+            bytes[99 * BATCH + 100..].fill(0);
+            bytes.extend(&tail);
+        });
+        salvage(&tree, &["--from", "d2"]).exits(0);
+        assert!(read(&tree, 3000) == [segment(3000), tail].concat());
+    }
+}

@@ -2,6 +2,7 @@
 
 mod commands;
 mod donors;
+mod offsets;
 mod properties;
 mod sectors;
 mod transactions;

@@ -58,7 +58,9 @@ fn tree(letters: &str, lost: usize, aborts: &[[i64; 2]]) -> Tree {
         last_stable_offset: Offset(last + 1),
     };
     let entries: Vec<_> = aborts.iter().map(entry).collect();
-    fs::write(tree.t0(0, "txnindex"), txn_index::encode(&entries)).unwrap();
+    if !entries.is_empty() {
+        fs::write(tree.t0(0, "txnindex"), txn_index::encode(&entries)).unwrap();
+    }
     for file in ["recovery-point", "replication"] {
         tree.write(
             &format!("d1/{file}-offset-checkpoint"),
@@ -149,10 +151,17 @@ fn a_transaction_that_continues_gets_no_marker() {
 }
 
 #[test]
-fn an_index_that_is_unflushed_or_lacks_an_abort_proves_no_commit() {
+fn an_index_that_is_unflushed_emptied_or_lacks_an_abort_proves_no_commit() {
+    let emptied = tree("daD", 1, &[]);
+    fs::write(emptied.t0(0, "txnindex"), "").unwrap();
     let unflushed = tree("dcD", 1, &[]);
     fs::remove_file(unflushed.path("d1/.kafka_cleanshutdown")).unwrap();
-    for tree in [unflushed, tree("daDa", 1, &[]), tree("dcd", 1, &[])] {
+    for tree in [
+        emptied,
+        unflushed,
+        tree("daDa", 1, &[]),
+        tree("dcd", 1, &[]),
+    ] {
         let ran = salvage(&tree, &["--no-other-copy"]).exits(4);
         assert_eq!(ran.finding("decision_refused")["offset"], 0);
         for text in ["producer 7", "0=commit", "0=abort"] {
@@ -169,7 +178,7 @@ fn the_operator_decides_an_unknown_outcome_and_no_other() {
         let tree = tree(letters, 1, &[]);
         salvage(&tree, &["--transaction", decision]).exits(0);
         assert_eq!(read(&tree, 0), log(letters));
-        let index = fs::read(tree.t0(0, "txnindex")).unwrap();
+        let index = fs::read(tree.t0(0, "txnindex")).unwrap_or_default();
         let listed: Vec<_> = txn_index::decode(&index)
             .map(|it| [it.first_offset.0, it.last_offset.0])
             .collect();
@@ -197,4 +206,39 @@ fn an_idempotent_producer_keeps_its_last_sequence_number() {
     // Producer id, epoch, sequence number and record count.
     let expected = [&7_i64.to_be_bytes()[..], &[0, 0], &[0, 0, 0, 41], &[0; 4]].concat();
     assert_eq!(read(&tree, 0)[SIZE + 43..], expected);
+}
+
+#[test]
+fn the_index_before_a_deleted_segment_proves_no_commit() {
+    // The ABORT at offset 2 was in a segment of its own.
+    let tree = tree("ddaD", 1, &[]);
+    fs::write(tree.t0(0, "log"), &read(&tree, 0)[..2 * SIZE]).unwrap();
+    fs::write(tree.t0(3, "log"), batch(3, 'D')).unwrap();
+    let ran = salvage(&tree, &["--no-other-copy"]).exits(4);
+    assert_eq!(ran.finding("decision_refused")["offset"], 0);
+}
+
+#[test]
+fn an_abort_that_a_truncation_took_comes_back() {
+    let tree = tree("dadc", 1, &[[0, 1]]);
+    fs::write(tree.t0(0, "log"), log("d")).unwrap();
+    fs::write(tree.t0(2, "log"), &log("dadc")[2 * SIZE..]).unwrap();
+    let ran = salvage(&tree, &["--no-other-copy"]).exits(0);
+    assert_eq!(outcomes(&ran), ["abort"]);
+    assert_eq!(read(&tree, 0), log("da"));
+}
+
+#[test]
+fn a_donor_does_not_refill_an_abort_that_no_index_lists() {
+    let tree = tree("dadc", 1, &[]);
+    fs::write(tree.t0(0, "log"), log("d")).unwrap();
+    fs::write(tree.t0(2, "log"), &log("dadc")[2 * SIZE..]).unwrap();
+    tree.add_partition("d2", "t-0", 0);
+    tree.write("d2/t-0/00000000000000000000.log", log("dadc"));
+    let ran = salvage(&tree, &["--from", "d2"]).exits(4);
+    assert!(
+        ran.err.contains("aborted transaction at offset 1"),
+        "{}",
+        ran.err
+    );
 }

@@ -51,7 +51,14 @@ pub(super) struct Planner<'a> {
 impl<'a> Planner<'a> {
     /// Returns the repaired partition; `None` if it has no damage.
     pub(super) fn plan(&self, buffer: &mut WindowBuffer) -> Result<Option<Repaired>, Failure> {
-        let mut found = Inspection::new(self.reader, self.target, self.spec);
+        let inputs = &self.target.inputs;
+        let others = self
+            .spec
+            .other_replicas
+            .as_ref()
+            .and_then(|it| it(&inputs.topic_partition));
+        let is_only_copy = self.spec.no_other_copy || others.as_ref().is_some_and(Vec::is_empty);
+        let mut found = Inspection::new(self.reader, self.target, self.spec, is_only_copy);
         found.read_log(self.source)?;
         if found.segments.is_empty() {
             return Ok(None);
@@ -69,13 +76,12 @@ impl<'a> Planner<'a> {
                 Markers::new()
             });
         let salvage = self.salvage(&mut found, &markers);
-        let inputs = &self.target.inputs;
-        let others = self
-            .spec
-            .other_replicas
-            .as_ref()
-            .and_then(|it| it(&inputs.topic_partition));
-        if !self.spec.no_other_copy {
+        for (segment, offsets) in &found.refilled {
+            let index = indexes.get(segment);
+            let unlisted = found.transactions.unlisted_abort(offsets, index);
+            found.refusals.extend(unlisted.map(Refusal::unlisted_abort));
+        }
+        if !is_only_copy {
             found.refusals.extend(check_drop(
                 &salvage.lost_offsets(),
                 others.as_deref(),
@@ -123,15 +129,17 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Reads the transaction indexes from the segment of the first gap on.
+    /// Reads the transaction indexes from the first segment with a gap or a refill on.
     fn txn_indexes(&self, found: &Inspection<'_>) -> BTreeMap<Offset, TxnIndex> {
-        let Some(first) = found.transactions.gaps.first() else {
+        let gap = found.transactions.gaps.first().map(|it| it.segment);
+        let refilled = found.refilled.first().map(|(segment, _)| *segment);
+        let Some(first) = gap.into_iter().chain(refilled).min() else {
             return BTreeMap::new();
         };
         let inputs = &self.target.inputs;
         let bases = self.target.segments.iter().map(|(base, _)| *base);
         let ends = bases.clone().skip(1).map(Some).chain([None]);
-        let wanted = bases.zip(ends).filter(|(base, _)| *base >= first.segment);
+        let wanted = bases.zip(ends).filter(|(base, _)| *base >= first);
         let read = |(base, end): (Offset, Option<Offset>)| {
             let path = self
                 .source
@@ -139,7 +147,8 @@ impl<'a> Planner<'a> {
                 .join(segment_file_name(base, FileKind::TxnIndex));
             let bytes = match read_whole(self.reader.storage, &path, MAX_SMALL_FILE) {
                 Err(error) if error.is_not_found() => Some(Vec::new()),
-                read => read.ok(),
+                // Kafka creates the file with its first entry, so an empty one has lost some.
+                read => read.ok().filter(|bytes| !bytes.is_empty()),
             };
             let is_flushed =
                 inputs.is_clean() || end.is_some_and(|it| it <= inputs.recovery_point_or_zero());

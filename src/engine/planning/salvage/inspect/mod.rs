@@ -1,33 +1,28 @@
 //! Reads a whole partition once, and chooses the repair of each damaged range on the way.
 
+mod repairs;
+
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use super::donors::{Donors, Wanted};
+use super::donors::Donors;
 use super::{Failure, SalvageSpec};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_context};
-use crate::format::batch::HEADER_UP_TO_MAGIC;
-use crate::format::checksum::crc32c;
 use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::producer_snapshot;
-use crate::format::record_batch::{BatchHeader, MAGIC, UncheckedBatch};
+use crate::format::record_batch::BatchHeader;
 use crate::log::{
-    BatchWalk, Corrected, Correction, DamagedRange, Defect, Found, SegmentContext,
-    SegmentSource as _, correct, header_at, valid_at,
+    BatchWalk, DamagedRange, Defect, Found, SegmentContext, SegmentSource as _, shows_compaction,
 };
 use crate::plan::Content;
-use crate::plan::salvage::{
-    Gap, RangeRepair, Refusal, SalvagedRange, Transactions, check_large_correction,
-};
+use crate::plan::salvage::{RangeRepair, Refusal, SalvagedRange, Transactions};
 use crate::terms::Offset;
 
-/// The most damaged ranges in one partition. Each is listed in the plan.
-const MAX_RANGES: usize = 10_000;
 /// The largest snapshot or transaction index that is read. A snapshot of a million producers has 46 MB.
 pub(super) const MAX_SMALL_FILE: u64 = 256 << 20;
 /// Progress is counted, and cancellation is checked, after this many bytes.
@@ -59,6 +54,7 @@ pub(super) struct DamagedSegment {
 }
 
 /// The state of the pass over one partition.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Inspection<'a> {
     reader: &'a LogReader<'a>,
     target: &'a LogTarget,
@@ -71,6 +67,13 @@ pub(super) struct Inspection<'a> {
     /// The last valid or repaired batch.
     before: Option<BatchHeader>,
     pub(super) end: Offset,
+    /// Whether no batch so far shows compaction, so that missing offsets are a loss.
+    is_dense: bool,
+    min_bytes_per_offset: u64,
+    /// Whether the replica is known to be the only copy.
+    is_only_copy: bool,
+    /// The segments that a donor made longer, each with the offsets that it added.
+    pub(super) refilled: Vec<(Offset, Range<Offset>)>,
     /// Whether the end of the log is dropped, so that `end` is from the checkpoints.
     pub(super) is_end_assumed: bool,
     pub(super) seen_epochs: Vec<EpochEntry>,
@@ -95,6 +98,7 @@ impl<'a> Inspection<'a> {
         reader: &'a LogReader<'a>,
         target: &'a LogTarget,
         spec: &'a SalvageSpec,
+        is_only_copy: bool,
     ) -> Self {
         let names = target
             .entries
@@ -121,6 +125,10 @@ impl<'a> Inspection<'a> {
             snapshots: snapshots.collect(),
             before: None,
             end: Offset::ZERO,
+            is_dense: target.is_gapless,
+            min_bytes_per_offset: u64::MAX,
+            is_only_copy,
+            refilled: Vec::new(),
             is_end_assumed: false,
             seen_epochs: Vec::new(),
             transactions: Transactions::default(),
@@ -205,12 +213,38 @@ impl<'a> Inspection<'a> {
             }
             segment.file.check()?;
         }
+        if let Some(range) = self.missing_end(context) {
+            self.on_damage(&mut segment, range, &name)?;
+        }
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
         if !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty() {
             self.segments.push(segment.damaged);
         }
         self.check_cancelled()
+    }
+
+    /// Returns a range without bytes for the offsets that are missing after a segment: its file is truncated at the end
+    /// of a batch, or the next one is deleted.
+    ///
+    /// At the end of the log, a replica fetches such offsets again. They are lost only if there is no other copy.
+    fn missing_end(&self, segment: &SegmentContext) -> Option<DamagedRange> {
+        let checkpointed = segment.checkpoints.into_iter().flatten().max();
+        let end = segment
+            .next_base
+            .or(checkpointed.filter(|_| self.is_only_copy))?;
+        let is_missing =
+            self.is_dense && self.end.max(self.target.inputs.log_start_or_zero()) < end;
+        is_missing.then(|| DamagedRange {
+            position: segment.len,
+            len: 0,
+            first_offset: self.end,
+            resume_offset: segment.next_base,
+            epoch_before: self.before.map(|it| it.partition_leader_epoch),
+            after: None,
+            defect: Defect::Invalid,
+            gave_up: false,
+        })
     }
 
     fn check_cancelled(&self) -> Result<(), Failure> {
@@ -256,216 +290,13 @@ impl<'a> Inspection<'a> {
                 start_offset,
             });
         }
+        let offsets = u64::from(header.last_offset_delta.unsigned_abs()) + 1;
+        self.min_bytes_per_offset = self
+            .min_bytes_per_offset
+            .min(header.size() / offsets)
+            .max(1);
+        self.is_dense &= !shows_compaction(header, self.end);
         self.before = Some(*header);
         self.end = header.next_offset();
-    }
-
-    fn on_damage(
-        &mut self,
-        segment: &mut Current<'_>,
-        range: DamagedRange,
-        name: &str,
-    ) -> Result<(), Failure> {
-        if range.gave_up {
-            let cause = format!(
-                "{name} has too many false batch headers after byte {} to search them all",
-                range.position
-            );
-            return Err(Refusal::new(cause, REFETCH).into());
-        }
-        // A startup can have indexed a wrong base offset.
-        segment.damaged.needs_indexes |= range.defect == Defect::BaseOffset;
-        let has_offsets = range.resume_offset.is_none_or(|it| it > range.first_offset);
-        if has_offsets && !range.is_torn_tail(segment.context) && self.copy(segment, &range)? {
-            return Ok(());
-        }
-        let mut rest = Some(range);
-        while let Some(range) = rest {
-            if self.ranges.len() >= MAX_RANGES {
-                let cause = format!("the partition has more than {MAX_RANGES} damaged ranges");
-                return Err(Refusal::new(cause, REFETCH).into());
-            }
-            if range.is_torn_tail(segment.context) {
-                segment.damaged.tail = range.len;
-                break;
-            }
-            rest = if let Some(corrected) = correct(&mut segment.file, segment.context, &range) {
-                self.add_correction(segment, range.position, &corrected);
-                range
-                    .after_first(&corrected.header)
-                    .map(|rest| DamagedRange {
-                        epoch_before: Some(corrected.header.partition_leader_epoch),
-                        ..rest
-                    })
-            } else {
-                self.drop_start(segment, &range)
-            };
-        }
-        Ok(())
-    }
-
-    /// Repairs a range from a donor. Returns `false` if none can be asked.
-    fn copy(&mut self, segment: &mut Current<'_>, range: &DamagedRange) -> Result<bool, Failure> {
-        if !self.donors.are_given() {
-            return Ok(false);
-        }
-        let first_of_next = || {
-            let (base, len) = segment.next?;
-            let path = self
-                .target
-                .path()
-                .join(segment_file_name(base, FileKind::Log));
-            let mut file = SegmentFile::open(self.reader.storage, &path, len).ok()?;
-            valid_at(&mut file, 0, len).filter(|it| it.base_offset >= base)
-        };
-        let wanted = Wanted {
-            segment: segment.context,
-            range,
-            neighbors: [self.before, range.after.or_else(first_of_next)],
-        };
-        let copied = self.donors.copy(wanted, &mut segment.file);
-        self.check_cancelled()?;
-        let Some(copied) = copied? else {
-            return Ok(false);
-        };
-        let lookup = self.reader.contents.lookup();
-        for content in &copied.contents {
-            let bytes =
-                lookup(content).map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
-            let mut rest = &*bytes;
-            while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
-                self.on_batch(
-                    batch.header(),
-                    rest.get(..rest.len() - after.len()).unwrap_or_default(),
-                );
-                rest = after;
-            }
-        }
-        let (place, offsets) = (
-            range.position..range.end(),
-            [range.first_offset, self.end.plus(-1)],
-        );
-        let repair = RangeRepair::Copy {
-            donor: copied.donor,
-            is_proven: copied.is_proven,
-        };
-        self.add_range(segment, place.clone(), Some(offsets), repair);
-        segment
-            .damaged
-            .replacements
-            .push((place, Replacement::Bytes(copied.contents)));
-        Ok(true)
-    }
-
-    fn add_correction(&mut self, segment: &mut Current<'_>, position: u64, corrected: &Corrected) {
-        let Corrected {
-            header,
-            bytes,
-            corrections,
-        } = corrected;
-        if !self.spec.accepts_large_correction {
-            self.refusals.extend(check_large_correction(corrected));
-        }
-        let bits = corrections.iter().filter_map(|it| match it {
-            Correction::Bit { byte, .. } => Some(*byte..byte + 1),
-            _ => None,
-        });
-        for place in std::iter::once(position..position + HEADER_UP_TO_MAGIC as u64).chain(bits) {
-            let new = bytes
-                .as_slice()
-                .read(place.start - position, place.end - place.start)
-                .to_vec();
-            segment
-                .damaged
-                .replacements
-                .push((place, Replacement::Bytes(vec![Content::new(new)])));
-        }
-        let offsets = Some([header.base_offset, header.last_offset()]);
-        let repair = RangeRepair::Correct {
-            corrections: corrections.clone(),
-        };
-        self.add_range(segment, position..position + header.size(), offsets, repair);
-        self.on_batch(header, bytes);
-    }
-
-    /// Drops a range. If its first batch ends at another header, only that batch is dropped and the rest is returned.
-    fn drop_start(
-        &mut self,
-        segment: &mut Current<'_>,
-        whole: &DamagedRange,
-    ) -> Option<DamagedRange> {
-        let header = header_at(&mut segment.file, whole.position);
-        let rest = header.and_then(|header| {
-            let rest = whole.after_first(&header)?;
-            let next = header_at(&mut segment.file, rest.position)?;
-            let is_boundary = [header.magic, next.magic] == [MAGIC; 2]
-                && header.base_offset == whole.first_offset
-                && next.base_offset == rest.first_offset
-                && rest.first_offset > whole.first_offset
-                && whole.resume_offset.is_none_or(|it| rest.first_offset < it);
-            is_boundary.then_some(rest)
-        });
-        let range = rest.map_or(*whole, |rest| DamagedRange {
-            len: whole.len - rest.len,
-            resume_offset: Some(rest.first_offset),
-            ..*whole
-        });
-        self.is_end_assumed = range.resume_offset.is_none();
-        self.end = range.resume_offset.unwrap_or_else(|| {
-            let known = self
-                .log
-                .checkpoints
-                .iter()
-                .flatten()
-                .chain(self.snapshots.last());
-            known.fold(range.first_offset, |end, it| end.max(*it))
-        });
-        let offsets =
-            (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
-        let replacement = offsets.map_or(Replacement::Bytes(Vec::new()), |[_, last]| {
-            let gaps = &mut self.transactions.gaps;
-            gaps.push(Gap::new(
-                segment.context,
-                &range,
-                header,
-                last,
-                self.before.as_ref(),
-            ));
-            Replacement::Gap(gaps.len() - 1)
-        });
-        let place = range.position..range.end();
-        self.add_range(
-            segment,
-            place.clone(),
-            offsets,
-            RangeRepair::Drop {
-                markers: Vec::new(),
-            },
-        );
-        segment.damaged.replacements.push((place, replacement));
-        segment.damaged.needs_indexes = true;
-        rest
-    }
-
-    fn add_range(
-        &mut self,
-        segment: &mut Current<'_>,
-        place: Range<u64>,
-        offsets: Option<[Offset; 2]>,
-        repair: RangeRepair,
-    ) {
-        let (position, len) = (place.start, place.end - place.start);
-        self.ranges.push(SalvagedRange {
-            file: segment_file_name(segment.context.base_offset, FileKind::Log),
-            position,
-            len,
-            checksum: crc32c(
-                segment
-                    .file
-                    .read(position, len.min(SalvagedRange::CHECKED_BYTES)),
-            ),
-            offsets,
-            repair,
-        });
     }
 }

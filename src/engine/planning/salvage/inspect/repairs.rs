@@ -1,0 +1,245 @@
+//! Repairs one damaged range: from a donor, from its checksum, or by dropping it.
+
+use std::ops::Range;
+
+use super::{Current, Inspection, REFETCH, Replacement};
+use crate::engine::planning::salvage::Failure;
+use crate::engine::planning::salvage::donors::Wanted;
+use crate::engine::read::log_reader::ReadFailure;
+use crate::engine::read::segment_file::SegmentFile;
+use crate::format::batch::HEADER_UP_TO_MAGIC;
+use crate::format::checksum::crc32c;
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::format::record_batch::{MAGIC, UncheckedBatch};
+use crate::log::{
+    Corrected, Correction, DamagedRange, Defect, SegmentSource as _, correct, header_at, valid_at,
+};
+use crate::plan::Content;
+use crate::plan::salvage::{
+    Gap, RangeRepair, Refusal, SalvagedRange, check_large_correction, check_offsets,
+};
+use crate::terms::Offset;
+
+/// The most damaged ranges in one partition. Each is listed in the plan.
+const MAX_RANGES: usize = 10_000;
+
+impl Inspection<'_> {
+    /// Chooses the repair of a range, and adds it to the segment.
+    pub(super) fn on_damage(
+        &mut self,
+        segment: &mut Current<'_>,
+        range: DamagedRange,
+        name: &str,
+    ) -> Result<(), Failure> {
+        if range.gave_up {
+            let cause = format!(
+                "{name} has too many false batch headers after byte {} to search them all",
+                range.position
+            );
+            return Err(Refusal::new(cause, REFETCH).into());
+        }
+        // A startup can have indexed a wrong base offset.
+        segment.damaged.needs_indexes |=
+            matches!(range.defect, Defect::BaseOffset | Defect::Overlap);
+        let has_offsets = range.resume_offset.is_none_or(|it| it > range.first_offset);
+        if has_offsets && !range.is_torn_tail(segment.context) && self.copy(segment, &range)? {
+            return Ok(());
+        }
+        let mut rest = Some(range);
+        while let Some(range) = rest {
+            if self.ranges.len() >= MAX_RANGES {
+                let cause = format!("the partition has more than {MAX_RANGES} damaged ranges");
+                return Err(Refusal::new(cause, REFETCH).into());
+            }
+            if range.is_torn_tail(segment.context) {
+                segment.damaged.tail = range.len;
+                break;
+            }
+            rest = if let Some(corrected) = correct(&mut segment.file, segment.context, &range) {
+                self.add_correction(segment, range.position, &corrected);
+                range
+                    .after_first(&corrected.header)
+                    .map(|rest| DamagedRange {
+                        epoch_before: Some(corrected.header.partition_leader_epoch),
+                        ..rest
+                    })
+            } else {
+                self.refusals
+                    .extend(check_offsets(&mut segment.file, &range, name));
+                self.drop_start(segment, &range)
+            };
+        }
+        Ok(())
+    }
+
+    /// Repairs a range from a donor. Returns `false` if none can be asked.
+    fn copy(&mut self, segment: &mut Current<'_>, range: &DamagedRange) -> Result<bool, Failure> {
+        if !self.donors.are_given() {
+            return Ok(false);
+        }
+        let first_of_next = || {
+            let (base, len) = segment.next?;
+            let path = self
+                .target
+                .path()
+                .join(segment_file_name(base, FileKind::Log));
+            let mut file = SegmentFile::open(self.reader.storage, &path, len).ok()?;
+            valid_at(&mut file, 0, len).filter(|it| it.base_offset >= base)
+        };
+        let wanted = Wanted {
+            segment: segment.context,
+            range,
+            neighbors: [self.before, range.after.or_else(first_of_next)],
+        };
+        let copied = self.donors.copy(wanted, &mut segment.file);
+        self.check_cancelled()?;
+        let Some(copied) = copied? else {
+            return Ok(false);
+        };
+        let lookup = self.reader.contents.lookup();
+        for content in &copied.contents {
+            let bytes =
+                lookup(content).map_err(|error| ReadFailure::Unreadable(error.to_string()))?;
+            let mut rest = &*bytes;
+            while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
+                self.on_batch(
+                    batch.header(),
+                    rest.get(..rest.len() - after.len()).unwrap_or_default(),
+                );
+                rest = after;
+            }
+        }
+        let len: u64 = copied.contents.iter().map(|it| it.len).sum();
+        if len > range.len {
+            segment.damaged.needs_indexes = true;
+            let base = segment.context.base_offset;
+            self.refilled.push((base, range.first_offset..self.end));
+        }
+        segment.damaged.tail = range.len.saturating_sub(len);
+        let place = range.position..range.end() - segment.damaged.tail;
+        let offsets = [range.first_offset, self.end.plus(-1)];
+        let repair = RangeRepair::Copy {
+            donor: copied.donor,
+            is_proven: copied.is_proven,
+        };
+        self.add_range(segment, place.clone(), Some(offsets), repair);
+        segment
+            .damaged
+            .replacements
+            .push((place, Replacement::Bytes(copied.contents)));
+        Ok(true)
+    }
+
+    fn add_correction(&mut self, segment: &mut Current<'_>, position: u64, corrected: &Corrected) {
+        let Corrected {
+            header,
+            bytes,
+            corrections,
+        } = corrected;
+        if !self.spec.accepts_large_correction {
+            self.refusals.extend(check_large_correction(corrected));
+        }
+        let bits = corrections.iter().filter_map(|it| match it {
+            Correction::Bit { byte, .. } => Some(*byte..byte + 1),
+            _ => None,
+        });
+        for place in std::iter::once(position..position + HEADER_UP_TO_MAGIC as u64).chain(bits) {
+            let new = bytes
+                .as_slice()
+                .read(place.start - position, place.end - place.start)
+                .to_vec();
+            segment
+                .damaged
+                .replacements
+                .push((place, Replacement::Bytes(vec![Content::new(new)])));
+        }
+        let offsets = Some([header.base_offset, header.last_offset()]);
+        let repair = RangeRepair::Correct {
+            corrections: corrections.clone(),
+        };
+        self.add_range(segment, position..position + header.size(), offsets, repair);
+        self.on_batch(header, bytes);
+    }
+
+    /// Drops a range. If its first batch ends at another header, only that batch is dropped and the rest is returned.
+    fn drop_start(
+        &mut self,
+        segment: &mut Current<'_>,
+        whole: &DamagedRange,
+    ) -> Option<DamagedRange> {
+        let header = header_at(&mut segment.file, whole.position);
+        let rest = header.and_then(|header| {
+            let rest = whole.after_first(&header)?;
+            let next = header_at(&mut segment.file, rest.position)?;
+            let is_boundary = [header.magic, next.magic] == [MAGIC; 2]
+                && header.base_offset == whole.first_offset
+                && next.base_offset == rest.first_offset
+                && rest.first_offset > whole.first_offset
+                && whole.resume_offset.is_none_or(|it| rest.first_offset < it);
+            is_boundary.then_some(rest)
+        });
+        let range = rest.map_or(*whole, |rest| DamagedRange {
+            len: whole.len - rest.len,
+            resume_offset: Some(rest.first_offset),
+            ..*whole
+        });
+        self.is_end_assumed = range.resume_offset.is_none();
+        self.end = range.resume_offset.unwrap_or_else(|| {
+            let known = self
+                .log
+                .checkpoints
+                .iter()
+                .flatten()
+                .chain(self.snapshots.last());
+            known.fold(range.first_offset, |end, it| end.max(*it))
+        });
+        let offsets =
+            (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
+        let replacement = offsets.map_or(Replacement::Bytes(Vec::new()), |[_, last]| {
+            let gaps = &mut self.transactions.gaps;
+            gaps.push(Gap::new(
+                segment.context,
+                &range,
+                header,
+                last,
+                self.before.as_ref(),
+                self.min_bytes_per_offset,
+            ));
+            Replacement::Gap(gaps.len() - 1)
+        });
+        let place = range.position..range.end();
+        self.add_range(
+            segment,
+            place.clone(),
+            offsets,
+            RangeRepair::Drop {
+                markers: Vec::new(),
+            },
+        );
+        segment.damaged.replacements.push((place, replacement));
+        segment.damaged.needs_indexes = true;
+        rest
+    }
+
+    pub(super) fn add_range(
+        &mut self,
+        segment: &mut Current<'_>,
+        place: Range<u64>,
+        offsets: Option<[Offset; 2]>,
+        repair: RangeRepair,
+    ) {
+        let (position, len) = (place.start, place.end - place.start);
+        self.ranges.push(SalvagedRange {
+            file: segment_file_name(segment.context.base_offset, FileKind::Log),
+            position,
+            len,
+            checksum: crc32c(
+                segment
+                    .file
+                    .read(position, len.min(SalvagedRange::CHECKED_BYTES)),
+            ),
+            offsets,
+            repair,
+        });
+    }
+}
