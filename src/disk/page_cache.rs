@@ -1,4 +1,4 @@
-//! Queries the page cache without changing it (`cachestat(2)`, Linux 6.5).
+//! Queries the page cache without changing it (`cachestat(2)`, Linux 6.5), and starts writing it back.
 
 use std::fs::File;
 use std::os::fd::AsRawFd;
@@ -40,6 +40,17 @@ pub(super) fn is_cached(file: &File, position: u64, len: u64) -> Option<bool> {
         )
     };
     (answer == 0).then_some(stat.cached > 0)
+}
+
+/// Starts writing a range of `file` to the disk, and returns at once. A later sync then has less to wait for.
+#[expect(unsafe_code, reason = "no crate in use wraps this system call")]
+pub(super) fn start_writeback(file: &File, position: u64, len: u64) {
+    let (Ok(position), Ok(len)) = (position.try_into(), len.try_into()) else {
+        return;
+    };
+    let flags = nix::libc::SYNC_FILE_RANGE_WRITE;
+    // SAFETY: the call takes only numbers, and `file` keeps the descriptor open. The later sync reports any error.
+    let _ = unsafe { nix::libc::sync_file_range(file.as_raw_fd(), position, len, flags) };
 }
 
 #[cfg(test)]

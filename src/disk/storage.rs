@@ -321,6 +321,8 @@ impl Storage for RealStorage {
 
 /// Copies a range of a regular file into an open file.
 fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(), DiskError> {
+    /// The disk starts writing after this many bytes, and at the end of a large piece.
+    const WRITEBACK_STEP: u64 = 16 << 20;
     let source = PlainFile::open(from).map_err(DiskError::of(DiskAction::Open, from))?;
     let mut buffer = vec![
         0_u8;
@@ -348,6 +350,9 @@ fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(),
             .write_all_at(bytes, at)
             .map_err(|error| DiskError::new(DiskAction::Write, to, error).at(at))?;
         done += read as u64;
+        if done.is_multiple_of(WRITEBACK_STEP) || done == piece.len && done >= WRITEBACK_STEP / 8 {
+            super::page_cache::start_writeback(target, piece.to, done);
+        }
     }
     Ok(())
 }

@@ -14,8 +14,6 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use ring::digest::{SHA256, digest};
-
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
 use crate::plan::{Content, hex, sha256};
@@ -114,7 +112,9 @@ impl ContentPack {
             return Ok(());
         }
         let mut entry = Vec::with_capacity(ENTRY_HEADER_LEN + bytes.len());
-        entry.extend_from_slice(digest(&SHA256, &bytes).as_ref());
+        let digits = content.sha256.as_bytes().chunks(2);
+        entry.extend(digits.filter_map(|it| u8::from_str_radix(str::from_utf8(it).ok()?, 16).ok()));
+        entry.resize(HASH_LEN, 0);
         entry.extend_from_slice(&(bytes.len() as u64).to_be_bytes());
         entry.extend_from_slice(&bytes);
         self.file
@@ -133,23 +133,30 @@ impl ContentPack {
         if let Some(bytes) = &content.bytes {
             return Ok(Arc::clone(bytes));
         }
+        let bytes = self.unchecked_bytes(content)?;
+        if sha256(&bytes) != content.sha256 {
+            return Err(self.damaged(content, "its content does not match its hash"));
+        }
+        Ok(bytes)
+    }
+
+    /// Returns a content's bytes for the planning that has just stored them. Never write these to a log dir.
+    pub(super) fn unchecked_bytes(&self, content: &Content) -> Result<Arc<[u8]>, EngineError> {
         let place = {
             let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
             state.extents.get(&content.sha256).copied()
         };
-        let damaged = |cause: &str| {
-            EngineError::damaged(&self.path, &format!("content {}: {cause}", content.sha256))
-        };
-        let (start, len) = place.ok_or_else(|| damaged("missing"))?;
-        let size = usize::try_from(len).map_err(|_| damaged("too large"))?;
-        let mut bytes = vec![0; size];
+        let (start, len) = place.ok_or_else(|| self.damaged(content, "missing"))?;
+        let size = usize::try_from(len).map_err(|_| self.damaged(content, "too large"))?;
+        let mut bytes: Arc<[u8]> = std::iter::repeat_n(0, size).collect();
         self.file
-            .read_exact_at(&mut bytes, start)
+            .read_exact_at(Arc::make_mut(&mut bytes), start)
             .map_err(|error| DiskError::new(DiskAction::Read, &self.path, error).at(start))?;
-        if sha256(&bytes) != content.sha256 {
-            return Err(damaged("its content does not match its hash"));
-        }
-        Ok(bytes.into())
+        Ok(bytes)
+    }
+
+    fn damaged(&self, content: &Content, cause: &str) -> EngineError {
+        EngineError::damaged(&self.path, &format!("content {}: {cause}", content.sha256))
     }
 
     /// Updates the path after the file was renamed.

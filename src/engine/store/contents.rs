@@ -67,7 +67,7 @@ impl Contents {
             }
             let staging = staging.lock().unwrap_or_else(PoisonError::into_inner);
             let pack = &staging.as_ref().ok_or(io::ErrorKind::NotFound)?.pack;
-            pack.bytes(content)
+            pack.unchecked_bytes(content)
                 .map_err(|error| io::Error::other(error.sentence()))
         })
     }
