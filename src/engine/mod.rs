@@ -55,7 +55,8 @@ pub use planning::cleanup_job::{
 pub use planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes};
 pub use planning::plan_job::{PlanHandle, plan_here, start_plan};
 pub use planning::plan_spec::{
-    BrokerActivity, Decisions, PlanSpec, Reading, Replicas, TopicConfigs, TruncationSpec,
+    BrokerActivity, Decisions, PlanSpec, Reading, Replicas, TieredTopics, TopicConfigs,
+    TruncationSpec,
 };
 pub use planning::relocation_job::{RelocationSpec, make_relocation};
 pub use planning::salvage::spec::SalvageSpec;

@@ -20,6 +20,10 @@ pub enum EvidenceSource {
     ZooKeeper,
 }
 
+/// The reason to refuse a change to a replica without [`ReplicaEvidence`].
+pub(super) const UNKNOWN_ISR: &str = "this may be the last copy: the ISR is unknown, because neither a metadata log nor \
+     ZooKeeper was read (name a running broker with --bootstrap HOST:PORT, or server.properties with --config FILE)";
+
 /// What is known about a partition's leader and ISR.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicaEvidence {

@@ -116,8 +116,12 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
     let is_gapless = UsageKind::of_dir(&sub_dir.parsed) == UsageKind::Topics
         && !inputs.config.compact
         && facts.cleaner_offsets.get(&inputs.topic_partition).is_none();
+    // Kafka checkpoints the log start offset of every tiered partition.
+    let is_tiered = (spec.tiered_topics)(&inputs.topic_partition.topic);
+    let is_tiered = is_tiered.unwrap_or(inputs.log_start_offset.is_some());
     LogTarget {
         is_gapless,
+        is_tiered: is_tiered && !inputs.config.compact,
         dir_index,
         log_dir: facts.path.clone(),
         dir_name: sub_dir.name.clone(),

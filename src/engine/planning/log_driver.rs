@@ -254,7 +254,8 @@ impl LogDriver<'_> {
             target.dir_name.clone(),
             target.entries.clone(),
             target.inputs.clone(),
-        );
+        )
+        .tiered(target.is_tiered);
         loop {
             match recovery.next() {
                 Need::Read { file } => {

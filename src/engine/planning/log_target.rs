@@ -33,6 +33,7 @@ pub(super) fn remove_temp_step(temp: &FileStamp) -> Step {
 
 /// A partition directory with its listing and its recovery inputs.
 #[derive(Debug, Clone)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::engine) struct LogTarget {
     /// The index of its log dir.
     pub(in crate::engine) dir_index: usize,
@@ -51,6 +52,8 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) temp_files: Vec<FileStamp>,
     /// Whether nothing suggests that it was ever compacted, so that its offsets should be contiguous.
     pub(in crate::engine) is_gapless: bool,
+    /// Whether its topic uses tiered storage, or may.
+    pub(in crate::engine) is_tiered: bool,
     /// The user that Kafka runs as; `None` if that is root or unknown.
     pub(in crate::engine) broker_user: Option<BrokerUser>,
     /// The first name that this user cannot change.

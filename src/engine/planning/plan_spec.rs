@@ -82,6 +82,9 @@ impl TruncationSpec {
 /// Looks up a topic's effective settings: its overrides, then the broker's defaults.
 pub type TopicConfigs = Arc<dyn Fn(&str) -> LogConfig + Send + Sync>;
 
+/// Looks up whether a topic uses tiered storage; `None` if the broker has it and the topic's settings are unknown.
+pub type TieredTopics = Arc<dyn Fn(&str) -> Option<bool> + Send + Sync>;
+
 /// Looks up a partition's other replicas; `None` if they are unknown.
 pub type Replicas = Arc<dyn Fn(&TopicPartition) -> Option<ReplicaEvidence> + Send + Sync>;
 
@@ -125,6 +128,8 @@ pub struct PlanSpec {
     pub verify: bool,
     /// Looks up a topic's settings.
     pub topic_configs: TopicConfigs,
+    /// Looks up whether a topic uses tiered storage.
+    pub tiered_topics: TieredTopics,
     /// Looks up a partition's other replicas.
     pub replicas: Replicas,
     /// The number of worker threads; `None` for min(cores, 16).
@@ -160,6 +165,7 @@ impl PlanSpec {
             distrusts_marker: false,
             verify: false,
             topic_configs: Arc::new(|_| LogConfig::default()),
+            tiered_topics: Arc::new(|_| Some(false)),
             replicas: Arc::new(|_| None),
             threads: None,
             state_dir: None,

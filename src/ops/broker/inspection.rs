@@ -219,6 +219,11 @@ impl Inspection {
         spec.producer_id_expiration_ms = self.producer_expiry_ms();
         spec.uses_zookeeper = self.topics.is_zookeeper || self.candidate.broker.uses_zookeeper();
         spec.topic_configs = self.topics.lookup();
+        let properties = &self.candidate.broker.properties;
+        let tiering = properties.get("remote.log.storage.system.enable");
+        if tiering.is_some_and(|it| it.trim().eq_ignore_ascii_case("true")) {
+            spec.tiered_topics = self.topics.tiered_lookup();
+        }
         spec.replicas = self.replicas();
         let state_dir = context.settings.state_dir.as_ref();
         spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());

@@ -11,7 +11,9 @@ use super::zookeeper::ZooKeeperReading;
 use super::{Candidate, Identity};
 use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
 use crate::disk::RealStorage;
-use crate::engine::{InspectedDir, TopicConfigs, inspect_metadata_dir, read_node_files};
+use crate::engine::{
+    InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files,
+};
 use crate::format::file_name::PartitionFile;
 use crate::format::meta_properties::MetaPropertiesVersion;
 use crate::format::quantity::counted;
@@ -86,6 +88,26 @@ impl TopicSettings {
     pub fn lookup(&self) -> TopicConfigs {
         let this = self.clone();
         Arc::new(move |topic| this.by_topic.get(topic).copied().unwrap_or(this.default))
+    }
+
+    /// Returns a lookup of the topics that have `remote.storage.enable`, for the engine.
+    pub(super) fn tiered_lookup(&self) -> TieredTopics {
+        const KEY: &str = "remote.storage.enable";
+        let (named, image) = (self.named.clone(), self.image.clone());
+        let is_complete = self.damage.is_none();
+        Arc::new(move |topic| {
+            let image = image.as_ref().filter(|it| it.topic(topic).is_some());
+            let mut recorded = image.iter().flat_map(|it| it.topic_configs(topic));
+            let recorded = recorded
+                .find(|(key, _)| *key == KEY)
+                .map(|(_, value)| value);
+            let given = named.get(topic).and_then(|it| it.get(KEY));
+            let is_known = is_complete && image.is_some();
+            match given.map(String::as_str).or(recorded) {
+                Some(value) => Some(value.trim().eq_ignore_ascii_case("true")),
+                None => is_known.then_some(false),
+            }
+        })
     }
 
     /// Uses `image` as the cluster metadata, and adds the overrides of its topics.

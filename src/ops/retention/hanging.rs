@@ -50,7 +50,7 @@ pub(super) fn report_hanging(
         let text = hanging_text(&open, log.limits.policy.compacts(), host.now);
         let next = format!(
             "While the partition has a leader, check it with its coordinator and plan the abort with `{}`. \
-             Kafka's own tool does not check: `{}`",
+             That needs Kafka 3.0 or later. Kafka's own tool does not check: `{}`",
             krescue_command(context, &abort_arguments(partition, start)),
             kafka_abort_command(&options, partition, start)
         );

@@ -42,7 +42,12 @@ impl Recovery {
         };
         Arc::make_mut(&mut state.epochs).truncate_from_end(log_end);
         let first_base = state.segments.keys().next().copied().unwrap_or(Offset(0));
-        let log_start = checkpointed_start.max(first_base);
+        let local_start = checkpointed_start.max(first_base);
+        let log_start = if self.is_tiered {
+            checkpointed_start
+        } else {
+            local_start
+        };
         let first_kept = if self.is_kafka_2() {
             log_start
         } else {
@@ -54,7 +59,7 @@ impl Recovery {
         producers.remove_stray(state)?;
         producers.rebuild(state, log_start, log_end, self.inputs.is_clean())?;
         if let Some(first) = producers.state.first_unstable_offset() {
-            self.find_first_unstable(state, first.max(log_start), log_end)?;
+            self.find_first_unstable(state, first.max(local_start), log_end)?;
         }
         state.log_start_offset = Some(log_start);
         state.log_end_offset = Some(log_end);

@@ -41,9 +41,11 @@ use crate::terms::Position;
 
 /// The recovery of one log, from a listing of its dir to its plan.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Recovery {
     dir_name: String,
     is_delete: bool,
+    is_tiered: bool,
     /// Sorted by name.
     listing: Vec<DirEntry>,
     inputs: RecoveryInputs,
@@ -67,6 +69,7 @@ impl Recovery {
         listing.sort_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
         Self {
             is_delete: matches!(DirName::parse(&dir_name), DirName::Delete(_)),
+            is_tiered: false,
             state: State::new(VirtualDir::new(&listing)),
             dir_name,
             listing,
@@ -76,6 +79,12 @@ impl Recovery {
             stopped: None,
             kafka_outcome: None,
         }
+    }
+
+    /// Sets whether the topic uses tiered storage. Its log then starts at the checkpoint, before the first local segment.
+    #[must_use]
+    pub(crate) fn tiered(self, is_tiered: bool) -> Self {
+        Self { is_tiered, ..self }
     }
 
     /// Advances as far as possible and returns the data that is needed next.

@@ -219,20 +219,17 @@ impl<'a> Producers<'a> {
     /// Loads the newest snapshot that decodes; removes those that do not (`loadFromSnapshot`).
     fn load_newest(&mut self, state: &mut State, log_start: Offset) -> Result<(), Interrupt> {
         self.state.clear();
+        let (mut corrupt, mut replayed) = (0, ReplayedBytes::default());
         while let Some(offset) = self.newest_snapshot(&state.dir) {
             let name = name_of(offset, FileKind::Snapshot);
             let on_disk = !matches!(state.dir.get(&name), Some(VirtualFile::New(_)));
-            let decoded = match state.dir.get(&name) {
-                Some(VirtualFile::New(content)) => {
-                    producer_snapshot::decode(content.bytes.as_deref().unwrap_or_default())
-                }
-                _ => producer_snapshot::decode(
-                    self.facts
-                        .file(&state.source_of(&name))?
-                        .unwrap_or_default(),
-                ),
+            let bytes = if let Some(VirtualFile::New(content)) = state.dir.get(&name) {
+                content.bytes.as_deref()
+            } else {
+                let read = self.facts.file(&state.source_of(&name));
+                read.map_err(|need| with_older_snapshots(need, state, corrupt))?
             };
-            match decoded {
+            match producer_snapshot::decode(bytes.unwrap_or_default()) {
                 Ok(entries) => {
                     if on_disk {
                         state.loaded_snapshots.insert(offset);
@@ -248,9 +245,11 @@ impl<'a> Producers<'a> {
                     return Ok(());
                 }
                 Err(error) => {
+                    corrupt += 1;
                     self.snapshots.remove(&offset);
                     state.dir.remove(&name);
                     let older = self.newest_snapshot(&state.dir);
+                    let bytes = replayed.extend_to(state, older.unwrap_or(log_start));
                     state.findings.push(
                         Finding::new(
                             FindingCode::SnapshotCorrupt,
@@ -258,7 +257,7 @@ impl<'a> Producers<'a> {
                             format!(
                                 "{}. {}",
                                 error.kafka_text(),
-                                rebuild_text(state, older, log_start)
+                                rebuild_text(older, log_start, bytes)
                             ),
                         )
                         .file(name)
@@ -312,12 +311,44 @@ impl<'a> Producers<'a> {
     }
 }
 
+/// Adds the `count` newest snapshots to a request. The phase starts again after each answer, so a run of corrupt
+/// snapshots must be read in growing batches.
+fn with_older_snapshots(interrupt: Interrupt, state: &State, count: usize) -> Interrupt {
+    let Interrupt::Need(first) = interrupt else {
+        return interrupt;
+    };
+    let names = state.dir.snapshots(..).rev().take(count);
+    let names = names.map(|offset| name_of(offset, FileKind::Snapshot));
+    let on_disk =
+        names.filter(|name| matches!(state.dir.get(name), Some(VirtualFile::OnDisk { .. })));
+    let reads = on_disk.map(|name| Need::Read {
+        file: state.source_of(&name),
+    });
+    Interrupt::Needs([first].into_iter().chain(reads).collect())
+}
+
+/// The size of the segments that Kafka replays from an offset, as that offset moves back.
+#[derive(Default)]
+struct ReplayedBytes {
+    /// The base offset of the oldest segment that is counted.
+    first: Option<Offset>,
+    bytes: u64,
+}
+
+impl ReplayedBytes {
+    fn extend_to(&mut self, state: &State, from: Offset) -> u64 {
+        let counted = self.first;
+        let bases = state.segments_from(from);
+        for base in bases.take_while(|base| counted.is_none_or(|it| *base < it)) {
+            self.first = Some(self.first.map_or(base, |it| it.min(base)));
+            self.bytes += state.segments.get(&base).map_or(0, |it| it.len);
+        }
+        self.bytes
+    }
+}
+
 /// Describes from where Kafka rebuilds the producer state once a snapshot is deleted, and how many bytes it reads.
-fn rebuild_text(state: &State, older: Option<Offset>, log_start: Offset) -> String {
-    let from = older.unwrap_or(log_start);
-    let read = state.segments_from(from);
-    let read = read.filter_map(|base| state.segments.get(&base));
-    let bytes: u64 = read.map(|segment| segment.len).sum();
+fn rebuild_text(older: Option<Offset>, log_start: Offset, bytes: u64) -> String {
     let source = match older {
         Some(offset) => format!("the snapshot at offset {offset}"),
         None => format!("the log start offset {log_start}"),

@@ -9,6 +9,7 @@ use super::Recovery;
 use crate::format::file_name::{DirName, FileKind, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::replicas::UNKNOWN_ISR;
 use crate::plan::virtual_dir::{DirEntry, EntryKind};
 use crate::plan::{Quarantine, Step, StepAction};
 use crate::terms::{KafkaVersion, Offset};
@@ -33,11 +34,7 @@ impl Recovery {
     pub(super) fn forbids_set_aside(&self) -> Option<String> {
         let inputs = &self.inputs;
         let Some(replicas) = &inputs.replicas else {
-            return Some(
-                "this may be the last copy: the ISR is unknown without the metadata log (name its \
-                 directory with --config FILE)"
-                    .to_owned(),
-            );
+            return Some(UNKNOWN_ISR.to_owned());
         };
         if !matches!(DirName::parse(&self.dir_name), DirName::Normal(_)) {
             return Some("Kafka does not replicate into a directory with this name".to_owned());

@@ -16,6 +16,7 @@ use crate::log::{
     CutFound, Finding, FindingCode, OffsetIndexSearch, OffsetSearch, Severity, TimeIndexSearch,
     txn_index_cut,
 };
+use crate::plan::replicas::UNKNOWN_ISR;
 use crate::plan::{Content, LossReason, Truncation, TruncationTarget};
 use crate::terms::{Offset, Position, Timestamp};
 
@@ -41,6 +42,12 @@ impl Recovery {
         let target = self.truncation_offset(state, producers, asked, ends)?;
         if target < ends.log_start {
             return Err(refused(below_log_start(asked, target, state, ends)));
+        }
+        if let Some(first) = state.segments.keys().next().filter(|it| target < **it) {
+            return Err(refused(format!(
+                "{} is in tiered storage: the first local segment starts at offset {first}",
+                named(asked, target)
+            )));
         }
         if target >= ends.log_end {
             state.findings.push(Finding::new(
@@ -88,10 +95,7 @@ impl Recovery {
             )));
         }
         if self.inputs.replicas.is_none() {
-            return Err(refused(
-                "this may be the last copy: the ISR is unknown without the metadata log (name its \
-                 directory with --config FILE)",
-            ));
+            return Err(refused(UNKNOWN_ISR));
         }
         Ok(())
     }

@@ -4,6 +4,7 @@ use super::{Relocation, RelocationInputs, RelocationPlan, SourceFile, TargetCopy
 use crate::format::file_name::{DirName, PartitionFile, delete_dir_name, leading_offset};
 use crate::format::quantity::size_text;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::replicas::UNKNOWN_ISR;
 use crate::plan::{Quarantine, Step, StepAction, StopState, Verdict};
 use crate::terms::Offset;
 
@@ -94,11 +95,7 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
         ));
     }
     if inputs.replicas.is_none() {
-        return Some(
-            "this may be the last copy: the ISR is unknown without the metadata log on this host \
-             or --bootstrap HOST:PORT"
-                .to_owned(),
-        );
+        return Some(UNKNOWN_ISR.to_owned());
     }
     let (bytes, count) = needed(inputs);
     if let Some(free) = inputs.room.bytes.filter(|free| *free < bytes) {

@@ -60,7 +60,12 @@ pub(crate) const CHANGES: [&str; 8] = [
 ];
 
 /// Damage to partition `t0-0` that sends `recover` down another path. Each adds to the one before.
-pub(crate) const DAMAGE: [&str; 3] = ["no snapshots", "first segment torn", "no indexes"];
+pub(crate) const DAMAGE: [&str; 4] = [
+    "corrupt snapshots",
+    "no snapshots",
+    "first segment torn",
+    "no indexes",
+];
 
 /// Applies an entry of [`DAMAGE`].
 pub(crate) fn damage(folder: &Path, how: &str) {
@@ -68,20 +73,27 @@ pub(crate) fn damage(folder: &Path, how: &str) {
         folder.join("primary/data1"),
         folder.join("primary/data1/t0-0"),
     );
+    let with_suffix = |suffix: &str| -> Vec<_> {
+        let paths = fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path());
+        paths
+            .filter(|path| path.extension().is_some_and(|it| it == suffix))
+            .collect()
+    };
     let remove_all = |suffix: &str| {
-        for path in fs::read_dir(&dir).unwrap().map(|it| it.unwrap().path()) {
-            if path.extension().is_some_and(|it| it == suffix) {
-                fs::remove_file(path).unwrap();
-            }
+        for path in with_suffix(suffix) {
+            fs::remove_file(path).unwrap();
         }
     };
     let points = log_dir.join("recovery-point-offset-checkpoint");
     match how {
         // With everything flushed, the producer state is rebuilt from all segments at once.
-        "no snapshots" => {
-            remove_all("snapshot");
+        "corrupt snapshots" => {
+            for path in with_suffix("log") {
+                fs::write(path.with_extension("snapshot"), "corrupt").unwrap();
+            }
             fs::copy(log_dir.join("replication-offset-checkpoint"), points).unwrap();
         }
+        "no snapshots" => remove_all("snapshot"),
         "first segment torn" => {
             fs::write(points, "0\n0\n").unwrap();
             let first = dir.join(format!("{:020}.log", 0));

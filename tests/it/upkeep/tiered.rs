@@ -110,6 +110,21 @@ fn a_cleanup_deletes_uploaded_segments_and_changes_no_checkpoint() {
 }
 
 #[test]
+fn a_recovery_keeps_the_snapshot_at_the_first_local_segment() {
+    let host = Host::new();
+    host.run("cleanup --past-retention clicks --apply --yes-to-all")
+        .exits(0);
+    fs::remove_file(host.path("data/.kafka_cleanshutdown")).unwrap();
+    host.run("recover --apply --yes-to-all").exits(0);
+    assert!(
+        host.path("data/clicks-0/00000000000000000600.snapshot")
+            .exists()
+    );
+    let refused = host.run("truncate clicks-0 --to-offset 50").exits(4);
+    assert!(refused.err.contains("tiered storage"), "{}", refused.err);
+}
+
+#[test]
 fn uploaded_segments_are_taken_before_valid_records_and_only_as_needed() {
     let host = Host::new();
     let chosen = |size: &str| {
