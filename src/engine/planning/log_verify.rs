@@ -140,14 +140,14 @@ pub(in crate::engine) fn read_epochs(
 
 /// Compares the batches' leader epochs with the checkpoint, which followers use to find where their logs diverge.
 fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -> Option<Finding> {
-    // Kafka drops the epochs below the log start offset at once, and checkpoints that offset only later or at a clean stop.
-    let first_known = known.first().filter(|_| !target.inputs.is_clean());
-    let checkpointed = target.inputs.log_start_or_zero();
-    let log_start = first_known.map_or(checkpointed, |it| it.start_offset.max(checkpointed));
+    let log_start = target.inputs.log_start_or_zero();
     let later = scan.epochs.iter().skip(1).map(|next| next.start_offset);
     let mut runs = scan.epochs.iter().zip(later.chain([scan.next_offset]));
     let (differs, _) = runs.find(|(start, end)| {
-        let from = start.start_offset.max(log_start);
+        // Kafka drops the epochs below the log start offset at once, and a crash can lose that offset's checkpoint.
+        let first = known.first().filter(|it| start.epoch <= it.epoch);
+        let from = first.map_or(log_start, |it| it.start_offset.max(log_start));
+        let from = from.max(start.start_offset);
         let at = known.partition_point(|entry| entry.start_offset <= from);
         let entry = at.checked_sub(1).and_then(|at| known.get(at));
         *end > from && start.epoch.0 >= 0 && entry.map(|entry| entry.epoch) != Some(start.epoch)

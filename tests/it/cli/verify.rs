@@ -145,6 +145,16 @@ fn an_epoch_that_disagrees_with_the_checkpoint_is_found() {
 }
 
 #[test]
+fn deleted_records_need_no_epoch_entry_but_must_not_have_a_later_epoch() {
+    let tree = clean();
+    tree.write("d1/t-0/leader-epoch-checkpoint", "0\n1\n0 250\n");
+    verify(&tree, &[]).exits(0);
+    tree.edit(&tree.t0(0, "log"), |bytes| bytes[15] = 64);
+    let ran = verify(&tree, &[]).exits(3);
+    assert_eq!(ran.codes(), ["leader_epochs_changed"]);
+}
+
+#[test]
 fn what_was_verified_is_not_read_again_unless_it_changed() {
     let tree = clean();
     tree.add_partition("d1", "t-1", 2);
