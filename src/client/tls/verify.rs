@@ -57,9 +57,17 @@ impl Verifier {
         algorithms: WebPkiSupportedAlgorithms,
         check_name: bool,
     ) -> Option<Self> {
+        // rustls lets every root sign, so a broker's own certificate must not become one.
+        let is_authority = |it: &&CertificateDer<'_>| {
+            Certificate::parse(it).is_some_and(|it| {
+                let extensions = &it.extensions;
+                !it.is_version_3
+                    || extensions.authority.is_some() && extensions.may_sign_certificates()
+            })
+        };
         let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(trusted.iter().cloned());
-        (!roots.is_empty()).then_some(Self {
+        roots.add_parsable_certificates(trusted.iter().filter(is_authority).cloned());
+        (!readable(&trusted).is_empty()).then_some(Self {
             trusted,
             roots,
             algorithms,
@@ -226,7 +234,10 @@ impl ServerCertVerifier for Verifier {
                     Error::InvalidCertificate(
                         CertificateError::UnknownIssuer | CertificateError::BadSignature,
                     ) => refused(untrusted(&server)),
-                    other => other,
+                    other => self
+                        .check_chain(&server, intermediates, time)
+                        .err()
+                        .map_or(other, refused),
                 })?;
             }
         }

@@ -76,6 +76,7 @@ server expired broker ca $past $local_host
 server v1-expired localhost ca $past ''
 server v1-expired-issuer localhost old-middle $far ''
 server v1-by-user localhost user $far ''
+server by-user broker user $far $local_host
 server v1-limited localhost limited $far ''
 server for-clients localhost ca $far extendedKeyUsage=clientAuth
 server sha1 broker ca $far $local_host -md sha1
@@ -83,6 +84,7 @@ server sha1 broker ca $far $local_host -md sha1
 keytool() { command keytool -J-XX:TieredStopAtLevel=1 -noprompt "$@"; }
 store=(-storepass store-secret)
 cp ca.crt out/ca.pem
+cp user.crt out/user.pem
 cat ca.crt self.crt self-expired.crt >out/trust.pem
 for name in ca self self-expired; do
   keytool -importcert -alias $name -file $name.crt -keystore out/trust.jks -storetype JKS "${store[@]}"

@@ -53,6 +53,16 @@ fn an_untrusted_issuer_is_refused() {
 }
 
 #[test]
+fn a_trusted_certificate_that_is_no_authority_vouches_for_no_other() {
+    let pinned = "ssl.truststore.type=PEM\nssl.truststore.location=user.pem";
+    for name in ["by-user", "v1-by-user"] {
+        let broker = MockBroker::start(Some(tls(name)));
+        let settings = format!("security.protocol=SSL\n{pinned}\n");
+        Host::new().is_refused(&broker, &settings, 1, &["tls_failed", "is not trusted"]);
+    }
+}
+
+#[test]
 fn an_expired_certificate_is_refused() {
     let names = ["expired", "v1-expired", "self-expired", "v1-expired-issuer"];
     assert_refused(&names, "", "expired at 2021-01-01");
