@@ -353,3 +353,48 @@ fn input_that_is_not_one_pod_is_a_usage_error() {
         "{empty:?}"
     );
 }
+
+#[test]
+fn a_claim_above_the_images_own_volume_is_refused() {
+    let pod = stateful("confluentinc/cp-kafka:7.9.1", "/var/lib/kafka");
+    let ran = rescue(&pod, &[]).exits(4);
+    assert!(ran.err.contains("df /var/lib/kafka/data"), "{}", ran.err);
+    answer(&pod, &["--log-dirs", "/var/lib/kafka/data"], 0);
+}
+
+#[test]
+fn the_default_log_dir_is_not_trusted_if_a_hidden_value_can_replace_it() {
+    let mut pod = stateful("confluentinc/cp-kafka:7.9.1", "/var/lib/kafka/data");
+    pod["spec"]["containers"][0]["envFrom"] = json!([{ "configMapRef": { "name": "kafka" } }]);
+    assert!(
+        answer(&pod, &[], 3)["warnings"]
+            .to_string()
+            .contains("envFrom")
+    );
+    pod["spec"]["containers"][0]["env"] = json!([{ "name": "KAFKA_LOG_DIRS", "valueFrom": { "configMapKeyRef": { "name": "kafka", "key": "dirs" } } }]);
+    assert!(answer(&pod, &[], 3)["log_dirs"].is_null());
+}
+
+#[test]
+fn the_metadata_log_dir_must_outlive_the_pod_and_is_mounted() {
+    let mut pod = stateful("confluentinc/cp-kafka:7.9.1", "/var/lib/kafka/data");
+    pod["spec"]["containers"][0]["env"] =
+        json!([{ "name": "KAFKA_METADATA_LOG_DIR", "value": "/meta/log" }]);
+    rescue(&pod, &[]).exits(4);
+    pod["spec"]["containers"][0]["volumeMounts"] =
+        json!([mount("data", "/var/lib/kafka/data"), mount("meta", "/meta")]);
+    pod["spec"]["volumes"] =
+        json!([claim("data", "kafka-1"), { "name": "meta", "hostPath": { "path": "/srv/meta" } }]);
+    let answer = answer(&pod, &[], 0);
+    let mounts = container(&answer)["volumeMounts"].as_array().unwrap();
+    assert!(mounts.contains(&mount("meta", "/meta")));
+}
+
+#[test]
+fn a_warning_of_kubectl_before_the_pod_is_skipped() {
+    let home = tempfile::tempdir().unwrap();
+    let text = format!("Warning: the token expires soon\n{:#}\n", strimzi());
+    fs::write(home.path().join("pod.json"), text).unwrap();
+    let ran = run(home.path(), &["rescue-pod", "pod.json"]).exits(0);
+    assert_eq!(ran.out, rescue(&strimzi(), &[]).out);
+}

@@ -92,7 +92,10 @@ impl RescuePod {
             vendor,
             kafka_version: version.map(|version| version.to_string()),
             warnings,
-            is_complete: storage.log_dirs.is_some() && version.is_some() && hold.is_known,
+            is_complete: storage.log_dirs.is_some()
+                && !storage.is_assumed
+                && version.is_some()
+                && hold.is_known,
             steps: steps::steps(&pod, hold, request.image.is_none()),
             log_dirs: storage.log_dirs,
             manifest,

@@ -36,7 +36,16 @@ pub(super) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError>
             .because(&error)
             .hint(HINT)
     })?;
-    let json: Value = serde_json::from_str(&plain).map_err(|error| {
+    // kubectl prints its warnings before the JSON.
+    let parts = crate::format::text::parts(&plain);
+    let objects: Vec<&str> = parts.iter().filter_map(|it| it.object.as_deref()).collect();
+    let parsed = serde_json::from_str(&plain).or_else(|error| match objects.as_slice() {
+        [only] if !plain.trim_start().starts_with('{') => {
+            serde_json::from_str(only).map_err(|_| error)
+        }
+        _ => Err(error),
+    });
+    let json: Value = parsed.map_err(|error| {
         invalid(format!("{source} is not JSON"))
             .because(&error)
             .hint(HINT)
@@ -127,6 +136,12 @@ impl<'a> BrokerPod<'a> {
     /// Returns the value of a variable, if it is set and the pod gives the value.
     pub(super) fn variable(&self, name: &str) -> Option<&str> {
         self.environment.get(name).map(String::as_str)
+    }
+
+    /// Checks whether the pod sets a variable, even to a value that it does not show.
+    pub(super) fn sets_variable(&self, name: &str) -> bool {
+        let mut variables = items(self.container, "/env").iter();
+        variables.any(|it| text(it, "/name") == Some(name))
     }
 
     /// Replaces each `$(NAME)` as Kubernetes does. Returns `None` if a value is unknown, or the result is too long for a path.

@@ -8,9 +8,15 @@ use super::SCRATCH;
 use super::pod::{BrokerPod, items, text};
 use super::vendor::Vendor;
 use crate::ops::{ErrorCode, OpError};
+use crate::terms::shell;
 
 /// The variables that set `log.dirs` in the images of Confluent, Apache and Bitnami.
 const LOG_DIR_VARIABLES: [&str; 3] = ["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"];
+
+/// The variables that set `metadata.log.dir` there.
+const METADATA_DIR_VARIABLES: [&str; 2] = ["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"];
+/// The volume that the images of Confluent and Apache declare.
+const IMAGE_VOLUME: &str = "/var/lib/kafka/data";
 
 /// What the rescue pod mounts, and where it finds and keeps its files.
 pub(super) struct Storage {
@@ -22,6 +28,8 @@ pub(super) struct Storage {
     pub(super) log_dirs: Option<Vec<PathBuf>>,
     /// A state dir on a volume, outside the log dirs.
     lasting_state_dir: Option<PathBuf>,
+    /// Whether the log dirs are the image's default, although the pod has variables that it does not show.
+    pub(super) is_assumed: bool,
 }
 
 impl Storage {
@@ -50,11 +58,12 @@ impl Storage {
 
         let configured = given
             .map(<[_]>::to_vec)
-            .or_else(|| configured_log_dirs(pod));
+            .or_else(|| configured_dirs(pod, "log.dirs=", &LOG_DIR_VARIABLES));
+        let is_hidden = LOG_DIR_VARIABLES.iter().any(|name| pod.sets_variable(name));
         // Strimzi's log dirs cannot be configured. Another vendor's may be, in a file that is not part of the pod.
         let is_certain = configured.is_some() || vendor == Some(Vendor::Strimzi);
         let dirs = configured
-            .or_else(|| Some(vendor?.default_log_dirs(pod)))
+            .or_else(|| Some(vendor.filter(|_| !is_hidden)?.default_log_dirs(pod)))
             .unwrap_or_default();
         let log_dirs = match dirs.iter().find(|dir| !outlives_pod(dir)) {
             Some(dir) if is_certain => {
@@ -68,7 +77,20 @@ impl Storage {
         };
 
         let known_dirs = log_dirs.as_deref().unwrap_or_default();
-        let data_mounts: Vec<&Value> = known_dirs.iter().filter_map(|dir| mount_of(dir)).collect();
+        let metadata_dir = configured_dirs(pod, "metadata.log.dir=", &METADATA_DIR_VARIABLES);
+        let data_dirs = [known_dirs, metadata_dir.as_deref().unwrap_or_default()].concat();
+        if let Some(dir) = data_dirs.iter().find(|dir| !outlives_pod(dir)) {
+            let text = format!(
+                "the metadata log dir {} is not on a persistent volume",
+                dir.display()
+            );
+            return Err(refusal(text));
+        }
+        let data_mounts: Vec<&Value> = data_dirs.iter().filter_map(|dir| mount_of(dir)).collect();
+        if given.is_none() && matches!(vendor, Some(Vendor::Confluent | Vendor::Apache)) {
+            let mut mounted = data_dirs.iter().zip(&data_mounts);
+            mounted.try_for_each(|(dir, mount)| check_image_volume(pod, dir, mount))?;
+        }
         let (mut volumes, mut mounts) = (Vec::new(), Vec::new());
         for mount in all_mounts {
             let is_needed = |volume: &&Value| is_claim(volume) || data_mounts.contains(&mount);
@@ -92,12 +114,13 @@ impl Storage {
         let lasting_state_dir = (data_mounts.iter().copied())
             .chain(writable.filter(|_| log_dirs.is_some()))
             .map(|mount| mount_path(mount).join("krescue"))
-            .find(|state| !known_dirs.iter().any(|dir| state.starts_with(dir)));
+            .find(|state| !data_dirs.iter().any(|dir| state.starts_with(dir)));
         Ok(Self {
             volumes,
             mounts,
             log_dirs,
             lasting_state_dir,
+            is_assumed: !is_certain && !items(pod.container, "/envFrom").is_empty(),
         })
     }
 
@@ -130,7 +153,12 @@ impl Storage {
                 self.state_dir().display()
             )
         });
-        lost.into_iter().collect()
+        let assumed = self.is_assumed.then(|| {
+            "The log dirs are the image's default, but a variable from envFrom may replace it. Look up log.dirs in the \
+             broker's configuration before you delete its pod, and run this again with --log-dirs."
+                .to_owned()
+        });
+        assumed.into_iter().chain(lost).collect()
     }
 }
 
@@ -148,19 +176,38 @@ fn refusal(message: String) -> OpError {
         .hint("If the log dirs are elsewhere, such as on a hostPath volume, name them with --log-dirs.")
 }
 
-/// Returns the log dirs of `--override log.dirs=` or of a variable, unless a shell script computes them.
-fn configured_log_dirs(pod: &BrokerPod<'_>) -> Option<Vec<PathBuf>> {
+/// Refuses a dir that the image's own volume hides from the `mount` above it. That volume is deleted with the pod.
+fn check_image_volume(pod: &BrokerPod<'_>, dir: &Path, mount: &Value) -> Result<(), OpError> {
+    if !dir.starts_with(IMAGE_VOLUME) || mount_path(mount).starts_with(IMAGE_VOLUME) {
+        return Ok(());
+    }
+    let namespace = pod.namespace.map(|it| format!(" -n {}", shell::quote(it)));
+    Err(OpError::refused(format!(
+        "{} may be on the image's own volume {IMAGE_VOLUME}, and not on the volume at {}",
+        dir.display(),
+        mount_path(mount).display()
+    ))
+    .hint("Do not delete this pod: its data may be deleted with it.")
+    .hint(format!(
+        "See which device has the data: kubectl exec{} {} -- df {IMAGE_VOLUME}",
+        namespace.unwrap_or_default(),
+        shell::quote(pod.name)
+    ))
+    .hint("If it is the claim's, name the log dirs with --log-dirs."))
+}
+
+/// Returns the dirs of `--override KEY=` or of one of `variables`, unless a shell script computes them.
+fn configured_dirs(pod: &BrokerPod<'_>, key: &str, variables: &[&str]) -> Option<Vec<PathBuf>> {
     let command = items(pod.container, "/command")
         .iter()
         .chain(items(pod.container, "/args"));
     let words = command
         .filter_map(Value::as_str)
         .flat_map(str::split_whitespace);
-    let mut overrides =
-        words.filter_map(|word| word.trim_matches(['"', '\'']).strip_prefix("log.dirs="));
+    let mut overrides = words.filter_map(|word| word.trim_matches(['"', '\'']).strip_prefix(key));
     let list = match overrides.next_back() {
         Some(list) => pod.expand(list.trim_matches(['"', '\'']))?,
-        None => LOG_DIR_VARIABLES
+        None => variables
             .iter()
             .find_map(|name| pod.variable(name))?
             .to_owned(),
