@@ -9,6 +9,8 @@ pub(crate) struct BalanceReport {
     pub(crate) balance: Balance,
     /// One sentence for each log dir or group of partitions that takes no part.
     pub(crate) left_out: Vec<String>,
+    /// Whether a log dir is missing, offline or unreadable, so that its load is unknown.
+    pub(crate) lacks_dir: bool,
 }
 
 impl BalanceReport {

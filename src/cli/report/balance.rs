@@ -67,7 +67,7 @@ pub(crate) fn end_without_moves(
     report: &BalanceReport,
     json: bool,
 ) -> io::Result<Exit> {
-    let exit = if report.balance.ends_even() {
+    let exit = if report.balance.ends_even() && !report.lacks_dir {
         Exit::Ok
     } else {
         Exit::Findings

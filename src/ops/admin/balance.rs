@@ -89,7 +89,15 @@ pub(crate) async fn plan_live_balance(
         let act = LiveAction::Balance(ReplicaMoves { broker, moves });
         lossless_plan(metadata.cluster_id, act, None)
     });
-    Ok((BalanceReport { balance, left_out }, plan))
+    let lacks_dir = dirs.iter().any(|dir| dir.error.is_some());
+    Ok((
+        BalanceReport {
+            balance,
+            left_out,
+            lacks_dir,
+        },
+        plan,
+    ))
 }
 
 /// Returns the plan with the report as its note, or a refusal if there is nothing to move.

@@ -13,6 +13,7 @@ use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, OpError};
 use crate::plan::Verdict;
 use crate::plan::balance::{Balance, DirLoad, is_partition_data};
+use crate::plan::volumes::DirState;
 use crate::plan::volumes::VolumeReport;
 use crate::present::balance::BalanceReport;
 use crate::present::text::{plural, sentence};
@@ -28,7 +29,12 @@ pub(crate) fn plan_balance(
 ) -> Result<(BalanceReport, Option<DraftPlan>), OpError> {
     let mut walk = Walk::new(context, inspect_volumes(inspection, None));
     walk.run(|_| ControlFlow::Continue(()));
-    let (mut loads, mut left_out) = loads(inspection, &walk.report(100));
+    let volumes = walk.report(100);
+    let (mut loads, mut left_out) = loads(inspection, &volumes);
+    let mut rows = volumes.rows.iter();
+    let lacks_dir = rows.any(|row| {
+        row.has_unreadable_parts() || !matches!(row.state, DirState::Online | DirState::Cordoned)
+    });
     let mut refused: BTreeMap<String, String> = BTreeMap::new();
     let mut common: Option<RelocationSpec> = None;
     // Each round that is not the last one removes a candidate.
@@ -69,7 +75,14 @@ pub(crate) fn plan_balance(
         let more = plural(more, "more partition", "more partitions");
         left_out.push(format!("{more} cannot be moved."));
     }
-    Ok((BalanceReport { balance, left_out }, plan))
+    Ok((
+        BalanceReport {
+            balance,
+            left_out,
+            lacks_dir,
+        },
+        plan,
+    ))
 }
 
 /// Returns the usable log dirs with their movable partitions, and a sentence for everything else.

@@ -251,3 +251,13 @@ fn the_volumes_pane_plans_and_applies_a_balance() {
     assert!(terminal.end());
     host.run("balance").exits(0);
 }
+
+#[test]
+fn a_missing_log_dir_is_no_all_clear() {
+    let host = Host::new(false);
+    for dir in &host.broker.log_dirs[1..] {
+        fs::remove_dir_all(dir).unwrap();
+    }
+    let ran = host.run("balance").exits(3);
+    assert!(ran.out.contains("left out"), "{}", ran.out);
+}
