@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 
 use super::args::{
-    Args, Command, GlobalArgs, Invocation, QuarantineCommand, ReferenceCommand, StatusArgs,
-    WatchArgs,
+    Args, Command, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineCommand,
+    ReferenceCommand, StatusArgs, WatchArgs,
 };
 use super::command;
 use super::command::DumpDepth;
@@ -16,6 +16,7 @@ use crate::log::Finding;
 use crate::ops::broker::encoding::hidden_settings;
 use crate::ops::broker::partition_paths::check_partition_paths;
 use crate::ops::broker::topic_file::topic_config_problems;
+use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, Exit, OpError};
 use crate::settings::Flags;
 use crate::terms::printable::{is_unprintable, printable};
@@ -174,6 +175,10 @@ fn lists_setting_findings(args: &Args) -> bool {
                 | Command::Salvage(_)
                 | Command::Cleanup(_)
                 | Command::Segments(_)
+                | Command::Metadata(MetadataArgs {
+                    command: MetadataCommand::Repair { .. } | MetadataCommand::Rebuild(_) | MetadataCommand::Quorum(_),
+                    ..
+                })
                 // These two run on data of their own.
                 | Command::Demo(_)
                 | Command::Job(_)
@@ -204,6 +209,9 @@ fn warn_of_hidden_settings(args: &Args) -> Option<Finding> {
         Some(Command::Mirror(mirror)) => mirror.sources.mm2.as_deref(),
         _ => None,
     };
+    mm2.into_iter()
+        .flat_map(halted_connectors)
+        .for_each(output::warn);
     let others = [args.global.command_config.as_deref(), mm2];
     for finding in others.into_iter().flatten().filter_map(hidden_settings) {
         warn(&finding);

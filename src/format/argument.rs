@@ -64,6 +64,11 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
     let number = text.strip_prefix(['@', '+']).unwrap_or(text);
     let is_number = |text: &str| text.bytes().all(|it| it.is_ascii_digit() || it == b'.');
     if !number.is_empty() && is_number(number) {
+        if let Some(civil) = compact_date(text) {
+            return Err(format!(
+                "this can be a date or a Unix time; write {civil}Z for the date in UTC, or @{text} for the Unix time"
+            ));
+        }
         return parse_unix_time(number);
     }
     let utc = text.strip_suffix("UTC").or(text.strip_suffix("GMT"));
@@ -80,6 +85,19 @@ pub fn parse_time(text: &str) -> Result<Timestamp, String> {
                 .to_owned(),
         }),
     }
+}
+
+/// Returns the date of this century that `YYYYMMDD[hh[mm[ss]]]` stands for.
+fn compact_date(digits: &str) -> Option<jiff::civil::DateTime> {
+    if !digits.starts_with("20") || ![8, 10, 12, 14].contains(&digits.len()) {
+        return None;
+    }
+    let whole = format!("{digits:0<14}");
+    let (date, time) = whole.split_at_checked(8)?;
+    format!("{date}T{time}")
+        .parse()
+        .ok()
+        .filter(|_| !digits.contains('.'))
 }
 
 /// The number of digits gives the unit, because in any other unit the time would be before 1974 or after 5000.
@@ -106,6 +124,12 @@ pub fn parse_percent(text: &str) -> Result<u16, String> {
     hundredths
         .filter(|value| (1..=10_000).contains(value))
         .ok_or_else(|| "not a percentage above 0 and up to 100, such as 90%".to_owned())
+}
+
+/// Returns `hundredths` of a percent of `total`, rounded up.
+pub(crate) fn share_of(total: u64, hundredths: u16) -> u64 {
+    let share = (u128::from(total) * u128::from(hundredths)).div_ceil(10_000);
+    u64::try_from(share).unwrap_or(u64::MAX)
 }
 
 /// Parses `orders-1`, `orders:1` or the path of a partition dir. A dash splits at its last occurrence, as in Kafka.
@@ -241,6 +265,18 @@ mod tests {
         ] {
             assert!(parse_partition(text).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn digits_that_spell_a_date_are_not_taken_for_a_unix_time() {
+        for digits in ["20261130", "2026113014", "202611301400", "20261130140000"] {
+            assert!(
+                parse_time(digits).unwrap_err().contains("2026-11-30T"),
+                "{digits}"
+            );
+        }
+        assert_eq!(parse_time("@2026113014"), Ok(Timestamp(2_026_113_014_000)));
+        assert_eq!(parse_time("2000000000"), Ok(Timestamp(2_000_000_000_000)));
     }
 
     proptest::proptest! {

@@ -1,13 +1,14 @@
 //! Reads Java properties files from disk.
 
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 
 use super::SettingsError;
+use super::input::read_input;
 use crate::format::properties::Properties;
 
 /// The largest configuration file that is read, in bytes.
-const MAX_LEN: u64 = 16 << 20;
+const MAX_LEN: usize = 16 << 20;
 
 /// Reads a properties file. Returns `None` if it does not exist.
 ///
@@ -55,26 +56,14 @@ pub(super) fn parse_leniently(bytes: &[u8]) -> (Properties, Option<usize>) {
 }
 
 fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, SettingsError> {
-    let failed = |source| SettingsError::Read {
-        path: path.to_owned(),
-        source,
-    };
-    let file = match std::fs::File::open(path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(failed(error)),
-    };
-    let mut bytes = Vec::new();
-    file.take(MAX_LEN + 1)
-        .read_to_end(&mut bytes)
-        .map_err(failed)?;
-    if bytes.len() as u64 > MAX_LEN {
-        return Err(SettingsError::Properties {
+    match read_input(path, MAX_LEN) {
+        Ok(bytes) => Ok(Some(bytes)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(source) => Err(SettingsError::Read {
             path: path.to_owned(),
-            cause: format!("the file is larger than {} MiB", MAX_LEN >> 20),
-        });
+            source,
+        }),
     }
-    Ok(Some(bytes))
 }
 
 /// Parses the bytes of the properties file `path`, and fails if Java would not load them.

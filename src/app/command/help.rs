@@ -27,7 +27,7 @@ const fn help(name: &'static str, arguments: &'static str, does: &'static str) -
 }
 
 /// The commands, in the order in which they are listed.
-pub const COMMANDS: [CommandHelp; 48] = [
+pub const COMMANDS: [CommandHelp; 50] = [
     help("overview", "", "Show the Overview"),
     help("recovery", "", "Show the Recovery pane"),
     help("segments", "", "Show the Segments pane"),
@@ -49,6 +49,7 @@ pub const COMMANDS: [CommandHelp; 48] = [
         "leftovers|strays|past-retention [TOPIC..]",
         "Delete stale files, strays or expired segments",
     ),
+    help("balance", "", "Even out the log dirs"),
     help("replicas", "", "Show the Replicas pane"),
     help("mirror", "", "Show the Mirror pane"),
     help("log", "", "Show the Log pane"),
@@ -68,6 +69,7 @@ pub const COMMANDS: [CommandHelp; 48] = [
         "none|verify|clean",
         "Choose how much Kafka rechecks after a recovery",
     ),
+    help("salvage", "[PARTITION]", "Repair only the damaged batches"),
     help(
         "kafkas-way",
         "[PARTITION]",

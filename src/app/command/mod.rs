@@ -68,6 +68,8 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("metadata", []) => Action::Do(Operation::RepairMetadata),
         ("plan", []) => Action::Do(Operation::ShowPlan),
         ("hand-over", [word]) => Action::SetHandOver(hand_over(word)?),
+        ("balance", []) => Action::Do(Operation::Balance),
+        ("salvage", words) => decide(words, OnLoss::Salvage, state)?,
         ("kafkas-way", words) => decide(words, OnLoss::LikeKafka, state)?,
         ("set-aside", words) => decide(words, OnLoss::SetAside, state)?,
         ("cut-here", words) => decide(words, OnLoss::CutHere, state)?,
@@ -137,7 +139,7 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
     let mut dirs = state.world.logs.dirs.iter().map(|dir| dir.label.as_str());
     match help::resolve(command) {
         "recover" | "verify" => with(command, &mut dirs.chain(["marked"]).chain(logs()), part),
-        "kafkas-way" | "set-aside" | "cut-here" | "keep" | "leave" => {
+        "salvage" | "kafkas-way" | "set-aside" | "cut-here" | "keep" | "leave" => {
             let asks = state.world.logs.rows();
             let asks = asks.filter(|row| row.open_ask().is_some());
             with(command, &mut asks.map(|row| row.dir_name.as_str()), part)

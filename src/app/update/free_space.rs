@@ -103,6 +103,10 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Vec<Effect>) {
     if !dialog.fields.is_given {
         dialog.propose(reclaimable.filter(|bytes| *bytes > 0));
     }
+    dialog.fields.volume_size = space.map(|space| space.total);
+    if dialog.fields.amount.value().contains('%') {
+        dialog.fields.target = dialog.amount().ok();
+    }
     let share = space.map_or(0, |space| space.total / DEFAULT_SHARE);
     let target = dialog.fields.target.unwrap_or(share.max(1));
     dialog.dir.clone_from(&dir);
@@ -315,7 +319,7 @@ fn submit(state: &mut State, effects: &mut Vec<Effect>) {
     let Some(dialog) = form(state) else { return };
     let (amount, target) = (dialog.fields.amount.value(), dialog.fields.target);
     if target.is_none() && !amount.trim().is_empty() {
-        dialog.error = cleanup::parse_target(amount).err();
+        dialog.error = dialog.amount().err();
         return set_focus(dialog, FreeFocus::Amount);
     }
     let offered = dialog.offer().map(|offer| offer.target);

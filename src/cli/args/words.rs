@@ -7,6 +7,7 @@
 //! | `--set a=1,b=[x,y]`, as for `kafka-configs.sh` | `--set a=1 b=x,y` |
 //! | `cleanup --free 10% --on DIR` | `--free` with a tenth of the size of that volume |
 
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::Path;
@@ -16,7 +17,7 @@ use clap::error::ErrorKind;
 use clap::{Arg, ArgAction, Command};
 
 use crate::disk::VolumeSpace;
-use crate::format::argument::parse_percent;
+use crate::format::argument::{parse_percent, share_of};
 
 /// The options whose own parser splits a comma-separated list.
 const SELF_SPLITTING: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
@@ -67,6 +68,7 @@ pub(super) fn normalize(
         }
     }
     resolve_percentage(&mut words)?;
+    check_single_values(&words)?;
     let mut normalized = Vec::new();
     for (at, word) in words.iter().enumerate() {
         let texts = match word.text.to_str() {
@@ -222,6 +224,25 @@ fn with_earlier_values(
     if values.is_empty() { texts } else { values }
 }
 
+/// Refuses a global option with one value before the command and another after it. clap would drop the first.
+fn check_single_values(words: &[Word<'_>]) -> Result<(), clap::Error> {
+    let is_single = |arg: &&Arg| arg.is_global_set() && matches!(arg.get_action(), ArgAction::Set);
+    let mut first = BTreeMap::new();
+    for word in words {
+        let Some(long) = word.value_of.filter(is_single).and_then(Arg::get_long) else {
+            continue;
+        };
+        let earlier = *first.entry(long).or_insert(word);
+        if earlier.depth != word.depth && earlier.text != word.text {
+            let message = format!(
+                "'--{long}' has one value before the command and another after it; keep one\n"
+            );
+            return Err(clap::Error::raw(ErrorKind::ArgumentConflict, message));
+        }
+    }
+    Ok(())
+}
+
 /// Replaces the percentage of `--free` with bytes of the volume of `--on`.
 fn resolve_percentage(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
     let on = words.iter().find(|word| word.is_value_of("on"));
@@ -244,8 +265,7 @@ fn resolve_percentage(words: &mut [Word<'_>]) -> Result<(), clap::Error> {
                 cause.escape_debug()
             ))
         })?;
-        let bytes = (u128::from(space.total) * u128::from(hundredths)).div_ceil(10_000);
-        word.text = bytes.to_string().into();
+        word.text = share_of(space.total, hundredths).to_string().into();
     }
     Ok(())
 }

@@ -36,6 +36,10 @@ const ERROR_WORDS: [&str; 16] = [
     "segmentation",
     "\"",
 ];
+/// The words before a colon that are no host.
+const PROGRAMS: [&str; 8] = [
+    "ssh", "sudo", "bash", "sh", "Warning", "warning", "Error", "error",
+];
 /// The starts of lines that the tools print about themselves.
 const CHATTER: [&str; 7] = [
     "PLAY ",
@@ -147,7 +151,7 @@ impl<'a> Collector<'a> {
         let labeled = labeled.map(|host| (host, text.get(name.len()..).unwrap_or_default()));
         let in_block = self.current.map(|host| (host, text));
         let found = tool_message(text)
-            .or(labeled.filter(|(host, _)| *host != "ssh"))
+            .or(labeled.filter(|(host, _)| !PROGRAMS.contains(host)))
             .or(in_block);
         match found.or_else(|| ssh_error(text)) {
             Some((host, message)) => (Some(host), message),
@@ -223,7 +227,7 @@ impl<'a> Collector<'a> {
 
 /// Parses the line with which Ansible or `pssh` starts the output of a host.
 fn heading(text: &str) -> Option<(&str, &str)> {
-    const STATES: [&str; 4] = ["SUCCESS", "CHANGED", "FAILED", "UNREACHABLE"];
+    const STATES: [&str; 5] = ["SUCCESS", "CHANGED", "FAILED", "UNREACHABLE", "SKIPPED"];
     if let Some((host, rest)) = text.split_once(" | ")
         && let Some(rest) = STATES.iter().find_map(|state| rest.strip_prefix(state))
     {
@@ -233,7 +237,13 @@ fn heading(text: &str) -> Option<(&str, &str)> {
         };
         return Some((host.trim(), message));
     }
-    let tasks = ["ok: [", "changed: [", "fatal: [", "failed: ["];
+    let tasks = [
+        "ok: [",
+        "changed: [",
+        "fatal: [",
+        "failed: [",
+        "skipping: [",
+    ];
     if let Some(rest) = tasks.iter().find_map(|start| text.strip_prefix(start)) {
         return Some((rest.split([']', ' ']).next()?, ""));
     }
@@ -298,6 +308,22 @@ mod tests {
         assert_eq!(output.silent.keys().collect::<Vec<_>>(), ["c"]);
         assert!(output.silent["c"].contains("refused"), "{output:?}");
         assert_eq!((output.error_lines, output.other_lines), (vec![], vec![]));
+    }
+
+    #[test]
+    fn a_skipped_host_is_named_and_a_warning_is_no_host() {
+        let a = status("a");
+        for (text, silent) in [
+            (
+                format!("a | CHANGED | rc=0 >>\n{a}\nb | SKIPPED\n"),
+                &["b"][..],
+            ),
+            (format!("ok: [a] => {a}\nskipping: [b]\n"), &["b"]),
+            (format!("Warning: an old key\na: {a}\n"), &[]),
+        ] {
+            let output = host_output(&text, "status");
+            assert_eq!(output.silent.keys().collect::<Vec<_>>(), silent, "{text}");
+        }
     }
 
     #[test]

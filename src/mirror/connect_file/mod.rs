@@ -37,6 +37,8 @@ pub struct ConnectFile {
     pub properties: Properties,
     /// The Kafka version, if the file names it.
     pub version: Option<KafkaVersion>,
+    /// The line and the state of each connector that the file shows as paused, stopped or failed.
+    pub halted: Vec<(usize, String)>,
 }
 
 /// The reason why a file does not describe a MirrorMaker 2.
@@ -107,9 +109,22 @@ struct Found {
     /// Whether the file has the settings of the Connect workers too.
     has_worker_settings: bool,
     version: Option<KafkaVersion>,
+    halted: Vec<(usize, String)>,
 }
 
 impl Found {
+    /// Notes a connector that does not run. `node` is a connector of Strimzi, or the `connector` of Connect's status.
+    fn add_state(&mut self, node: &Node) {
+        let paused = (node.text_of("pause") == Some("true")).then_some("paused");
+        let state = node
+            .text_of("state")
+            .or(paused)
+            .map(str::to_ascii_lowercase);
+        let state = state.filter(|it| ["paused", "stopped", "failed"].contains(&it.as_str()));
+        let line = node.get("state").or(node.get("pause")).map(|it| it.line);
+        self.halted.extend(line.zip(state));
+    }
+
     fn search_json(&mut self, text: &str) -> Result<(), ConnectFileError> {
         for part in parts(text) {
             if let Some(json) = &part.object {
@@ -131,6 +146,7 @@ impl Found {
         match (node.text_of("kind"), node.get("spec")) {
             (Some("KafkaMirrorMaker2"), Some(spec)) => strimzi::mirror_maker(spec, self),
             (Some("KafkaConnector"), Some(spec)) => {
+                self.add_state(spec);
                 self.add_by_class(spec.line, strimzi::connector_settings(spec))
             }
             _ if node.get("connector.class").is_some() => {
@@ -140,6 +156,9 @@ impl Found {
             _ => {
                 // Only the listing of all connectors has this key.
                 self.is_complete |= depth == 1 && node.get("info").is_some();
+                if let Some(connector) = node.get("status").and_then(|it| it.get("connector")) {
+                    self.add_state(connector);
+                }
                 node.children()
                     .into_iter()
                     .try_for_each(|child| self.search(child, depth + 1))
@@ -256,6 +275,7 @@ impl Found {
                 entries: entries.collect(),
             },
             version: self.version,
+            halted: self.halted,
         })
     }
 

@@ -47,6 +47,7 @@ pub(super) fn mirror_maker(spec: &Node, found: &mut Found) -> Result<(), Connect
             for (field, key) in PATTERNS {
                 put(&mut config, key, mirror.get(field));
             }
+            found.add_state(node);
             found.add(connector, node.line, config)?;
         }
     }

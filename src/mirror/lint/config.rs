@@ -458,7 +458,7 @@ fn same_cluster(rules: &mut Rules<'_>) {
         address.sort();
         if let Some(other) = by_address.insert(address, alias.clone()) {
             let place = Some(format!("{}:{}", file.file, property.line));
-            let text = format!("{other} and {alias} have the same bootstrap.servers.");
+            let text = format!("The clusters {other} and {alias} have the same bootstrap.servers.");
             rules.add(
                 "E-SAME-CLUSTER",
                 place,

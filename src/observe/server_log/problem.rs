@@ -35,7 +35,7 @@ impl BootProblem {
             | BootEvent::CleanerDead => true,
             BootEvent::InvalidMessages { .. } => {
                 let cause = self.cause.as_deref().unwrap_or_default();
-                cause.contains("Record is corrupt")
+                cause.contains("Record is corrupt") || cause.contains("Record batch is corrupt")
             }
             _ => false,
         }

@@ -59,6 +59,23 @@ pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
     })
 }
 
+/// Returns a warning for each connector that the file of `--mm2` shows as not running.
+pub(crate) fn halted_connectors(path: &Path) -> Vec<String> {
+    // The command itself reports a file that cannot be read.
+    let text = read_input_text(path, MAX_MM2).unwrap_or_default();
+    let file = ConnectFile::parse(&text).ok().flatten();
+    let warning = |(line, state)| {
+        format!(
+            "{} line {line}: this connector is {state}, but krescue reads its settings as if it ran.",
+            path.display()
+        )
+    };
+    file.into_iter()
+        .flat_map(|it| it.halted)
+        .map(warning)
+        .collect()
+}
+
 /// Reads the output of `mirror facts` from one host or from many. A host that gave none becomes a finding of each cluster.
 pub(super) fn facts_files(path: &Path) -> Result<Vec<Facts>, OpError> {
     #[derive(Deserialize)]

@@ -3,7 +3,7 @@
 mod connection;
 pub(crate) mod csv;
 pub(crate) mod failover;
-mod input_files;
+pub(crate) mod input_files;
 pub(crate) mod left_out;
 pub(crate) mod plan;
 pub(crate) mod request;

@@ -477,8 +477,10 @@ impl Follower<'_, '_> {
             Evidence::Locks
         } else if self.watch.is_by_file_alone() {
             Evidence::FileOnly
-        } else {
+        } else if self.watch.has_process() {
             Evidence::Log
+        } else {
+            Evidence::PipeOnly
         }
     }
 }

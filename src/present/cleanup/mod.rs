@@ -4,6 +4,7 @@ pub mod offer;
 pub mod request;
 pub(crate) mod summary;
 
+use crate::format::argument::{parse_percent, share_of};
 use crate::log::UsageKind;
 use crate::plan::Class;
 use crate::plan::cleanup::{Alternative, AlternativeAction, DeletionCost, groups_text};
@@ -42,6 +43,16 @@ pub fn parse_target(text: &str) -> Result<u64, String> {
             "\"{text}\" is not a size. Type a number and a unit, such as 500k or 1.5 GiB."
         )),
     }
+}
+
+/// Parses a size, or a percentage of a volume of `volume_size` bytes.
+pub(crate) fn parse_amount(text: &str, volume_size: Option<u64>) -> Result<u64, String> {
+    if !text.trim_end().ends_with('%') {
+        return parse_target(text);
+    }
+    let share = parse_percent(text).map_err(|_| "Type a percentage above 0 and up to 100.")?;
+    let size = volume_size.ok_or("The size of the volume is unknown. Type a size.")?;
+    Ok(share_of(size, share))
 }
 
 /// Returns the name of a dir with its id shortened: `old-3.3f0c…-delete`.

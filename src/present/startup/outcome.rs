@@ -22,8 +22,10 @@ pub(crate) enum AfterStart {
 /// The evidence that an outcome is based on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Evidence {
-    /// The server log, together with the process or a pipe that stays open while it runs.
+    /// The server log, together with the process.
     Log,
+    /// The server log from a pipe, which can end before the process does.
+    PipeOnly,
     /// A server log file whose writer is unknown.
     FileOnly,
     /// A server log file, and the released locks of the log dirs.
@@ -107,6 +109,9 @@ impl Outcome {
             }
             (BootEnd::Killed, Evidence::FileOnly) => Some(
                 "this is inferred from the log file alone, which is old and ends in the middle of the startup",
+            ),
+            (BootEnd::Killed, Evidence::PipeOnly) => Some(
+                "this is inferred from the end of the input: if the pipe broke or did not follow the log, the broker may still be starting",
             ),
             _ => None,
         };

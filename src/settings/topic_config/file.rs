@@ -20,6 +20,21 @@ const FAILURES: [&str; 5] = [
     "Exception in thread \"main\"",
     "non-zero return code",
 ];
+/// Words, in lower case, that show a failure if they follow the last line of a tool. Earlier, the tool has outlived it.
+const LAST_WORDS: [&str; 9] = [
+    "error",
+    "exception",
+    "killed",
+    "terminated",
+    "timed out",
+    "disconnect",
+    "broken pipe",
+    "closed by",
+    "reset by",
+];
+const FAILED: &str =
+    "the command that wrote this file failed, so settings may be missing; run it again";
+const CUT_OFF: &str = "this line is cut off or wrapped; save the whole output to the file";
 /// The longest topic name that Kafka accepts.
 const MAX_TOPIC_LEN: usize = 249;
 
@@ -102,21 +117,32 @@ impl TopicConfigFile {
         // Text that was copied from a web page or a chat has non-breaking spaces.
         let text = text.replace('\u{a0}', " ");
         let has_tool_output = text.lines().any(is_tool_line);
-        for (number, line) in (1..).zip(text.lines()) {
-            let line = line.split('#').next().unwrap_or_default().trim();
+        let mut failed_at = None;
+        for (number, whole) in (1..).zip(text.split_inclusive('\n')) {
+            let line = whole.split('#').next().unwrap_or_default().trim();
             if FAILURES.iter().any(|failure| line.contains(failure)) {
                 // The tool prints a topic's heading before it asks for the settings.
-                let cause = "the command that wrote this file failed, so settings may be missing; run it again";
-                return Err((number, cause.to_owned()));
+                return Err((number, FAILED.to_owned()));
             }
-            if has_tool_output && is_other_output(line) {
+            let is_unended = !whole.ends_with('\n') && line.contains("PartitionCount:");
+            if line.contains("Configs:") && (line.ends_with(',') || is_unended) {
+                return Err((number, CUT_OFF.to_owned()));
+            }
+            if has_tool_output && (is_other_output(line) || is_logged_setting(whole)) {
                 file.other_lines.push(number);
+                let lower = line.to_lowercase();
+                // log4j reports its own configuration as an error, and the tool works all the same.
+                let is_log4j = lower.contains("log4j") || lower.contains(" main error ");
+                if !is_log4j && LAST_WORDS.iter().any(|word| lower.contains(word)) {
+                    failed_at = failed_at.or(Some(number));
+                }
             } else if !line.is_empty() {
+                failed_at = None;
                 file.add_line(number, line, &mut heading)
                     .map_err(|cause| (number, cause))?;
             }
         }
-        Ok(file)
+        failed_at.map_or(Ok(file), |number| Err((number, FAILED.to_owned())))
     }
 
     /// Adds one line. `heading` is the topic of the `kafka-configs.sh` section that the line may belong to.
@@ -238,12 +264,19 @@ fn is_other_output(line: &str) -> bool {
     };
     // A single word may be the end of a line that a terminal has wrapped.
     let is_fragment = !line.contains(char::is_whitespace)
-        && line.contains(|c: char| c.is_ascii_digit() || c == '=');
+        && line.contains(|c: char| c.is_ascii_digit() || c == '=')
+        && !line.contains(['@', '$', '/']);
+    let is_logfmt = line.starts_with("time=") || line.starts_with("level=");
     let mut words = line.split_whitespace().take(3);
     !line.is_empty()
         && !is_tool_line(line)
         && !is_fragment
-        && !words.any(|word| is_setting(word) && word != "=")
+        && (is_logfmt || !words.any(|word| is_setting(word) && word != "="))
+}
+
+/// Checks whether a line is one of the indented `KEY = VALUE` lines with which a Java client logs its settings.
+fn is_logged_setting(line: &str) -> bool {
+    line.starts_with(['\t', ' ']) && line.split_whitespace().nth(1) == Some("=")
 }
 
 /// Checks whether a value comes from the answering broker's own settings. The first synonym is the one in effect.
@@ -275,6 +308,7 @@ fn split_pairs(list: &str) -> Result<Vec<(&str, String)>, String> {
                     "{part:?} holds more than one setting; separate settings with commas"
                 ));
             }
+            (Some(("", _)), _) => return Err(not_a_pair(part)),
             (Some((key, value)), _) => pairs.push((key.trim(), value.trim().to_owned())),
             (None, Some((key, value))) if takes_list(key) => {
                 value.push(',');
@@ -355,6 +389,16 @@ mod tests {
     }
 
     #[test]
+    fn prompts_and_log_lines_around_the_output_are_skipped() {
+        let output = "Dynamic configs for topic a are:\n  retention.ms=5 sensitive=false\n";
+        let noisy = format!(
+            "root@kafka-1:/# kafka-configs.sh --describe\ntime=\"2026-11-30T07:00:00Z\" level=warning msg=\"old\"\n\
+             \tconnections.max.idle.ms = 300000\nlog4j:ERROR no appender\n{output}bash-5.1$\n"
+        );
+        assert_eq!(overrides(&noisy), overrides(output));
+    }
+
+    #[test]
     fn a_replaced_value_is_recorded() {
         let text = "a retention.ms=1\na retention.ms=1\na retention.ms=2\n";
         let file = TopicConfigFile::parse(text).unwrap();
@@ -383,6 +427,18 @@ mod tests {
             ("Dynamic configs for topic a are:\n  retention.ms=2592\n", 2),
             ("Topic: a\tConfigs: retention.ms=2592\n000000\n", 2),
             ("Topic: a\tConfigs:\nb: retention.ms = 1\n", 2),
+            ("Topic: a\tPartitionCount: 1\tConfigs: retention.ms=2592", 1),
+            ("Topic: a\tConfigs: cleanup.policy=delete,\ncompact\n", 1),
+            (
+                "Dynamic configs for topic a are:\nerror: unexpected EOF\n",
+                2,
+            ),
+            ("Dynamic configs for topic a are:\nKilled\nbash-5.1$\n", 2),
+            (
+                "Dynamic configs for topic a are:\nclient_loop: send disconnect: Broken pipe\n",
+                2,
+            ),
+            ("retention.ms = 1\n", 1),
         ] {
             assert_eq!(TopicConfigFile::parse(text).unwrap_err().0, line, "{text}");
         }

@@ -81,8 +81,22 @@ fn a_percentage_to_free_is_one_of_the_volumes_size() {
 }
 
 #[test]
-fn a_date_without_dashes_is_named_as_milliseconds() {
+fn a_date_without_dashes_is_refused_and_a_small_number_is_named_as_milliseconds() {
     let home = tempfile::tempdir().unwrap();
-    let ran = run(home.path(), &["--now", "20261130", "jobs"]);
+    run(home.path(), &["--now", "20261130", "jobs"]).exits(2);
+    let ran = run(home.path(), &["--now", "261130", "jobs"]);
     assert!(ran.err.contains("which means 1970-01-01"), "{}", ran.err);
+}
+
+#[test]
+fn two_values_of_a_global_option_are_refused() {
+    let home = tempfile::tempdir().unwrap();
+    let jobs = |after| {
+        run(
+            home.path(),
+            &["--state-dir", "a", "jobs", "--state-dir", after],
+        )
+    };
+    jobs("a").exits(0);
+    assert!(jobs("b").exits(2).err.contains("--state-dir"));
 }

@@ -136,6 +136,28 @@ fn kubernetes_layouts_give_the_same_events() {
 }
 
 #[test]
+fn the_level_of_a_collector_does_not_break_up_a_stack_trace() {
+    let log = &logs()["3.9.1-fatal-lost-and-found.log"];
+    let wrap = |line| {
+        format!(
+            "{}\n",
+            serde_json::json!({"short_message": line, "timestamp": 1_796_041_076, "level": 6})
+        )
+    };
+    let wrapped: String = str::from_utf8(log).unwrap().lines().map(wrap).collect();
+    assert_eq!(read(wrapped.as_bytes()), read(log));
+}
+
+#[test]
+fn the_lines_of_other_services_are_skipped() {
+    let other = "connect-1  | [2026-11-30 07:51:58,296] ERROR Out of memory (org.apache.kafka.connect.Worker)";
+    let log = &logs()["3.9.1-fatal-lost-and-found.log"];
+    let mix = |line| format!("kafka-1    | {line}\n{other}\n");
+    let mixed: String = str::from_utf8(log).unwrap().lines().map(mix).collect();
+    assert_eq!(read(mixed.as_bytes()), read(log));
+}
+
+#[test]
 fn a_layout_without_a_time_takes_that_of_its_wrapper() {
     let sample = SAMPLES
         .iter()

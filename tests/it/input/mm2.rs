@@ -217,3 +217,18 @@ proptest! {
         prop_assert_eq!(own.collect::<BTreeMap<_, _>>(), settings);
     }
 }
+
+#[test]
+fn a_connector_that_does_not_run_is_reported_with_its_line() {
+    let halted = |text: &str| ConnectFile::parse(text).unwrap().unwrap().halted;
+    assert_eq!(halted(V1BETA2), []);
+    let stopped = V1BETA2.replace("sourceConnector:", "sourceConnector:\n      state: stopped");
+    assert_eq!(halted(&stopped), [(18, "stopped".to_owned())]);
+    let paused = V1BETA2.replace(
+        "checkpointConnector:",
+        "checkpointConnector:\n      pause: true",
+    );
+    assert_eq!(halted(&paused), [(21, "paused".to_owned())]);
+    let listing = json!({"mm2": {"info": connector("Source", &[]), "status": {"connector": {"state": "FAILED"}}}});
+    assert_eq!(halted(&listing.to_string()), [(1, "failed".to_owned())]);
+}

@@ -16,6 +16,21 @@ fn with_first_line(line: &str) -> Broker {
 }
 
 #[test]
+fn the_hidden_key_in_a_pipe_is_named() {
+    let broker = Broker::new();
+    let text = format!("\u{feff}log.retention.hours=720\n{}", broker.config());
+    let ran = super::piped(
+        broker.home(),
+        &["--config", "/dev/stdin", "segments"],
+        text.as_bytes(),
+    );
+    assert!(
+        format!("{}{}", ran.out, ran.err).contains(HIDDEN),
+        "{ran:?}"
+    );
+}
+
+#[test]
 fn the_hidden_key_of_a_broker_is_ignored_and_named_once() {
     let broker = with_first_line("log.retention.hours=720");
     let ran = broker.run(&["segments", "orders-0", "--json"]);

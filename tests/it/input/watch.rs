@@ -157,3 +157,12 @@ fn a_log_without_a_startup_is_not_a_killed_broker() {
         );
     }
 }
+
+#[test]
+fn the_end_of_a_pipe_does_not_prove_a_kill() {
+    let log = rewritten("3.9.1-clean-boot.log", KAFKA);
+    let start: String = log.split_inclusive('\n').take(300).collect();
+    let home = tempfile::tempdir().unwrap();
+    let ran = piped(home.path(), &FROM_PIPE, start.as_bytes()).exits(1);
+    assert!(ran.out.contains("may still be starting"), "{}", ran.out);
+}

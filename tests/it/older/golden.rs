@@ -159,7 +159,8 @@ fn watch_reads_the_losses_the_counts_and_the_start_of_older_releases() {
                 .filter(|line| severity.is_none_or(|it| line["severity"] == it))
                 .count()
         };
-        let corrupt = log.matches(": Record is corrupt").count();
+        let corrupt = log.matches(": Record is corrupt").count()
+            + log.matches(": Record batch is corrupt").count();
         assert!(corrupt > 0);
         assert_eq!(count("invalid_batch", Some("loss")), corrupt, "{version}");
         let cuts = count("cut", None) + count("segment_emptied", None);

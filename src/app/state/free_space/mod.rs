@@ -9,8 +9,8 @@ use tui_input::{Input, InputRequest};
 use super::Field;
 use crate::plan::Class;
 use crate::plan::cleanup::DeletionCost;
-use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
+use crate::present::cleanup::{parse_amount, parse_target};
 use crate::present::text;
 
 /// The key that cancels the form, as the letter of an `Action::Choose`: Esc.
@@ -49,6 +49,8 @@ pub(crate) struct FreeFields {
     pub(crate) target: Option<u64>,
     /// Whether the operator gave the amount. Otherwise the form proposes one.
     pub(crate) is_given: bool,
+    /// The size of the volume, of which the amount may be a percentage.
+    pub(crate) volume_size: Option<u64>,
     pub(crate) candidates: Option<Arc<CleanupCandidates>>,
 }
 
@@ -119,9 +121,14 @@ impl FreeDialog {
         self.fields.is_given = true;
         let text = self.fields.amount.value();
         self.input = Input::new(text.to_owned());
-        let parsed = parse_target(text);
+        let parsed = self.amount();
         self.fields.target = parsed.as_ref().ok().copied();
         self.error = parsed.err().filter(|_| !text.trim().is_empty());
+    }
+
+    /// Returns the bytes that the amount field stands for.
+    pub(crate) fn amount(&self) -> Result<u64, String> {
+        parse_amount(self.fields.amount.value(), self.fields.volume_size)
     }
 
     /// Shows an offer. Without a given amount, proposes one that loses no valid record.
@@ -430,6 +437,14 @@ mod tests {
         assert_eq!((dialog.freed(), dialog.lost()), (250, 90));
         assert_eq!(dialog.class(), Some(Class::C));
         assert_eq!(dialog.request().ask, CleanupAsk::Free(250));
+    }
+
+    #[test]
+    fn a_percentage_is_a_share_of_the_volume() {
+        let mut dialog = FreeDialog::new("/d1".into(), "2.5%");
+        assert!(dialog.amount().is_err());
+        dialog.fields.volume_size = Some(4000);
+        assert_eq!(dialog.amount(), Ok(100));
     }
 
     #[test]

@@ -147,8 +147,20 @@ impl Lines {
             let name = source_name(&without_colors(&text)).map(str::to_owned);
             self.brokers.extend(name);
             self.brokers.dedup();
+        } else if self.is_of_other_service(&text) {
+            return;
         }
         self.unwrapper.line(&text, Outer::default(), sink);
+    }
+
+    /// Checks whether a line is from another pod or service than the one that has started a broker.
+    fn is_of_other_service(&self, line: &str) -> bool {
+        // A layout can start with the thread or the level, which look like the name of a service.
+        let [broker] = self.brokers.as_slice() else {
+            return false;
+        };
+        !["main", "info"].contains(&broker.as_str())
+            && source_name(&without_colors(line)).is_some_and(|name| name != broker)
     }
 }
 

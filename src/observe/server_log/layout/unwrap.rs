@@ -30,11 +30,14 @@ pub(super) struct Unwrapper {
 }
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Wrapping {
     /// The start of a split line, for standard output and standard error.
     partial: [String; 2],
     /// Whether the wrapper keeps line ends.
     has_line_ends: bool,
+    /// Whether a message was a whole log line. The level beside each message is then the collector's.
+    wraps_lines: bool,
     pretty: Option<Pretty>,
 }
 
@@ -235,7 +238,11 @@ impl Unwrapper {
         };
         self.cut += u64::from(record.is_omitted());
         let (time, level) = (record.time(), record.level());
-        let is_wrapped = |message: &&str| level.is_none() || pattern::standard(message).is_some();
+        let wraps_lines = self.levels.get_mut(outer.depth).is_some_and(|wrapping| {
+            wrapping.wraps_lines |= record.message().and_then(pattern::standard).is_some();
+            wrapping.wraps_lines
+        });
+        let is_wrapped = |_: &&str| level.is_none() || wraps_lines;
         let wrapped = record.wrapped();
         if let Some(text) =
             wrapped.or_else(|| record.message().filter(is_wrapped).map(Cow::Borrowed))
