@@ -93,3 +93,16 @@ pub fn decode_response<A: Api>(
     ResponseHeader::decode(&mut bytes, header).map_err(|error| value(&error))?;
     A::Response::decode(&mut bytes, version).map_err(|error| value(&error))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_fetch_response_of_a_controller_is_decoded() {
+        // Correlation id 7 and no tags. Then throttle time, error code 6, session id, no topics and no tags.
+        let frame = [0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 6, 0, 0, 0, 0, 1, 0];
+        let response = decode_response::<FetchRequest>(&frame, METADATA_FETCH_VERSION, 7);
+        assert_eq!(response.unwrap().error_code, 6);
+    }
+}

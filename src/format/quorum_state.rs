@@ -46,6 +46,20 @@ pub enum QuorumStateError {
 }
 
 impl QuorumState {
+    /// Returns the file of a node that knows no leader and has not voted in `epoch`. Every KRaft release reads this layout.
+    pub(crate) fn encode_without_vote(epoch: LeaderEpoch) -> Vec<u8> {
+        let state = serde_json::json!({
+            "clusterId": "",
+            "leaderId": -1,
+            "leaderEpoch": epoch.0,
+            "votedId": -1,
+            "appliedOffset": 0,
+            "currentVoters": [],
+            "data_version": 0,
+        });
+        state.to_string().into_bytes()
+    }
+
     /// Parses the bytes of the file.
     pub fn parse(bytes: &[u8]) -> Result<Self, QuorumStateError> {
         let line = bytes

@@ -8,8 +8,15 @@ use crate::plan::metadata::{Advice, LocalNode};
 use crate::plan::preflight::{LogRemedy, METADATA_LOG_DIR, MetadataStartup, Role};
 
 /// Returns the answer: what startup would do with the metadata log. `is_quiet` is set if nothing was found.
-pub(crate) fn headline(startup: MetadataStartup, advice: Advice, is_quiet: bool) -> &'static str {
-    match startup {
+pub(crate) fn headline(node: &LocalNode, advice: Advice, is_quiet: bool) -> &'static str {
+    let is_broker = node.list("process.roles").any(|role| role == "broker");
+    let is_empty = node.records.image.topics().next().is_none();
+    match node.diagnosis.startup {
+        // A controller has no partitions that would show the loss.
+        MetadataStartup::Starts if is_quiet && is_empty && !is_broker => {
+            "The metadata log is intact, but has no topic. If the cluster had topics, do not start the brokers: this \
+             controller has lost its log."
+        }
         MetadataStartup::Starts if is_quiet => "The metadata log is intact. No repair is needed.",
         MetadataStartup::Starts if advice == Advice::None => {
             "The node will start with all its metadata."

@@ -29,7 +29,7 @@ pub enum MetadataCommand {
     Show,
     /// Repair the log in the way that fits this node's role
     Repair {
-        /// Empty this node's copy even if it is undamaged, to fetch it from the leader
+        /// Fetch the log from the leader even if this node's copy is undamaged
         #[arg(long, conflicts_with_all = ["from", "yes"])]
         refetch: bool,
         /// The options of the plan.

@@ -13,6 +13,14 @@ use crate::ops::retention::ReportedSettings;
 use crate::present::text::plural;
 use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
 
+/// A part of each finding about a topic that this host does not have.
+const NOT_HERE: &str = "no log dir holds";
+
+/// Checks whether a finding says that `--topic-config` names a topic without a directory on this host.
+pub(crate) fn is_about_absent_topic(finding: &Finding) -> bool {
+    finding.code == FindingCode::TopicConfigUnused && finding.text.contains(NOT_HERE)
+}
+
 /// Returns the problems of the `--topic-config` file, for a command whose report has no place for them.
 pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {
     let Some(path) = &context.settings.topic_config else {
@@ -123,7 +131,7 @@ fn unmatched_topics(file: &TopicConfigFile, on_disk: &BTreeSet<String>) -> Vec<F
             continue;
         }
         let place = place(file, entry.line);
-        let text = format!("{place} is not used: no log dir holds a topic named {topic}");
+        let text = format!("{place} is not used: {NOT_HERE} a topic named {topic}");
         let next = match topic.rsplit_once('-') {
             Some((name, number)) if on_disk.contains(name) && number.parse::<u32>().is_ok() => {
                 format!("Settings apply to topics, not partitions: write {name}.")
@@ -140,7 +148,7 @@ fn unmatched_topics(file: &TopicConfigFile, on_disk: &BTreeSet<String>) -> Vec<F
             Severity::Routine
         };
         let text = format!(
-            "--topic-config {}: the settings of {} are not used, because no log dir holds them",
+            "--topic-config {}: the settings of {} are not used, because {NOT_HERE} them",
             file.path.display(),
             crate::present::text::topic_list(on_other_brokers)
         );

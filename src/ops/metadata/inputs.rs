@@ -29,45 +29,55 @@ pub(super) fn read_other_facts(
     own: &NodeFacts,
     paths: &[PathBuf],
 ) -> Result<Vec<NodeFacts>, OpError> {
-    let mut others = paths
-        .iter()
-        .map(|path| read_facts_file(path))
-        .collect::<Result<Vec<_>, _>>()?;
+    let mut others = Vec::new();
+    for path in paths {
+        others.extend(read_facts_file(path)?);
+    }
     others.retain(|it| it.node_id != own.node_id || it.cluster_id != own.cluster_id);
     check_facts(own, &others)?;
     others.sort_by_key(|it| it.node_id);
     Ok(others)
 }
 
-fn read_facts_file(path: &Path) -> Result<NodeFacts, OpError> {
-    #[derive(Deserialize)]
-    struct Format {
-        kind: String,
-        schema: u32,
-    }
+/// Reads the facts of one node, or of several in the output of a tool such as Ansible.
+fn read_facts_file(path: &Path) -> Result<Vec<NodeFacts>, OpError> {
     let name = path.display();
     let text = read_input_text(path, MAX_FACTS_BYTES).map_err(|error| {
         OpError::failed(format!("cannot read the facts in {name}"))
             .code(ErrorCode::FileUnreadable)
             .because(&error)
     })?;
+    let output = host_output(&text, FACTS_KIND);
+    if let Some((host, error)) = output.silent.first_key_value() {
+        let message = format!("in {name}, host {host} gave no facts: {error}");
+        return Err(OpError::usage(message.trim_end_matches([':', ' ']))
+            .code(ErrorCode::FileInvalid)
+            .hint(
+                "Export them again there. If that node is lost, remove its lines from the file.",
+            ));
+    }
+    if output.objects.is_empty() {
+        return parse_facts(path, text.as_bytes()).map(|facts| vec![facts]);
+    }
+    let objects = output.objects.iter();
+    objects
+        .map(|json| parse_facts(path, json.as_bytes()))
+        .collect()
+}
+
+fn parse_facts(path: &Path, bytes: &[u8]) -> Result<NodeFacts, OpError> {
+    #[derive(Deserialize)]
+    struct Format {
+        kind: String,
+        schema: u32,
+    }
     let invalid = |cause: String| {
         OpError::usage(format!(
-            "{name} is not the output of krescue metadata export: {cause}"
+            "{} is not the output of krescue metadata export: {cause}",
+            path.display()
         ))
         .code(ErrorCode::FileInvalid)
         .hint("Export the facts again with this version of krescue, and copy the whole file.")
-    };
-    // ssh may print a banner around the object.
-    let found = host_output(&text, FACTS_KIND).objects;
-    let bytes = match found.as_slice() {
-        [] => text.as_bytes(),
-        [only] => only.as_bytes(),
-        _ => {
-            return Err(invalid(
-                "it has the facts of several nodes; pass one file for each".to_owned(),
-            ));
-        }
     };
     let format: Format =
         serde_json::from_slice(bytes).map_err(|error| invalid(error.to_string()))?;

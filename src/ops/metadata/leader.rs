@@ -1,6 +1,6 @@
 //! Asks the controller quorum whether it has a leader, which voters follow it, and which partitions it knows.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use crate::cluster::inspection::LogEnd;
 use crate::ops::broker::Inspection;
 use crate::ops::cluster::connection::{client_of, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::metadata::{Assignment, LocalNode, check_leader};
+use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, check_leader};
 use crate::settings::read_client_properties;
 
 /// How long the other voters get to fetch from the leader. An idle follower fetches twice a second.
@@ -23,7 +23,7 @@ struct Leader {
     quorum: Quorum,
     /// The voters, apart from this node, that did not fetch while they were watched.
     silent_voters: Vec<i32>,
-    known: Assignment,
+    metadata: LeaderMetadata,
 }
 
 /// Returns what the leader knows, if this node can safely drop its copy of the log and its vote.
@@ -31,7 +31,7 @@ pub(super) fn require_leader(
     context: &Context,
     inspection: &Inspection,
     node: &LocalNode,
-) -> Result<Assignment, OpError> {
+) -> Result<LeaderMetadata, OpError> {
     // The dashboard calls this from within its own runtime.
     let asked = std::thread::scope(|scope| {
         let asking = scope.spawn(|| -> Result<_, OpError> {
@@ -62,8 +62,8 @@ pub(super) fn require_leader(
         epoch: leader.quorum.epoch,
         offset: leader.quorum.high_watermark,
     };
-    check_leader(node, committed, &leader.known)?;
-    Ok(leader.known)
+    check_leader(node, committed, &leader.metadata.known)?;
+    Ok(leader.metadata)
 }
 
 /// Refuses unless all other voters are down, or are all up and have a leader.
@@ -145,19 +145,17 @@ fn running_controller(node: &LocalNode) -> Option<Address> {
     })
 }
 
-/// Asks the controllers, then a broker. With `--bootstrap` it asks only a broker. The error has one text for each try.
+/// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
 async fn find_leader(
     context: &Context,
     inspection: &Inspection,
     node: &LocalNode,
 ) -> Result<Leader, Vec<String>> {
     let mut errors = Vec::new();
-    if context.bootstrap.is_none() {
-        for address in controllers(node) {
-            match ask_controller(context, node, &address).await {
-                Ok(leader) => return Ok(leader),
-                Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
-            }
+    for address in controllers(node) {
+        match ask_controller(context, node, &address).await {
+            Ok(leader) => return Ok(leader),
+            Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
         }
     }
     if context.bootstrap.is_some() || !node.other_brokers().is_empty() {
@@ -200,7 +198,10 @@ async fn ask_controller(
     Ok(Leader {
         quorum,
         silent_voters,
-        known,
+        metadata: LeaderMetadata {
+            known,
+            files: Some(files),
+        },
     })
 }
 
@@ -254,35 +255,30 @@ async fn ask_broker(
     Ok(Leader {
         quorum,
         silent_voters,
-        known,
+        metadata: LeaderMetadata { known, files: None },
     })
 }
 
-/// Returns the quorum and its silent voters. A recent fetch does not show that a voter is still up, so a voter of this
-/// node's quorum counts as up only once it has fetched again.
+/// Returns the quorum and its silent voters.
+///
+/// A recent fetch does not show that a voter is still up, and neither does the next one: the leader may still hold the
+/// last request of a dead voter. A voter of this node's quorum therefore counts as up after two more fetches.
 async fn watch_voters(client: &Client, node: &LocalNode) -> Result<(Quorum, Vec<i32>), OpError> {
-    let first = client.quorum().await?;
-    if !first.voters.iter().any(|voter| voter.id == node.id()) {
-        return Ok((first, Vec::new()));
-    }
-    let last_fetch = |id: i32| {
-        first
-            .voters
-            .iter()
-            .find(|voter| voter.id == id)
-            .and_then(|voter| voter.last_fetch)
-    };
     let deadline = Instant::now() + FETCH_TIMEOUT;
+    let mut fetches: BTreeMap<i32, BTreeSet<_>> = BTreeMap::new();
     loop {
         let quorum = client.quorum().await?;
-        let others = quorum
-            .voters
-            .iter()
-            .filter(|voter| ![node.id(), quorum.leader].contains(&voter.id));
-        let silent: Vec<i32> = others
-            .filter(|voter| voter.last_fetch <= last_fetch(voter.id))
-            .map(|voter| voter.id)
-            .collect();
+        if !quorum.voters.iter().any(|voter| voter.id == node.id()) {
+            return Ok((quorum, Vec::new()));
+        }
+        let mut silent = Vec::new();
+        for voter in &quorum.voters {
+            let times = fetches.entry(voter.id).or_default();
+            times.insert(voter.last_fetch);
+            if times.len() < 3 && ![node.id(), quorum.leader].contains(&voter.id) {
+                silent.push(voter.id);
+            }
+        }
         if silent.is_empty() || Instant::now() >= deadline {
             return Ok((quorum, silent));
         }

@@ -3,6 +3,7 @@
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{DiskError, RealStorage};
 use crate::engine::{read_replica_ends, read_valid_records};
+use crate::ops::broker::topic_file::is_about_absent_topic;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::offline::preconditions::check_stopped;
 use crate::ops::offline::{find_plan, resume_command, undo_command};
@@ -17,6 +18,15 @@ use crate::settings::input::read_input;
 pub(crate) fn inspect(context: &Context) -> Result<Inspection, OpError> {
     let candidate = only_candidate(SearchResult::to_check(context)?)?;
     Inspection::of_any_state(context, candidate, ReadWhileRunning::ReadBatches)
+}
+
+/// Inspects the node for a repair. The plan itself reports unused `--topic-config` lines, because it knows the topics
+/// of the other nodes too.
+pub(crate) fn inspect_for_plan(context: &Context) -> Result<Inspection, OpError> {
+    let mut inspection = inspect(context)?;
+    let findings = &mut inspection.topics.findings;
+    findings.retain(|it| !is_about_absent_topic(it));
+    Ok(inspection)
 }
 
 /// Reads the node's metadata log, and the names and small files of its partitions.

@@ -12,8 +12,8 @@ use crate::ops::offline::repeated_options;
 use crate::ops::preflight::Ports;
 use crate::ops::{Context, OpError};
 use crate::plan::metadata::{
-    Advice, Draft, LocalNode, MergeInputs, MetadataMethod, NodeFacts, advise, newest_first,
-    plan_copy, plan_in_place, plan_merge, plan_refetch, plan_single_voter,
+    Advice, Draft, LocalNode, MergeInputs, MetadataMethod, NodeFacts, advise, check_knows_others,
+    newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch, plan_single_voter,
 };
 use crate::plan::preflight::{FixInputs, LogRemedy, Role};
 use crate::plan::{PlanKind, RecoveryPlan};
@@ -84,10 +84,12 @@ impl<'a> MetadataRequest<'a> {
                     .hint(self.command("See what it needs:", "check")));
                 }
                 advice if refetch || advice == Advice::Refetch => {
-                    let known = require_leader(self.context, self.inspection, &self.node)?;
-                    return self.finish(plan_refetch(&self.node, &known, refetch)?);
+                    let leader = require_leader(self.context, self.inspection, &self.node)?;
+                    return self.finish(plan_refetch(&self.node, leader, refetch)?);
                 }
                 Advice::None | Advice::RemoveFiles | Advice::RestoreStrays | Advice::Refetch => {
+                    let own = self.node.facts(&self.context.host);
+                    check_knows_others(&self.node, &read_other_facts(&own, &self.sources.facts)?)?;
                     plan_in_place(&self.node)?
                 }
                 Advice::Merge => self.merge(MetadataMethod::Merge)?,

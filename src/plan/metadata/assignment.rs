@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use super::facts::{ReplicaFacts, choose_dir};
+use super::facts::{NodeFacts, ReplicaFacts, choose_dir};
 use super::node::{LocalNode, LocalReplica};
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::MetadataImage;
@@ -66,6 +66,13 @@ impl Assignment {
             .iter()
             .filter(|it| !it.facts.is_stray && self.lacks(&it.facts));
         lacking.map(|it| it.dir_name.as_str()).collect()
+    }
+
+    /// Returns the names of the partitions of other nodes that this metadata lacks, without the strays.
+    pub(super) fn lacking_on(&self, nodes: &[NodeFacts]) -> BTreeSet<String> {
+        let replicas = nodes.iter().flat_map(|it| &it.replicas);
+        let lacking = replicas.filter(|it| !it.is_stray && self.lacks(it));
+        lacking.map(ReplicaFacts::name).collect()
     }
 
     /// Plans to rename back each stray that is assigned to the node.

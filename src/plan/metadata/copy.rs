@@ -5,17 +5,22 @@ use std::path::PathBuf;
 use super::MetadataMethod;
 use super::assignment::Assignment;
 use super::draft::{Draft, FileChange};
-use super::facts::NodeFacts;
+use super::facts::{NodeFacts, ReplicaFacts};
 use super::merge::new_snapshot;
-use super::node::{LocalNode, LocalReplica, check_known};
+use super::node::{LocalNode, check_known};
 use super::notes;
 use super::quorum::own_voter;
+use super::rebuild::producer_ids_after;
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::inspection::{LogInspection, ReadableRecords};
 use crate::cluster::release_support::METADATA_VERSION;
+use crate::format::file_name::QUORUM_STATE;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Role;
 use crate::terms::shell;
+
+/// A copy that ends this long before the last write to a partition is an old backup.
+const MAX_AGE_MS: i64 = 3_600_000;
 
 /// A metadata log that was copied from another node, or a backup.
 pub(crate) struct LogCopy {
@@ -77,16 +82,16 @@ impl LogCopy {
             );
             return refused(RefusalKind::Quorum, text);
         }
-        let lacking = known.lacking(node);
+        let mut lacking = known.lacking_on(others);
+        lacking.extend(known.lacking(node).into_iter().map(str::to_owned));
         if !lacking.is_empty() {
             let text = format!(
-                "the copy in {path} does not know these partitions, so the node would rename them to -stray: {}",
+                "the copy in {path} does not know these partitions, so Kafka would rename them to -stray: {}",
                 listed(lacking)
             );
             return refused(RefusalKind::Incomplete, text);
         }
-        let is_ahead = |replica: &&LocalReplica| {
-            let facts = &replica.facts;
+        let is_ahead = |facts: &&ReplicaFacts| {
             let topic = self
                 .records
                 .image
@@ -95,16 +100,44 @@ impl LogCopy {
             let partition = topic.and_then(|topic| topic.partitions.get(facts.partition));
             partition.is_some_and(|it| it.leader_epoch.0 < facts.end.highest_epoch)
         };
-        match node.replicas.iter().find(is_ahead) {
+        let theirs = others.iter().flat_map(|it| &it.replicas);
+        match node
+            .replicas
+            .iter()
+            .map(|it| &it.facts)
+            .chain(theirs)
+            .find(is_ahead)
+        {
             Some(replica) => {
                 let text = format!(
                     "the copy in {path} is outdated: {} has a newer leader epoch than the copy knows",
-                    replica.dir_name
+                    replica.name()
                 );
                 refused(RefusalKind::Quorum, text)
             }
             None => Ok(()),
         }
+    }
+
+    /// Refuses a copy from long before the node stopped. Its old retention settings could delete records.
+    fn check_recent(&self, node: &LocalNode) -> Result<(), Refusal> {
+        let end = self.records.timestamp();
+        let written = node
+            .last_write()
+            .filter(|it| it.0.saturating_sub(end.0) > MAX_AGE_MS);
+        written.map_or(Ok(()), |written| {
+            Err(RefusalKind::Incomplete
+                .because(format!(
+                    "the copy in {} ends at {}, but partitions were written at {}, so its settings may be outdated",
+                    self.path.display(),
+                    end.rfc3339(),
+                    written.rfc3339()
+                ))
+                .hint(format!(
+                    "To use it with retention turned off: krescue metadata rebuild --from {}",
+                    shell::quote(&self.path)
+                )))
+        })
     }
 }
 
@@ -132,20 +165,22 @@ pub(crate) fn plan_copy(
             .collect()
     });
     let mut findings = Vec::new();
+    let nodes = || others.iter().chain([own]);
+    let ends = nodes().map(|it| it.log.highest).chain([records.end]);
     let files = if voters == [node.id()] && node.diagnosis.role != Role::Observer {
+        copy.check_recent(node)?;
+        let sees_partitions = nodes().any(|it| it.has_role("broker"));
+        findings.push(notes::end_of_copy(records.timestamp(), sees_partitions));
         findings.push(notes::restart_brokers());
-        let ends = others
-            .iter()
-            .chain([own])
-            .map(|it| it.log.highest)
-            .chain([records.end]);
+        let mut values = records.values.clone();
+        values.push(producer_ids_after(records, nodes())?);
         // A controller that was formatted again has a new directory id.
         let voter = own_voter(node, records)?;
         vec![new_snapshot(
             node,
             ends,
             voter.as_ref().map(std::slice::from_ref),
-            &records.values,
+            &values,
         )?]
     } else {
         if voters.contains(&node.id()) {
@@ -156,7 +191,11 @@ pub(crate) fn plan_copy(
                     .next("Start all voters together."),
             );
         }
-        copy.files
+        let highest = ends.map(|it| it.epoch).max().unwrap_or(0);
+        let vote = node
+            .next_vote(records, highest)
+            .map(|bytes| (QUORUM_STATE.to_owned(), bytes));
+        copy.files.into_iter().chain(vote).collect()
     };
     Ok(Draft {
         method: MetadataMethod::Copy,

@@ -8,7 +8,8 @@ use super::node::LocalNode;
 use super::refusal::{Refusal, RefusalKind};
 use crate::cluster::inspection::BatchLocation;
 use crate::format::file_name::{
-    DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, segment_file_name,
+    DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, QUORUM_STATE,
+    segment_file_name,
 };
 use crate::log::Finding;
 use crate::plan::preflight::{DirState, EntryFacts, FixInputs, METADATA_LOG_DIR, dir_plan, stamp};
@@ -69,7 +70,7 @@ impl Draft {
         let steps = if is_idle {
             Vec::new()
         } else {
-            self.steps(entries)
+            self.steps(entries, node)
         };
         let verdict = if steps.is_empty() {
             Verdict::Nothing
@@ -124,7 +125,7 @@ impl Draft {
 
     /// A start that the guard file stops still creates an empty `leader-epoch-checkpoint` and deletes the `.deleted`
     /// files. The steps do the same, so that such a start leaves a state from which the plan can be resumed or undone.
-    fn steps(&mut self, entries: &[EntryFacts]) -> Vec<Step> {
+    fn steps(&mut self, entries: &[EntryFacts], node: &LocalNode) -> Vec<Step> {
         let len = |name: &str| {
             entries
                 .iter()
@@ -148,6 +149,10 @@ impl Draft {
             .is_none_or(|len| len > 0 && self.removes(LEADER_EPOCH_CHECKPOINT))
         {
             steps.push(write(LEADER_EPOCH_CHECKPOINT, Vec::new()));
+        }
+        if self.method == MetadataMethod::RemoveFiles && self.removes(QUORUM_STATE) {
+            let vote = node.next_vote(&node.records, node.records.end.epoch);
+            steps.extend(vote.map(|bytes| write(QUORUM_STATE, bytes)));
         }
         match &mut self.change {
             FileChange::Replace(files) => {
@@ -184,7 +189,7 @@ impl Draft {
 fn reason(method: MetadataMethod) -> &'static str {
     match method {
         MetadataMethod::RemoveFiles => "the remaining files hold all metadata",
-        MetadataMethod::Refetch => "the node fetches the log from the quorum leader",
+        MetadataMethod::Refetch => "the quorum leader's log replaces this one",
         MetadataMethod::Copy => "another node's copy replaces the log",
         MetadataMethod::Merge => "one snapshot holds all records",
         MetadataMethod::MergeWithLoss => "one snapshot holds the valid records",

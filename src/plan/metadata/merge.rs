@@ -78,11 +78,17 @@ pub(crate) fn plan_merge<'a>(
         && !lacks_dirs
         && records.image.feature(METADATA_VERSION).is_some();
     let sees_partitions = inputs.nodes().any(|it| it.has_role("broker"));
+    let is_own_exact = if inputs.copy.is_some() {
+        let own = Assignment::local(node);
+        let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
+        inputs.own.log.is_intact && !replicas.any(|it| own.lacks(it))
+    } else {
+        is_exact
+    };
     if is_rebuild
-        && is_exact
+        && is_own_exact
         && sees_partitions
-        && inputs.copy.is_none()
-        && local.with_truncated.is_none()
+        && node.records.with_truncated.is_none()
         && (!lacks_end || node.diagnosis.remedy == LogRemedy::None)
     {
         return Err(RefusalKind::NotApplicable
@@ -132,6 +138,12 @@ pub(crate) fn plan_merge<'a>(
         &result.values,
     )?;
     let mut findings = notes::losses(node, records);
+    if inputs.copy.is_some() && node.records.last_change > records.end {
+        findings.push(notes::newer_records_dropped(
+            records.end,
+            node.records.last_change,
+        ));
+    }
     findings.extend(result.findings);
     findings.extend(notes::other_nodes(node, inputs, voters.is_some()));
     Ok(Draft {
@@ -160,7 +172,7 @@ fn check_no_copy(inputs: &MergeInputs<'_>) -> Result<(), Refusal> {
         .iter()
         .filter(is_enough)
         .max_by_key(|it| it.log.end);
-    match best.filter(|_| inputs.copy.is_none()) {
+    match best.filter(|it| inputs.copy.is_none_or(|copy| it.log.last_change > copy.records.end)) {
         Some(other) => Err(RefusalKind::NotApplicable
             .because(format!("node {} on {} has an intact copy of the metadata log", other.node_id, other.host))
             .hint("Copy its __cluster_metadata-0 and the meta.properties beside it into a folder DIR on this host, then run: krescue metadata repair --from DIR")),

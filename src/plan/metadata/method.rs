@@ -17,7 +17,7 @@ pub(crate) const GUARD_FILE: &str = "krescue-is-repairing.cleaned";
 pub enum MetadataMethod {
     /// Removes damaged files. The remaining files hold all metadata.
     RemoveFiles,
-    /// Empties the log, so that the node fetches it from the quorum leader.
+    /// Replaces the log with the quorum leader's, or else empties it so that the node fetches it.
     Refetch,
     /// Replaces the log with the copy of another node.
     Copy,

@@ -28,4 +28,6 @@ pub use method::MetadataMethod;
 pub(crate) use node::LocalNode;
 pub(crate) use quorum::{newest_first, plan_single_voter};
 pub(crate) use refusal::{Refusal, RefusalKind};
-pub(crate) use repair::{Advice, advise, check_leader, plan_in_place, plan_refetch};
+pub(crate) use repair::{
+    Advice, LeaderMetadata, advise, check_knows_others, check_leader, plan_in_place, plan_refetch,
+};

@@ -7,16 +7,17 @@ use super::facts::{FACTS_KIND, FACTS_SCHEMA, LogFacts, NodeFacts, ReplicaEnd, Re
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::features;
 use crate::cluster::inspection::{LogEnd, LogInspection, ReadableRecords};
-use crate::format::file_name::{DirName, leading_offset};
+use crate::format::file_name::{DirName, PartitionFile, leading_offset};
 use crate::format::leader_epoch_checkpoint;
 use crate::format::meta_properties::MetaProperties;
+use crate::format::metadata_record::Voter;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::quorum_state::QuorumState;
 use crate::plan::preflight::{
     Diagnosis, DirState, LogContents, LogDirFacts, MetadataLogFacts, PartitionFacts, StartupFacts,
     diagnose,
 };
-use crate::terms::{Offset, Uuid};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, Uuid};
 
 /// A partition dir on this host.
 #[derive(Debug, Clone)]
@@ -122,9 +123,40 @@ impl LocalNode {
         QuorumState::parse(self.home()?.quorum_state.bytes()?).ok()
     }
 
+    /// Returns a `quorum-state` in the epoch after `highest`, if this node is one of several voters of `records`.
+    ///
+    /// Without the file, a voter forgets that it was the leader. Kafka 4 exits when another voter then tells it so.
+    /// An observer must not get a higher epoch, because it cannot start an election.
+    pub(super) fn next_vote(&self, records: &ReadableRecords, highest: i32) -> Option<Vec<u8>> {
+        let directory_id = self.meta().and_then(|meta| meta.directory_id);
+        let is_voter = match (&records.voters, &self.log.quorum) {
+            (Some(voters), _) => {
+                let is_ours =
+                    |it: &Voter| it.id == self.id() && Some(it.directory_id) == directory_id;
+                voters.len() > 1 && voters.iter().any(is_ours)
+            }
+            (None, Some(config)) => {
+                config.static_voters.len() > 1 && config.static_voters.contains(&self.id())
+            }
+            (None, None) => false,
+        };
+        let epoch = highest.checked_add(1).filter(|_| is_voter)?;
+        Some(QuorumState::encode_without_vote(LeaderEpoch(epoch)))
+    }
+
     /// Counts the `-stray` dirs.
     pub(crate) fn stray_count(&self) -> u64 {
         self.replicas.iter().filter(|it| it.facts.is_stray).count() as u64
+    }
+
+    /// Returns when a segment of a partition on this host was last written.
+    pub(super) fn last_write(&self) -> Option<Timestamp> {
+        let logs = self.startup.dirs.iter().flat_map(LogDirFacts::logs);
+        let entries = logs
+            .filter(|log| !log.is_metadata_log())
+            .flat_map(|log| &log.entries);
+        let segments = entries.filter(|it| it.len > 0 && PartitionFile::parse(&it.name).is_log());
+        segments.map(|it| Timestamp(it.mtime_ns / 1_000_000)).max()
     }
 
     /// Returns whether records may be missing at the end of the log.
@@ -200,11 +232,17 @@ impl LocalNode {
             .quorum
             .as_ref()
             .is_some_and(|config| config.is_broker);
-        let mut dirs = self.startup.dirs.iter();
-        if let Some(dir) = dirs.find(|dir| is_broker && dir.state != DirState::Listed) {
+        let is_absent = |dir: &&LogDirFacts| dir.state != DirState::Listed || meta(dir).is_none();
+        if let Some(dir) = self
+            .startup
+            .dirs
+            .iter()
+            .find(is_absent)
+            .filter(|_| is_broker)
+        {
             return Err(RefusalKind::Incomplete
                 .because(format!(
-                    "the log dir {} cannot be listed, so its partitions are unknown",
+                    "the log dir {} cannot be listed or has no valid meta.properties, so its partitions are unknown",
                     dir.path.display()
                 ))
                 .hint("Mount the log dir, or remove it from log.dirs if it is lost."));

@@ -10,7 +10,8 @@ use super::refusal::{listed, nodes_text};
 use crate::cluster::inspection::{AccessKind, LogEnd, ReadableRecords};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::plan::preflight::{METADATA_LOG_DIR, Role};
+use crate::terms::Timestamp;
 
 pub(super) const PREFER_COPY: &str = "If another node has an intact metadata log, its copy loses nothing: krescue metadata repair --from DIR";
 const ADD_CONTROLLERS: &str = "The other controllers start as observers. Once one has caught up, make it a voter with kafka-metadata-quorum.sh add-controller.";
@@ -155,6 +156,40 @@ pub(super) fn partitions(offline: &[String], emptied: &[String]) -> Vec<Finding>
     findings
 }
 
+/// Says what is lost if a copy is older than it should be.
+pub(super) fn end_of_copy(end: Timestamp, sees_partitions: bool) -> Finding {
+    let mut text = format!(
+        "The copy ends at {}. Settings, ACLs and credentials that changed later get their old values, and an old \
+         retention setting can delete records.",
+        end.rfc3339()
+    );
+    if !sees_partitions {
+        text.push_str(" The copy was not compared with any partition. Pass the brokers' facts with --facts to do that.");
+    }
+    warning(FindingCode::ManualStep, text)
+        .next("If the cluster ran after that time, use krescue metadata rebuild --from, which turns retention off.")
+}
+
+/// Says that this node's newer records give way to a copy.
+pub(super) fn newer_records_dropped(copy_end: LogEnd, own_change: LogEnd) -> Finding {
+    let text = format!(
+        "The copy ends at offset {}, and this node's log has changes up to offset {}. The plan does not use them.",
+        copy_end.offset, own_change.offset
+    );
+    Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
+        .next("Compare with the plan without --from.")
+}
+
+/// Names the topics of `--topic-config` that the new log does not have.
+pub(super) fn unused_settings(topics: &[&String]) -> Option<Finding> {
+    let text = format!(
+        "--topic-config has settings for topics that no node has: {}.",
+        listed(topics)
+    );
+    (!topics.is_empty())
+        .then(|| warning(FindingCode::TopicConfigUnused, text).next("Check the spelling."))
+}
+
 pub(super) fn restart_brokers() -> Finding {
     warning(FindingCode::ManualStep, "Stop all brokers before you start this controller. They fetch the new log when they start.")
         .next("On a broker with -stray dirs or a damaged log, run krescue metadata repair once the controller is up, before you start the broker.")
@@ -181,12 +216,11 @@ pub(super) fn other_nodes(
     is_dynamic: bool,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    if !inputs.others.is_empty() || node.voters().len() > 1 {
+    let has_voters = node.diagnosis.role == Role::Voter || node.voters().len() > 1;
+    if !inputs.others.is_empty() || has_voters {
         findings.push(distribute(node));
     }
-    if is_dynamic
-        && (node.voters().len() > 1 || inputs.others.iter().any(|it| it.has_role("controller")))
-    {
+    if is_dynamic && (has_voters || inputs.others.iter().any(|it| it.has_role("controller"))) {
         findings.push(
             warning(FindingCode::ManualStep, "This node becomes the only voter.")
                 .next(ADD_CONTROLLERS),

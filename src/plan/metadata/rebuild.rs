@@ -19,6 +19,7 @@ use crate::cluster::release_support::{
 };
 use crate::format::metadata_record::encode;
 use crate::log::Finding;
+use crate::plan::preflight::Role;
 use crate::terms::{ProducerId, Uuid};
 
 /// Producer ids continue this far above the highest known one. Ids that wrote nothing recent leave no trace on disk.
@@ -27,6 +28,7 @@ const PRODUCER_ID_MARGIN: i64 = 1_000_000_000;
 const FIRST_WITH_DIRECTORIES: i16 = 17;
 /// The most partitions that are created because they have no directory. More mean that a directory's name is wrong.
 const MAX_MISSING_PARTITIONS: usize = 100_000;
+const ELR_VERSION: &str = "eligible.leader.replicas.version";
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The topics that map keys to partitions, each with the setting for its number of partitions, 50 by default.
 const INTERNAL_TOPICS: [(&str, &str); 3] = [
@@ -63,6 +65,24 @@ pub(super) struct Rebuild<'a> {
     pub(super) lost_nodes: BTreeSet<i32>,
 }
 
+/// Returns the record that makes producer ids continue far above all that `records` and `nodes` know.
+pub(super) fn producer_ids_after<'a>(
+    records: &ReadableRecords,
+    nodes: impl Iterator<Item = &'a NodeFacts>,
+) -> Result<Vec<u8>, Refusal> {
+    let ids = nodes.flat_map(|node| {
+        let on_disk = node.replicas.iter().map(|it| it.end.highest_producer_id);
+        on_disk.chain([node.log.next_producer_id])
+    });
+    let highest = ids.fold(records.next_producer_id, i64::max);
+    let next = highest.checked_add(PRODUCER_ID_MARGIN).ok_or_else(|| {
+        RefusalKind::Conflict
+            .because(format!("no producer ids are left after {highest}"))
+            .hint("Find the partition with that id: krescue verify")
+    })?;
+    Ok(encode::producer_ids(ProducerId(next)))
+}
+
 impl Rebuild<'_> {
     pub(super) fn run(&self) -> Result<Rebuilt, Refusal> {
         let nodes: Vec<&NodeFacts> = self.inputs.nodes().collect();
@@ -84,6 +104,7 @@ impl Rebuild<'_> {
         rebuilt
             .values
             .extend(others.map(|(name, level)| encode::feature_level(name, *level)));
+        let has_eligible_replicas = features.get(ELR_VERSION).is_some_and(|it| *it > 0);
         let (mut suspended, mut offline, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
         for (name, topic) in &topics {
             rebuilt.values.push(encode::topic(name, topic.id));
@@ -97,6 +118,11 @@ impl Rebuild<'_> {
                     offline.push(format!("{name}-{number}"));
                 } else if !topic.holders.contains_key(&number) {
                     emptied.push(format!("{name}-{number}"));
+                }
+                // A follower that reads this record before its leader registers does not fetch until the next election, and
+                // Kafka 3 holds none. With eligible leader replicas, Kafka holds one, but never for a leaderless partition.
+                if record.replicas.len() > 1 && !has_eligible_replicas {
+                    record.leader = -1;
                 }
                 if level < FIRST_WITH_DIRECTORIES {
                     record.directories.clear();
@@ -121,20 +147,9 @@ impl Rebuild<'_> {
                 .chain(self.records.access.values())
                 .cloned(),
         );
-        let on_disk = nodes
-            .iter()
-            .flat_map(|it| &it.replicas)
-            .map(|it| it.end.highest_producer_id);
-        let recorded = nodes.iter().map(|it| it.log.next_producer_id);
-        let highest = on_disk
-            .chain(recorded)
-            .fold(self.records.next_producer_id, i64::max);
-        let next = highest.checked_add(PRODUCER_ID_MARGIN).ok_or_else(|| {
-            RefusalKind::Conflict
-                .because(format!("no producer ids are left after {highest}"))
-                .hint("Find the partition with that id: krescue verify")
-        })?;
-        rebuilt.values.push(encode::producer_ids(ProducerId(next)));
+        rebuilt
+            .values
+            .push(producer_ids_after(self.records, self.inputs.nodes())?);
         rebuilt
             .assignment
             .deleted
@@ -145,6 +160,11 @@ impl Rebuild<'_> {
         rebuilt
             .findings
             .extend(notes::retention(self.node, &suspended));
+        let given = self.inputs.topic_configs.keys();
+        let unused: Vec<_> = given
+            .filter(|it| !topics.contains_key(it.as_str()))
+            .collect();
+        rebuilt.findings.extend(notes::unused_settings(&unused));
         Ok(rebuilt)
     }
 
@@ -184,6 +204,17 @@ impl Rebuild<'_> {
         let unexpected: BTreeSet<i32> = nodes.difference(&self.lost_nodes).copied().collect();
         if !unexpected.is_empty() {
             gaps.push(format!("there are no facts of {}", nodes_text(&unexpected)));
+        }
+        // The lost log of a dynamic quorum was the only list of its voters.
+        let has_unknown_voters = self.node.diagnosis.role == Role::Voter
+            && self.node.voters().is_empty()
+            && !self
+                .inputs
+                .others
+                .iter()
+                .any(|it| it.has_role("controller"));
+        if has_unknown_voters && self.authority == Authority::Dirs {
+            gaps.push("there are no facts of the other controllers".to_owned());
         }
         if brokers.is_empty() {
             let text = gaps

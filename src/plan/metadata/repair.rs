@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::MetadataMethod;
 use super::assignment::Assignment;
 use super::draft::{Draft, FileChange};
+use super::facts::NodeFacts;
 use super::node::LocalNode;
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::inspection::LogEnd;
@@ -111,6 +112,21 @@ pub(crate) fn plan_in_place(node: &LocalNode) -> Result<Draft, Refusal> {
     })
 }
 
+/// Refuses to keep the only voter's log if it lacks partitions of the `others`, as after a startup without it.
+pub(crate) fn check_knows_others(node: &LocalNode, others: &[NodeFacts]) -> Result<(), Refusal> {
+    let lacking = Assignment::local(node).lacking_on(others);
+    if node.diagnosis.role != Role::OnlyVoter || lacking.is_empty() {
+        return Ok(());
+    }
+    Err(RefusalKind::Incomplete
+        .because(format!(
+            "the metadata log does not know these partitions, so the brokers would rename them to -stray: {}",
+            listed(lacking)
+        ))
+        .hint(super::notes::PREFER_COPY)
+        .hint("Otherwise run krescue metadata rebuild with the same --facts."))
+}
+
 /// Refuses a quorum leader that has lost records, because this node's copy may then be the last one. `committed` is
 /// the leader's epoch and high watermark, and `known` is what its metadata holds.
 pub(crate) fn check_leader(
@@ -142,36 +158,51 @@ pub(crate) fn check_leader(
     }
 }
 
-/// Plans to empty the log. `known` is what the quorum leader's metadata holds. Unless `is_forced`, an undamaged log
-/// stays if the leader knows none of the strays.
+/// What the quorum leader has.
+pub(crate) struct LeaderMetadata {
+    pub(crate) known: Assignment,
+    /// Its newest snapshot and the log after it; `None` if only a broker could be asked.
+    pub(crate) files: Option<Vec<(String, Vec<u8>)>>,
+}
+
+/// Plans to replace the log with the leader's. Unless `is_forced`, an undamaged log stays if the leader knows none of
+/// the strays.
+///
+/// An empty log is the last resort. Kafka can take the first part that it fetches for the whole log, and then renames
+/// the partitions of newer topics to `-stray`.
 pub(crate) fn plan_refetch(
     node: &LocalNode,
-    known: &Assignment,
+    leader: LeaderMetadata,
     is_forced: bool,
 ) -> Result<Draft, Refusal> {
-    let strays = known.restore_strays(node)?;
+    let strays = leader.known.restore_strays(node)?;
     let diagnosis = &node.diagnosis;
     let is_damaged = diagnosis.remedy != LogRemedy::None || !diagnosis.bad_files.is_empty();
-    let has_work = !strays.renames.is_empty()
-        || (is_forced || is_damaged) && (diagnosis.has_records || !diagnosis.bad_files.is_empty());
-    let (mut change, mut findings) = (FileChange::Replace(Vec::new()), Vec::new());
-    if !has_work {
-        change = FileChange::Remove {
-            files: BTreeSet::new(),
-            keep_from: None,
-        };
-        if !diagnosis.has_records {
-            let text = "The metadata log is empty, and the quorum has a leader that knows this node's partitions. Start the node: it fetches the log.";
-            findings.push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
-        }
-    } else if diagnosis.role == Role::Voter {
-        let text = "Keep all other voters up until this node has started and caught up.";
-        findings.push(Finding::new(
-            FindingCode::ManualStep,
-            Severity::Warning,
-            text,
+    let changes_files =
+        diagnosis.has_records || !diagnosis.bad_files.is_empty() || leader.files.is_some();
+    let has_work = !strays.renames.is_empty() || (is_forced || is_damaged) && changes_files;
+    let manual = |text| Finding::new(FindingCode::ManualStep, Severity::Warning, text);
+    let mut findings = Vec::new();
+    if leader.files.is_none() && (has_work || !diagnosis.has_records) {
+        let text = "No controller gave its log to krescue, so the node starts without one. While it fetches the log, Kafka \
+                    can rename the partitions of the newest topics to -stray and create them empty.";
+        let next = "To avoid that, pass the controller listener's client settings with --command-config, or take a stopped \
+                    node's copy with --from DIR.";
+        findings.push(manual(text).next(next));
+    }
+    if has_work && diagnosis.role == Role::Voter {
+        findings.push(manual(
+            "Keep all other voters up until this node has started and caught up.",
         ));
     }
+    let change = if has_work {
+        FileChange::Replace(leader.files.unwrap_or_default())
+    } else {
+        FileChange::Remove {
+            files: BTreeSet::new(),
+            keep_from: None,
+        }
+    };
     Ok(Draft {
         method: MetadataMethod::Refetch,
         change,

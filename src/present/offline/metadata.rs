@@ -14,9 +14,9 @@ pub(crate) fn effect(
             ("remove", "Removed", "the damaged files of the metadata log")
         }
         MetadataMethod::Refetch => (
-            "empty",
-            "Emptied",
-            "this node's copy of the metadata log, so that the node fetches it again",
+            "replace",
+            "Replaced",
+            "this node's copy of the metadata log with the quorum leader's",
         ),
         MetadataMethod::Copy => (
             "replace",

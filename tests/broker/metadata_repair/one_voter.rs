@@ -4,8 +4,9 @@ use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here
 use krescue::terms::Timestamp;
 
 use super::cluster::{COMBINED, Cluster, Quorum};
-use super::damage::{DAMAGE, damage, names};
+use super::damage::{DAMAGE, Log, damage, names};
 use crate::stopping_storage::StoppingStorage;
+use crate::support::tree;
 
 const GUARD: &str = "krescue-is-repairing.cleaned";
 /// The cleanup policy of `table`, and the numbers of ACLs and SCRAM users.
@@ -200,6 +201,30 @@ fn controller_cases(cluster: &mut Cluster) {
         cluster.kill(&[1]);
         take_copy(cluster)
     });
+    cluster.case(
+        role,
+        "directory lost on both, with an old backup",
+        |cluster| {
+            let backup = cluster.path("nodes/backup");
+            tree::copy(&cluster.folder(2), &backup);
+            Log::of(&backup).end_before("late");
+            cluster.log(1).lose();
+            cluster.log(2).lose();
+            let (backup, facts) = (backup.join("data1"), cluster.export(2));
+            let sources = ["--from", backup.to_str().unwrap(), "--facts", &facts];
+            cluster.refuses(
+                1,
+                &[&["repair"], &sources[..]].concat(),
+                "metadata_incomplete",
+            );
+            cluster.apply(1, &[&["rebuild"], &sources[..]].concat());
+            cluster.apply(2, &["repair", "--from", &cluster.log_dir(1)]);
+            cluster.start(&[1, 2]);
+            assert_eq!(cluster.ask("settings"), ALL_SETTINGS);
+            cluster.prove(&[1, 2]);
+            "rebuild from a backup".to_owned()
+        },
+    );
     cluster.case(role, "directory lost on both", |cluster| {
         cluster.log(1).lose();
         cluster.log(2).lose();

@@ -19,17 +19,45 @@ fn cases(version: &str, quorum: Quorum, role: &str) {
     cluster.case(role, "majority lost", |cluster| {
         single_voter(cluster, quorum)
     });
-    cluster.case(role, "newest snapshot: truncated", refetch);
+    cluster.case(role, "newest snapshot: truncated", |cluster| {
+        refetch(cluster, quorum)
+    });
+    for name in ["flipped bit above", "directory lost"] {
+        cluster.case(role, &format!("{name}, the others up"), |cluster| {
+            damage(name)(&cluster.log(3));
+            cluster.start(&[1, 2]);
+            fetch_again(cluster)
+        });
+    }
     cluster.case(role, "directory lost, all voters down", copy_newest);
+    cluster.case(
+        role,
+        "quorum-state empty, all voters down",
+        forgotten_leader,
+    );
     cluster.finish();
 }
 
-fn refetch(cluster: &mut Cluster) -> String {
+fn refetch(cluster: &mut Cluster, quorum: Quorum) -> String {
     damage("newest snapshot: truncated")(&cluster.log(3));
     cluster.refuses(3, &["repair"], "quorum_unsafe");
     cluster.start(&[1, 2]);
     let through_broker = ["metadata", "repair", "--bootstrap", &cluster.address(2)];
+    let unreachable = "controller.quorum.voters=1@127.0.0.1:0,2@127.0.0.1:0,3@127.0.0.1:0";
+    cluster.configure(
+        3,
+        if quorum == Quorum::Static {
+            unreachable
+        } else {
+            ""
+        },
+    );
     let shown = cluster.krescue(3, 3, &through_broker);
+    assert_eq!(
+        shown.text.contains("No controller gave its log"),
+        quorum == Quorum::Static
+    );
+    cluster.configure(3, "");
     let hash = shown.lines.last().unwrap()["plan"].as_str().unwrap();
     // A plan that was safe when it was made is refused once a voter is down.
     cluster.kill(&[1]);
@@ -40,27 +68,58 @@ fn refetch(cluster: &mut Cluster) -> String {
         "quorum_unsafe",
     );
     cluster.start(&[1]);
+    fetch_again(cluster)
+}
+
+/// Repairs node 3 while the others run.
+fn fetch_again(cluster: &mut Cluster) -> String {
     cluster.apply(3, &["repair"]);
+    // On a part of the log, Kafka would make strays of the newest topics.
+    let shown = cluster.krescue(3, 0, &["metadata", "show"]);
+    assert!(shown.lines.iter().any(|it| it["topic"] == "last"));
     cluster.start(&[3]);
     cluster.ask("isr 3");
     cluster.prove(&[3]);
     "refetch".to_owned()
 }
 
-/// Nodes 1 and 3 elect the leader while node 2 is down. With an empty log on node 3 that loses the newest topics.
+/// Returns the last leader, and the other node with the newest log.
+fn leader_and_follower(cluster: &Cluster) -> (usize, usize) {
+    let state = std::fs::read_to_string(cluster.log(2).0.join("quorum-state")).unwrap();
+    if state.contains("\"leaderId\":2,") {
+        (2, 3)
+    } else {
+        (3, 2)
+    }
+}
+
+/// The last leader and node 1 elect the next one. With an empty log on the former, that loses the newest topics.
 fn copy_newest(cluster: &mut Cluster) -> String {
-    cluster.log(3).lose();
+    let (leader, follower) = leader_and_follower(cluster);
+    cluster.log(leader).lose();
     cluster.refuses(
-        3,
+        leader,
         &["repair", "--from", &cluster.log_dir(1)],
         "metadata_incomplete",
     );
-    cluster.apply(3, &["repair", "--from", &cluster.log_dir(2)]);
-    cluster.start(&[1, 3]);
-    cluster.start(&[2]);
+    cluster.apply(leader, &["repair", "--from", &cluster.log_dir(follower)]);
+    cluster.start(&[1, leader]);
+    cluster.start(&[follower]);
     cluster.ask("isr 3");
-    cluster.prove(&[3]);
+    cluster.prove(&[leader]);
     "copy".to_owned()
+}
+
+/// The follower still takes the repaired node for the leader.
+fn forgotten_leader(cluster: &mut Cluster) -> String {
+    let (leader, follower) = leader_and_follower(cluster);
+    damage("quorum-state empty")(&cluster.log(leader));
+    cluster.apply(leader, &["repair"]);
+    cluster.start(&[leader, follower]);
+    cluster.start(&[1]);
+    cluster.ask("isr 3");
+    cluster.prove(&[leader]);
+    "remove_files".to_owned()
 }
 
 /// The rebuild runs on node 1, whose replicas must not lead.

@@ -234,6 +234,18 @@ impl Log {
         fs::remove_file(self.0.join(file)).unwrap();
     }
 
+    /// Turns the log into a backup from before `topic` was created.
+    pub(crate) fn end_before(&self, topic: &str) {
+        let (segment, position, offset) = self.creation_of(topic);
+        for name in names(&self.0) {
+            if name.starts_with('0') && offset_of(&name) > offset {
+                self.remove(&name);
+            }
+        }
+        self.edit(&segment, |bytes| bytes.truncate(position));
+        self.write("leader-epoch-checkpoint", b"");
+    }
+
     pub(crate) fn lose(&self) {
         fs::remove_dir_all(&self.0).unwrap();
     }

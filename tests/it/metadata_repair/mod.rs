@@ -1,5 +1,6 @@
 //! `krescue metadata` on the files of real nodes. `tests/broker/metadata_repair/` starts Kafka on the results.
 
+mod copies;
 mod damage;
 mod interrupted;
 pub(crate) mod node;

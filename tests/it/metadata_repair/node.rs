@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
+use std::time::UNIX_EPOCH;
 
 use serde_json::Value;
 use tempfile::TempDir;
@@ -61,7 +62,12 @@ impl Node {
         {
             let path = folder.path().join(path);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
-            fs::write(path, bytes).unwrap();
+            fs::write(&path, bytes).unwrap();
+            // A partition that was written after the metadata log would make each copy of that log look old.
+            fs::File::open(path)
+                .unwrap()
+                .set_modified(UNIX_EPOCH)
+                .unwrap();
         }
         let node = Self {
             log: Log::of(folder.path()),
@@ -167,6 +173,18 @@ impl Node {
         let facts = self.text(&["metadata", "export"]).exits(0);
         fs::write(self.path("facts.json"), facts.out).unwrap();
         self.path("facts.json").display().to_string()
+    }
+
+    /// Makes this node a controller without partitions.
+    pub(super) fn into_controller(self) -> Self {
+        for dir in ["data1", "data2"].map(|name| self.path(name)) {
+            let partitions = names(&dir).into_iter().map(|name| dir.join(name));
+            for path in partitions.filter(|it| it.is_dir() && *it != self.log.0) {
+                fs::remove_dir_all(path).unwrap();
+            }
+        }
+        self.configure("process.roles=controller\nlisteners=CONTROLLER://127.0.0.1:0");
+        self
     }
 
     /// Makes this node a broker-only node 2.

@@ -70,17 +70,22 @@ fn an_unknown_record_version_is_refused() {
     }
 }
 
-#[test]
-fn a_voter_is_not_emptied_while_the_others_are_down() {
-    let node = Node::new();
-    // The sockets are bound and do not listen, so they refuse connections.
+/// Returns voters 2 and 3. Their sockets are bound and do not listen, so they refuse connections.
+pub(super) fn down_voters() -> ([TcpSocket; 2], String) {
     let down = [(); 2].map(|()| {
         let socket = TcpSocket::new_v4().unwrap();
         socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
         socket
     });
     let [second, third] = [0, 1].map(|index| down[index].local_addr().unwrap());
-    node.configure(&format!("{ONLY_VOTER},2@{second},3@{third}"));
+    (down, format!("2@{second},3@{third}"))
+}
+
+#[test]
+fn a_voter_is_not_emptied_while_the_others_are_down() {
+    let node = Node::new();
+    let (_sockets, voters) = down_voters();
+    node.configure(&format!("{ONLY_VOTER},{voters}"));
     node.log.remove("quorum-state");
     damage("flipped bit above")(&node.log);
     node.refuses(&["repair"], "quorum_unsafe");
@@ -132,4 +137,40 @@ fn bad_facts_are_refused() {
 #[test]
 fn the_old_log_cannot_be_discarded() {
     lost().refuses(&["rebuild", "--quarantine", "none"], "precondition");
+}
+
+#[test]
+fn an_unmounted_log_dir_is_refused() {
+    let node = lost();
+    fs::remove_dir_all(node.path("data2")).unwrap();
+    fs::create_dir(node.path("data2")).unwrap();
+    let refusal = node.refuses(&["rebuild", "--allow-missing"], "metadata_incomplete");
+    assert!(refusal.contains("data2"), "{refusal}");
+}
+
+#[test]
+fn the_other_voters_of_a_dynamic_quorum_count_as_missing() {
+    let node = lost();
+    let (_sockets, voters) = down_voters();
+    let addresses = voters.replace("2@", "").replace("3@", "");
+    let servers = format!("controller.quorum.bootstrap.servers=127.0.0.1:0,{addresses}");
+    node.replace("server.properties", ONLY_VOTER, &servers);
+    let refusal = node.refuses(&["rebuild"], "metadata_incomplete");
+    assert!(refusal.contains("the other controllers"), "{refusal}");
+}
+
+#[test]
+fn a_host_that_gave_no_facts_is_named() {
+    let (node, other) = (lost(), lost().into_second_broker());
+    let facts = fs::read_to_string(other.export()).unwrap();
+    let answered = format!("kafka-2 | CHANGED | rc=0 >>\n{facts}\n");
+    let all = format!("{answered}kafka-3 | FAILED | rc=127 >>\nkrescue: not found\n");
+    fs::write(node.path("all.txt"), all).unwrap();
+    let refusal = node.refuses(&["rebuild", "--facts", "all.txt"], "file_invalid");
+    assert!(
+        refusal.contains("kafka-3 gave no facts: krescue: not found"),
+        "{refusal}"
+    );
+    fs::write(node.path("all.txt"), answered).unwrap();
+    node.apply(&["rebuild", "--facts", "all.txt"]);
 }

@@ -37,7 +37,7 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     } else {
         Exit::Findings
     };
-    let headline = headline(node.diagnosis.startup, advice, exit == Exit::Ok);
+    let headline = headline(&node, advice, exit == Exit::Ok);
     let run = inspection.run_line(context, "metadata check", Reading::Everything);
     if json {
         JsonReport::new(out).run(&run)?;

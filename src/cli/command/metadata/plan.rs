@@ -10,7 +10,7 @@ use crate::cli::command::plan_run::PlanRun;
 use crate::cli::confirm::check_allowed;
 use crate::cli::output::{self, Align, Table};
 use crate::engine::{DraftPlan, Reading};
-use crate::ops::metadata::{MetadataRequest, Sources, inspect};
+use crate::ops::metadata::{MetadataRequest, Sources, inspect_for_plan};
 use crate::ops::offline::find_plan;
 use crate::ops::offline::stored::wrong_plan;
 use crate::ops::{Context, Exit, OpError};
@@ -49,7 +49,7 @@ pub(super) fn run(
         };
         return run.apply_by_hash(&hash.0, kind);
     }
-    let inspection = inspect(context)?;
+    let inspection = inspect_for_plan(context)?;
     let line = inspection.run_line(context, command, Reading::AsBoot);
     run.with_report(|report| Ok(report.run(&line)?))?;
     let sources = Sources {
