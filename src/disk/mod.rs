@@ -42,6 +42,7 @@ pub use session::{changes_forbidden, forbid_changes};
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
 pub use tree_usage::{TreeUsage, tree_usage};
 pub use unpack::{UnpackError, unpack};
+pub(crate) use volume::is_on_parents_mount;
 pub use volume::{Volume, VolumeSpace};
 
 #[doc(hidden)]

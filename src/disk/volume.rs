@@ -202,6 +202,18 @@ fn device_numbers(device: u64) -> String {
     format!("{major}:{minor}")
 }
 
+/// Checks cheaply whether a directory is on the same mount and device as its parent. It is `false` if the kernel does
+/// not say, as before Linux 5.8.
+pub(crate) fn is_on_parents_mount(dir: &Path) -> bool {
+    use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+    let mount = |path: &Path| {
+        let found = statx(CWD, path, AtFlags::empty(), StatxFlags::MNT_ID).ok()?;
+        let is_known = found.stx_mask & StatxFlags::MNT_ID.bits() != 0;
+        is_known.then_some((found.stx_mnt_id, found.stx_dev_major, found.stx_dev_minor))
+    };
+    mount(dir).is_some_and(|own| dir.parent().and_then(mount) == Some(own))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -255,7 +255,8 @@ impl LogDriver<'_> {
             target.entries.clone(),
             target.inputs.clone(),
         )
-        .tiered(target.is_tiered);
+        .tiered(target.is_tiered)
+        .reading_ahead(self.ahead);
         loop {
             match recovery.next() {
                 Need::Read { file } => {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use super::cleanup_log::{is_regular_file, segments_of};
 use super::relocation_checkpoints::moved_checkpoints;
+use crate::disk::is_on_parents_mount;
 use crate::disk::{Listed, Storage, SubDir, Volume, VolumeSpace};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::file_bytes::same_bytes;
@@ -103,7 +104,7 @@ pub(crate) fn make_relocations(
             partition: &spec.partition,
             from: &source.facts,
             to: &spec.to,
-            planned: planner.plan(target, future, more)?,
+            planned: planner.plan([source, target], future, more)?,
         });
     }
     let log_dirs = dirs
@@ -137,6 +138,7 @@ struct MoveDir {
     futures: BTreeSet<TopicPartition>,
     /// The bytes of its active segments.
     active_bytes: OnceCell<u64>,
+    mount: Option<Mount>,
 }
 
 impl MoveDir {
@@ -149,6 +151,7 @@ impl MoveDir {
             names.insert(sub_dir.name);
         }
         Self {
+            mount: mount_of(&facts.path),
             facts,
             names,
             futures,
@@ -183,20 +186,27 @@ struct MovePlanner<'a> {
 impl MovePlanner<'_> {
     fn plan(
         &self,
-        target: &MoveDir,
+        [source, target]: [&MoveDir; 2],
         future: Option<&MoveDir>,
         more: Option<String>,
     ) -> Result<PlannedMove, EngineError> {
         let place = self.source.path.join(self.name);
         let files = self.storage.list(&place)?;
         let partition = &self.spec.partition;
+        // Looking up a mount takes dozens of system calls, and a balance can move thousands of partitions.
+        let mount = if is_on_parents_mount(&place) {
+            source.mount.clone()
+        } else {
+            mount_of(&place)
+        };
         let inputs = RelocationInputs {
             topic_partition: partition.clone(),
             from: self.source.path.clone(),
             to: self.target.path.clone(),
             files: files.iter().map(source_file).collect(),
-            immovable: more.or_else(|| self.immovable(&place)),
-            same_volume: same_volume(&place, &self.target.path),
+            immovable: more.or_else(|| self.immovable(&place, mount != source.mount)),
+            // A rename also fails between two mounts of one file system.
+            same_volume: mount.is_some() && mount == target.mount,
             target: if target.names.contains(self.name) {
                 self.target_copy(&files)?
             } else {
@@ -243,7 +253,7 @@ impl MovePlanner<'_> {
     }
 
     /// Returns the reason why the directory cannot be moved, if there is one.
-    fn immovable(&self, place: &Path) -> Option<String> {
+    fn immovable(&self, place: &Path, is_separate_mount: bool) -> Option<String> {
         let is_link = place.symlink_metadata().is_ok_and(|of| of.is_symlink());
         if is_link {
             return Some(format!(
@@ -251,8 +261,7 @@ impl MovePlanner<'_> {
                 place.display()
             ));
         }
-        let mount = |path: &Path| Volume::of(path).ok().map(|of| (of.device, of.mount_point));
-        if mount(place) != mount(&self.source.path) {
+        if is_separate_mount {
             return Some(format!("{} is a separate mount", place.display()));
         }
         // A checkpoint is rewritten whole, so unreadable entries of other partitions would be lost.
@@ -328,13 +337,11 @@ fn source_file(file: &Listed) -> SourceFile {
     }
 }
 
-/// Checks whether a directory can be renamed into a log dir. That also fails between two mounts of one file system.
-fn same_volume(place: &Path, to: &Path) -> bool {
-    let volume = |path: &Path| Volume::of(path).ok();
-    match (volume(place), volume(to)) {
-        (Some(a), Some(b)) => a.device == b.device && a.mount_point == b.mount_point,
-        _ => false,
-    }
+/// A device and its mount point.
+type Mount = (u64, PathBuf);
+
+fn mount_of(path: &Path) -> Option<Mount> {
+    Volume::of(path).ok().map(|it| (it.device, it.mount_point))
 }
 
 /// Returns the space that the broker's user can use on the volume of `to`, excluding blocks reserved for root.

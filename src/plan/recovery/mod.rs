@@ -46,6 +46,8 @@ pub struct Recovery {
     dir_name: String,
     is_delete: bool,
     is_tiered: bool,
+    /// How many later scans come with each request.
+    scans_ahead: usize,
     /// Sorted by name.
     listing: Vec<DirEntry>,
     inputs: RecoveryInputs,
@@ -70,6 +72,7 @@ impl Recovery {
         Self {
             is_delete: matches!(DirName::parse(&dir_name), DirName::Delete(_)),
             is_tiered: false,
+            scans_ahead: recover::SCANS_AHEAD,
             state: State::new(VirtualDir::new(&listing)),
             dir_name,
             listing,
@@ -85,6 +88,16 @@ impl Recovery {
     #[must_use]
     pub(crate) fn tiered(self, is_tiered: bool) -> Self {
         Self { is_tiered, ..self }
+    }
+
+    /// Limits the later scans in each request to those that the caller starts. They are built again for every segment.
+    #[must_use]
+    pub(crate) fn reading_ahead(self, scans: usize) -> Self {
+        let scans_ahead = scans.min(self.scans_ahead);
+        Self {
+            scans_ahead,
+            ..self
+        }
     }
 
     /// Advances as far as possible and returns the data that is needed next.
@@ -153,7 +166,7 @@ impl Recovery {
         let open = self
             .pending
             .iter()
-            .take(recover::SCANS_AHEAD)
+            .take(self.scans_ahead + 1)
             .filter(|need| !self.facts.answers(need));
         let scans = open.filter_map(|need| match need {
             Need::Scan(requests) => Some(requests),

@@ -142,7 +142,7 @@ impl Recovery {
                     .skip(first)
                     .map(|(base, _)| *base)
                     .filter(|base| self.facts.scan(*base).is_none())
-                    .take(SCANS_AHEAD),
+                    .take(self.scans_ahead),
             );
         }
         Err(Interrupt::Need(Need::Scan(
