@@ -29,6 +29,15 @@ pub(super) struct DirDonor<'a> {
     dir: PathBuf,
     /// The base offset and length of each segment, in order.
     segments: Vec<(Offset, u64)>,
+    /// The last batch that was read. Without it, each read of a segment that has no index would start at its beginning.
+    last: Option<BatchPlace>,
+}
+
+#[derive(Clone, Copy)]
+struct BatchPlace {
+    segment: Offset,
+    base_offset: Offset,
+    position: u64,
 }
 
 impl<'a> DirDonor<'a> {
@@ -45,20 +54,21 @@ impl<'a> DirDonor<'a> {
             storage,
             dir: dir.to_owned(),
             segments: segments.collect(),
+            last: None,
         })
     }
 
-    /// Reads from the first of `segments`. The donor's own damage is skipped, so the result then lacks batches.
+    /// Reads from the segment with the index `at`. The donor's own damage is skipped, so the result then lacks batches.
     fn read_segment(
-        &self,
-        segments: &[(Offset, u64)],
+        &mut self,
+        at: usize,
         offset: Offset,
         wanted: u64,
     ) -> Result<Vec<u8>, DiskError> {
         let segment = segment_context(
             self.storage,
             &self.dir,
-            segments,
+            self.segments.get(at..).unwrap_or_default(),
             &SegmentContext::default(),
         );
         let path = self
@@ -71,16 +81,23 @@ impl<'a> DirDonor<'a> {
             .index
             .iter()
             .take_while(|it| is_before(it.relative_offset));
-        walk.seek(
-            entries
-                .last()
-                .map_or(0, |it| u64::from(it.position.unsigned_abs())),
-        );
+        let indexed = entries
+            .last()
+            .map(|it| u64::from(it.position.unsigned_abs()));
+        let last = self
+            .last
+            .filter(|it| it.segment == segment.base_offset && it.base_offset <= offset);
+        walk.seek(indexed.max(last.map(|it| it.position)).unwrap_or(0));
         let mut bytes = Vec::new();
         while (bytes.len() as u64) < wanted.max(1) {
             match walk.next(&mut file) {
                 Some(Found::Batch { position, header }) if header.last_offset() >= offset => {
                     bytes.extend_from_slice(file.read(position, header.size()));
+                    self.last = Some(BatchPlace {
+                        segment: segment.base_offset,
+                        base_offset: header.base_offset,
+                        position,
+                    });
                 }
                 Some(_) => {}
                 None => break,
@@ -103,13 +120,36 @@ impl Donor for DirDonor<'_> {
     fn read(&mut self, offset: Offset, bytes: u64) -> Result<Vec<u8>, DonorError> {
         let first = self.segments.partition_point(|(base, _)| *base <= offset);
         for at in first.saturating_sub(1)..self.segments.len() {
-            let segments = self.segments.get(at..).unwrap_or_default();
-            let found = self.read_segment(segments, offset, bytes);
+            let found = self.read_segment(at, offset, bytes);
             let found = found.map_err(|error| DonorError::Differs(error.message()))?;
             if !found.is_empty() {
                 return Ok(found);
             }
         }
         Ok(Vec::new())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::RealStorage;
+    use crate::format::record_batch::BatchHeader;
+
+    #[test]
+    fn a_donor_without_an_index_is_read_in_any_order() {
+        let folder = tempfile::tempdir().unwrap();
+        let demo = crate::demo::write_crashed(folder.path()).unwrap();
+        let dir = demo.log_dirs[0].join("payments-1");
+        std::fs::remove_file(dir.join("00000000000000000000.index")).unwrap();
+        let bytes = std::fs::read(dir.join("00000000000000000000.log")).unwrap();
+        let batches = crate::log::valid_batches(&bytes, Offset(0));
+        let mut donor = DirDonor::open(&RealStorage, &dir).unwrap();
+        for number in [3, 4, 4, 9, 1] {
+            let [start, end] =
+                [batches[number].start, batches[number].end].map(|it| usize::try_from(it).unwrap());
+            let offset = BatchHeader::decode(&bytes[start..]).unwrap().base_offset;
+            assert_eq!(donor.read(offset, 1).unwrap(), bytes[start..end]);
+        }
     }
 }
