@@ -28,15 +28,7 @@ const TARGET: [&str; 6] = [
     "--kafka-version",
     "4.4.0",
 ];
-/// Runs a command and prints the peak memory of all its processes, in KiB. It adopts the job, which outlives the command.
-const PEAK_MEMORY: &str = "import ctypes, os, resource, subprocess, sys
-ctypes.CDLL(None).prctl(36, 1, 0, 0, 0)
-code = subprocess.call(sys.argv[1:], stdout=subprocess.DEVNULL)
-try:
-    while True: os.wait()
-except ChildProcessError: pass
-print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
-sys.exit(code)";
+const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 
 fn main() {
     let partitions = std::env::args().find_map(|word| word.parse().ok());

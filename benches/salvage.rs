@@ -23,16 +23,7 @@ use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const ROUNDS: usize = 3;
 const SEGMENT: &str = "00000000000000000000.log";
-/// Runs a command and prints the peak memory of all its processes, in KiB. The job is not waited for by the command, so
-/// the wrapper adopts it.
-const PEAK_MEMORY: &str = "import ctypes, os, resource, subprocess, sys
-ctypes.CDLL(None).prctl(36, 1, 0, 0, 0)
-code = subprocess.call(sys.argv[1:], stdout=subprocess.DEVNULL)
-try:
-    while True: os.wait()
-except ChildProcessError: pass
-print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)
-sys.exit(code)";
+const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 
 /// A name, the damage to a file of this length, whether a donor is given, and the exit code.
 type Case = (&'static str, fn(&File, u64), bool, i32);
