@@ -101,7 +101,7 @@ fn main() {
     }
 }
 
-/// Writes a partition of one segment, and returns its log end offset.
+/// Writes a partition of one segment with its offset index, and returns its log end offset.
 fn write_partition(dir: &Path, bytes: u64) -> i64 {
     fs::create_dir_all(dir).unwrap();
     fs::write(
@@ -120,7 +120,14 @@ fn write_partition(dir: &Path, bytes: u64) -> i64 {
     }
     let mut file = BufWriter::new(File::create(dir.join(SEGMENT)).unwrap());
     let batches = i64::try_from(bytes / (records.len() as u64 + 61)).unwrap();
+    let mut index = Vec::new();
     for number in 0..batches {
+        let position = number * (i64::try_from(records.len()).unwrap() + 61);
+        if number > 0 {
+            index.extend(
+                [number * 16 + 15, position].map(|it| i32::try_from(it).unwrap().to_be_bytes()),
+            );
+        }
         let time = Timestamp(1_700_000_000_000 + number);
         let header = BatchHeader {
             records_count: 16,
@@ -140,6 +147,7 @@ fn write_partition(dir: &Path, bytes: u64) -> i64 {
         file.write_all(&encode_batch(&header, &records)).unwrap();
     }
     file.into_inner().unwrap().sync_all().unwrap();
+    fs::write(dir.join(SEGMENT).with_extension("index"), index.concat()).unwrap();
     batches * 16
 }
 
