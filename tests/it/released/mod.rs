@@ -1,4 +1,8 @@
-//! Programs and files that were made for the released commit, `bc17f7b`, keep working.
+//! Programs and files that were made for a released commit keep working. `docs/compatibility.md` lists the commits.
 
-mod paths;
+#[macro_use]
+mod pins;
+
+mod api;
 mod stored;
+mod unnamed;
