@@ -57,7 +57,7 @@ step() {
 
 # Without --nocapture the tests would not print how much they compared.
 broker_tests() {
-  step cargo test --features real-kafka --test broker -- --nocapture "$@"
+  step cargo test --test broker -- --nocapture "$@"
 }
 
 finish() {

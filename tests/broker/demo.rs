@@ -1,4 +1,4 @@
-//! Regenerates `demo-data/crashed.tar.zst`: `cargo test --features real-kafka --test broker -- --ignored`.
+//! Regenerates `demo-data/crashed.tar.zst`: `cargo test --test broker -- --ignored`.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};

@@ -1,5 +1,5 @@
 //! Regenerates `demo-data/cluster.jsonl.zst`:
-//! `cargo test --features real-kafka --test broker makes_the_cluster_demo -- --ignored`.
+//! `cargo test --test broker makes_the_cluster_demo -- --ignored`.
 
 use std::fs;
 use std::io::{Read as _, Write};

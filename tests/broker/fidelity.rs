@@ -172,7 +172,7 @@ fn rounds(test: &str, version: &str, kinds: &[Kind]) {
             "damage that does not occur: {missing:?}"
         );
         let repeat = format!(
-            "KRESCUE_SOURCE={} KRESCUE_SEED={seed} cargo test --features real-kafka --test broker {test} -- --nocapture",
+            "KRESCUE_SOURCE={} KRESCUE_SEED={seed} cargo test --test broker {test} -- --nocapture",
             source.folder.parent().unwrap_or(&source.folder).display()
         );
         assert!(

@@ -1,6 +1,6 @@
 //! Tests against real Kafka brokers. Kafka and krescue recover the same log dirs, and the results must be equal.
 //!
-//! Run them with `cargo test --features real-kafka --test broker`. Kafka's jars are downloaded from Maven Central into
+//! Run them with `cargo test --test broker`. Kafka's jars are downloaded from Maven Central into
 //! `target/kafka/VERSION`. Java 17 and `mvn` are required; without them every test fails with a message that says so.
 //!
 //! | Variable | Meaning |

@@ -1,5 +1,5 @@
 //! Generates `demo-data/broker.tar.zst`:
-//! `cargo test --features real-kafka --test broker generates_the_demo_broker -- --ignored --nocapture`.
+//! `cargo test --test broker generates_the_demo_broker -- --ignored --nocapture`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
