@@ -27,6 +27,7 @@ mod undo_data;
 mod undo_map;
 mod verdict;
 mod verify;
+pub(crate) mod version_source;
 mod virtual_dir;
 pub mod volumes;
 

@@ -21,4 +21,6 @@ pub use presence::{Presence, presence_of};
 pub use search::{SearchResult, find_candidates, only_candidate};
 pub(crate) use topics::cluster_topic_settings;
 pub use topics::{TopicSettings, topic_settings};
-pub use version::{NOT_DETECTED, VersionBasis, VersionChoice, choose_version};
+pub use version::{VersionBasis, VersionChoice, choose_version};
+
+pub use crate::plan::version_source::NOT_DETECTED;

@@ -3,6 +3,7 @@
 use super::Candidate;
 use super::identity::read_meta;
 use crate::format::meta_properties::MetaPropertiesVersion;
+use crate::plan::version_source::guessed;
 use crate::settings::Settings;
 use crate::terms::KafkaVersion;
 
@@ -28,8 +29,6 @@ pub struct VersionChoice {
     pub basis: VersionBasis,
 }
 
-/// The end of [`VersionChoice::source`] for an assumed version.
-pub const NOT_DETECTED: &str = "not detected";
 /// The oldest level of `metadata.version` that brokers from 4.0 on read (3.3-IV3).
 const OLDEST_OF_4: i16 = 7;
 /// The last Kafka version with ZooKeeper mode.
@@ -61,12 +60,12 @@ pub fn choose_version(
         Some(level) => by_level(level),
         None if uses_zookeeper(candidate) => VersionChoice {
             version: NEWEST_OF_3,
-            source: format!("newest known with ZooKeeper mode, {NOT_DETECTED}"),
+            source: guessed("newest known with ZooKeeper mode"),
             basis: VersionBasis::Assumed,
         },
         None => VersionChoice {
             version: KafkaVersion::NEWEST_KNOWN,
-            source: format!("newest known, {NOT_DETECTED}"),
+            source: guessed("newest known"),
             basis: VersionBasis::Assumed,
         },
     }
@@ -96,7 +95,9 @@ fn by_level(level: i16) -> VersionChoice {
     };
     VersionChoice {
         version,
-        source: format!("newest known that reads metadata.version level {level}, {NOT_DETECTED}"),
+        source: guessed(&format!(
+            "newest known that reads metadata.version level {level}"
+        )),
         basis: VersionBasis::Assumed,
     }
 }

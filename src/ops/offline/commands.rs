@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use crate::engine::{JobSpec, PlanStore};
 use crate::ops::Context;
-use crate::ops::broker::NOT_DETECTED;
 use crate::plan::{HandOver, OnLoss, PlanKind, RecoveryPlan, Verdict};
 use crate::present::command_line::{short_hash, truncation_option};
 use crate::present::loss;
@@ -135,7 +134,7 @@ pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Optio
 pub(crate) fn resume_command(context: &Context, plan: &RecoveryPlan, hash: &str) -> String {
     let mut line = format!("krescue{}", location_options(context));
     // The stored copy of the plan may have been made with a guess, which the interrupted apply had confirmed.
-    let is_guess = plan.needs_kafka_version() && plan.version_source.contains(NOT_DETECTED);
+    let is_guess = plan.needs_kafka_version() && plan.has_guessed_version();
     push(
         &mut line,
         "--kafka-version",

@@ -11,7 +11,6 @@ use crate::log::{Finding, FindingCode};
 use crate::ops::broker::Inspection;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::salvage::REFUSED;
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::{Offset, TopicPartition, Uuid, shell};
 
@@ -178,10 +177,7 @@ pub(crate) fn check_salvaged(
     let Some(log) = logs.find(|log| refusals(log).next().is_some()) else {
         return Ok(());
     };
-    let causes = refusals(log).map(|it| {
-        let cause = it.text.strip_prefix(REFUSED).unwrap_or_default();
-        cause.trim_start_matches(": ").trim_end_matches('.')
-    });
+    let causes = refusals(log).filter_map(Finding::salvage_refusal);
     let causes = causes.collect::<Vec<_>>().join(". Also, ");
     let error = OpError::refused(format!("cannot salvage {partition}: {causes}"));
     let mut shown = BTreeSet::new();

@@ -2,7 +2,7 @@
 //!
 //! [`RecoveryPlan::needs_kafka_version`] decides which plans those are.
 
-use crate::ops::broker::{Inspection, NOT_DETECTED, VersionBasis, VersionChoice};
+use crate::ops::broker::{Inspection, VersionBasis, VersionChoice};
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::{PlanKind, RecoveryPlan};
 use crate::terms::KafkaVersion;
@@ -18,7 +18,7 @@ pub(crate) fn check_version(inspection: &Inspection, plan: &RecoveryPlan) -> Res
     let current = &inspection.version;
     let is_confirmed =
         current.basis != VersionBasis::Assumed && current.version == plan.kafka_version;
-    let is_known = is_confirmed || !plan.version_source.contains(NOT_DETECTED);
+    let is_known = is_confirmed || !plan.has_guessed_version();
     check(plan.kafka_version, &plan.version_source, is_known)
 }
 

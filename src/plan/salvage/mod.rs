@@ -7,6 +7,7 @@ mod donor;
 mod fill;
 mod findings;
 mod markers;
+mod refusal;
 mod rules;
 mod steps;
 mod transactions;
@@ -20,7 +21,7 @@ pub(crate) use donor::{DonorBatch, DonorCheck};
 pub(crate) use fill::{Gap, filling};
 pub(crate) use findings::{Effects, findings, runs_text};
 pub(crate) use markers::{Evidence, TxnIndex};
-pub(crate) use rules::{REFUSED, Refusal, check_drop, check_large_correction, check_offsets};
+pub(crate) use rules::{Refusal, check_drop, check_large_correction, check_offsets};
 pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};
 pub(crate) use transactions::Transactions;
 

@@ -1,17 +1,13 @@
 //! The cases in which salvage refuses rather than guesses.
 
 use super::findings::{brokers_text, runs_text};
+use super::refusal;
 use crate::format::compression::Compression;
 use crate::format::quantity::size_text;
-use crate::log::{
-    Corrected, Correction, DamagedRange, Defect, Finding, FindingCode, SegmentSource, Severity,
-    valid_at,
-};
+use crate::log::{Corrected, Correction, DamagedRange, Defect, Finding, SegmentSource, valid_at};
 use crate::plan::RecoveryInputs;
 use crate::terms::{Offset, ProducerId, shell};
 
-/// The start of the text of each finding that refuses a salvage.
-pub(crate) const REFUSED: &str = "Salvage is not possible";
 /// Above this size, other damage looks like one flipped bit too often: 0.2 percent of the time, and more.
 const LARGE_BATCH: u64 = 1 << 20;
 const USE_DONOR: &str =
@@ -27,13 +23,6 @@ pub(crate) struct Refusal {
     transaction: Option<Offset>,
 }
 
-impl Finding {
-    /// Checks whether this is a reason why a salvage is refused.
-    pub(crate) fn refuses_salvage(&self) -> bool {
-        self.code == FindingCode::DecisionRefused && self.text.starts_with(REFUSED)
-    }
-}
-
 impl Refusal {
     pub(crate) fn new(cause: impl Into<String>, next: impl Into<String>) -> Self {
         Self {
@@ -44,10 +33,9 @@ impl Refusal {
     }
 
     pub(crate) fn finding(&self) -> Finding {
-        let text = format!("{REFUSED}: {}.", self.cause);
         Finding {
             offset: self.transaction,
-            ..Finding::new(FindingCode::DecisionRefused, Severity::Warning, text).next(&self.next)
+            ..refusal::finding(&self.cause).next(&self.next)
         }
     }
 

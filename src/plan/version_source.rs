@@ -1,0 +1,46 @@
+//! Writes and reads the mark of a guessed Kafka version. A stored plan holds the origin of its version only as text.
+
+use super::RecoveryPlan;
+
+/// The end of the source of an assumed version.
+pub const NOT_DETECTED: &str = "not detected";
+
+/// Returns the source of a version that was guessed. `basis` says how.
+pub(crate) fn guessed(basis: &str) -> String {
+    format!("{basis}, {NOT_DETECTED}")
+}
+
+fn is_guessed(source: &str) -> bool {
+    source.ends_with(NOT_DETECTED)
+}
+
+impl RecoveryPlan {
+    /// Checks whether the plan was made with a guessed Kafka version.
+    pub(crate) fn has_guessed_version(&self) -> bool {
+        is_guessed(&self.version_source)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_guesses_in_released_plans_are_recognized() {
+        for source in [
+            "newest known, not detected",
+            "newest known with ZooKeeper mode, not detected",
+            "newest known that reads metadata.version level 21, not detected",
+        ] {
+            assert!(is_guessed(source), "{source}");
+        }
+        assert_eq!(guessed("newest known"), "newest known, not detected");
+    }
+
+    #[test]
+    fn a_given_or_detected_version_is_no_guess() {
+        for source in ["flag", "kafka_2.13-4.1.0.jar in /opt/not detected/libs", ""] {
+            assert!(!is_guessed(source), "{source}");
+        }
+    }
+}
