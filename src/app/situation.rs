@@ -33,9 +33,7 @@ impl Situation {
         let verdict = HostVerdict::of(state);
         let is_running = matches!(state.shown().presence(), Some(Presence::Running { .. }));
         // A running broker without a known problem needs no action, even while its health is unknown.
-        let is_open = [Label::Checking, Label::Unknown]
-            .map(Label::text)
-            .contains(&verdict.label);
+        let is_open = verdict.is(Label::Checking) || verdict.is(Label::Unknown);
         let offer = OFFERS.iter().find(|(key, _)| verdict.next.contains(key));
         Self {
             urgency: if is_running && is_open {

@@ -203,8 +203,8 @@ pub(crate) fn finding_text(finding: &Finding) -> String {
 }
 
 /// Returns the remedy of a finding. The dashboard has a key for what the command `cleanup --free` does.
-pub(crate) fn remedy(finding: &Finding) -> Option<String> {
-    if finding.next.contains("krescue cleanup --free") {
+pub(crate) fn remedy(row: &VolumeRow, finding: &Finding) -> Option<String> {
+    if row.full_finding().as_ref() == Some(finding) {
         return Some("Press F to see what can be deleted, safest first.".to_owned());
     }
     Some(finding.next.clone()).filter(|next| !next.is_empty())

@@ -63,6 +63,7 @@ pub use lag::{FlowStatus, PartitionLag, flow_status, partition_lag};
 pub(crate) use lint::POLICY_SPLIT;
 pub use lint::{Lint, LintReport, LintSeverity, SkippedLint, lint};
 pub use policy::{HEARTBEATS, PolicyClass, ReplicationPolicy};
+pub(crate) use promote::checklist;
 pub use promote::{PromoteStep, promote_steps};
 pub use properties::{
     ConfigValue, MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow,

@@ -34,11 +34,27 @@ pub struct PromoteStep {
 
 /// Returns the steps of a promotion in their order.
 pub fn promote_steps(facts: &Facts, flow: &Flow, now: Timestamp) -> Vec<PromoteStep> {
+    let name = shell::quote_display(&flow.name);
+    checklist(
+        facts,
+        flow,
+        now,
+        format!("krescue mirror failover {name} … --csv DIR"),
+    )
+}
+
+/// Returns [`promote_steps`] with `write_offsets` as the command that writes the groups' offsets to files.
+pub(crate) fn checklist(
+    facts: &Facts,
+    flow: &Flow,
+    now: Timestamp,
+    write_offsets: String,
+) -> Vec<PromoteStep> {
     let positions = failover_positions(facts, flow);
     vec![
         stop(facts, flow),
         losses(facts, flow),
-        set_groups(flow, &positions),
+        set_groups(&positions, write_offsets),
         subscribe(flow, &positions),
         rights(facts, flow),
         expiry(facts, flow, &positions, now),
@@ -126,7 +142,7 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn set_groups(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
+fn set_groups(positions: &[FailoverPosition], write_offsets: String) -> PromoteStep {
     let groups: BTreeSet<&str> = positions.iter().map(|it| it.group.as_str()).collect();
     let without: BTreeSet<&str> = positions
         .iter()
@@ -159,7 +175,7 @@ fn set_groups(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         why: "stop all consumers first: Kafka rejects a reset of a group with members".to_owned(),
         facts: notes,
         lines: vec![
-            format!("krescue mirror failover {} … --csv DIR", shell::quote_display(&flow.name)),
+            write_offsets,
             "kafka-consumer-groups.sh --bootstrap-server HOST:PORT --group GROUP --reset-offsets --from-file DIR/GROUP.csv --execute".to_owned(),
         ],
     }

@@ -54,6 +54,11 @@ pub fn lines(metadata: &NodeMetadata) -> Vec<String> {
     ]
 }
 
+/// Returns the quorum from a line of [`lines`] in a recording of the first release, which labelled that line.
+pub(crate) fn recorded_quorum(line: &str) -> Option<&str> {
+    line.strip_prefix("quorum: ")
+}
+
 /// Returns features and their levels, `metadata.version` first.
 pub fn features(levels: &BTreeMap<String, i16>) -> String {
     const FIRST: &str = "metadata.version";

@@ -91,18 +91,23 @@ pub fn date_time(at: Timestamp, zone: &TimeZone) -> String {
 
 /// Returns how long ago `then` was: `3 s ago`; `now` within the second.
 pub fn age(then: Timestamp, now: Timestamp) -> String {
-    match u64::try_from(now.0.saturating_sub(then.0)).unwrap_or(0) / 1000 {
-        0 => "now".to_owned(),
-        seconds => format!("{} ago", duration(seconds)),
-    }
+    span(then, now).map_or_else(|| "now".to_owned(), |span| format!("{span} ago"))
+}
+
+/// Returns [`age`] as it reads after a verb: `3 min ago`, or `just now`.
+pub(crate) fn recent_age(then: Timestamp, now: Timestamp) -> String {
+    span(then, now).map_or_else(|| "just now".to_owned(), |span| format!("{span} ago"))
 }
 
 /// Returns how long it is until `then`: `3 h 20 min`; `now` if it has come.
 pub fn until(then: Timestamp, now: Timestamp) -> String {
-    match u64::try_from(then.0.saturating_sub(now.0)).unwrap_or(0) / 1000 {
-        0 => "now".to_owned(),
-        seconds => duration(seconds),
-    }
+    span(now, then).unwrap_or_else(|| "now".to_owned())
+}
+
+/// Returns the time from `from` to `to`, or `None` unless `to` is at least a second later.
+pub(crate) fn span(from: Timestamp, to: Timestamp) -> Option<String> {
+    let seconds = u64::try_from(to.0.saturating_sub(from.0)).ok()? / 1000;
+    (seconds > 0).then(|| duration(seconds))
 }
 
 /// Returns the first few topic names as a comma-separated list, followed by the number of the others.

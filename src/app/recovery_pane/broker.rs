@@ -10,6 +10,7 @@ use crate::plan::StopState;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::metadata::recorded_quorum;
 use crate::present::recovery::hand_over;
 use crate::present::startup::crash_loop::while_down;
 use crate::present::startup::kill_risks::kill_risks;
@@ -225,7 +226,7 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
     let rate = world.measured_rate.map(text::rate);
     notes.extend(rate.map(|it| Note::new("Read rate", format!("{it}, measured on this host"))));
     for line in &broker.metadata {
-        notes.push(match line.strip_prefix("quorum: ") {
+        notes.push(match recorded_quorum(line) {
             Some(quorum) => Note::new("Quorum", quorum),
             None => Note::new("Metadata", sentence(line)),
         });

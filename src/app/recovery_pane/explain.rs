@@ -63,8 +63,11 @@ pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
             format!("{file}{}", at.unwrap_or_default()),
         ));
     }
-    let resume = finding.damage.and_then(|it| it.resume_offset);
-    if let Some(resume) = resume.filter(|_| !finding.text.contains("resume at")) {
+    // The message of any other damage names the offset itself.
+    let damage = finding
+        .damage
+        .filter(|it| finding.code == FindingCode::BaseOffsetCorrupt && !it.survives_startup);
+    if let Some(resume) = damage.and_then(|it| it.resume_offset) {
         let text = format!("Consumers can resume at offset {resume}.");
         notes.push(Note::new("Resume", text));
     }
@@ -329,12 +332,11 @@ pub(crate) fn operations(world: &World, row: &LogRow, file: Option<&str>) -> Vec
     let Some(plan) = world.planned(row).filter(|_| row.boot.is_none()) else {
         return Vec::new();
     };
-    let mut label = match &plan.verdict {
-        Verdict::Ask(ask) if !ask.accepted => "Kafka",
-        verdict if verdict.is_applied() => "Plan",
+    let (mut label, is_ours) = match &plan.verdict {
+        Verdict::Ask(ask) if !ask.accepted => ("Kafka", false),
+        verdict if verdict.is_applied() => ("Plan", true),
         _ => return Vec::new(),
     };
-    let is_ours = label == "Plan";
     let stem = file.and_then(|file| file.split('.').next());
     let is_related = |it: &&Step| stem.is_some_and(|stem| it.file.starts_with(stem));
     let related = plan.steps.iter().filter(is_related);

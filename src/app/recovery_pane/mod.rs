@@ -4,9 +4,9 @@ pub(crate) mod broker;
 pub(crate) mod explain;
 pub(crate) mod progress;
 
-use crate::log::Severity;
+use crate::log::{Finding, Severity};
 use crate::plan::{PartitionPlan, Verdict};
-use crate::present::recovery::{finding, offset};
+use crate::present::recovery::{finding, finding_label, offset};
 use crate::present::text::capitalized;
 
 use super::state::LogRow;
@@ -76,6 +76,15 @@ pub fn row_finding(row: &LogRow) -> String {
 
 /// Returns a label for the worst finding of a partition that always fits a table cell.
 pub(crate) fn row_finding_label(row: &LogRow) -> String {
+    row_label(row, |it| capitalized(&finding(it)))
+}
+
+/// Returns [`row_finding_label`] without the place of the finding.
+pub(crate) fn row_finding_kind(row: &LogRow) -> String {
+    row_label(row, finding_label)
+}
+
+fn row_label(row: &LogRow, describe: fn(&Finding) -> String) -> String {
     match (row.boot.as_ref().map(|boot| boot.word), row.status()) {
         (_, Status::MetadataLog) => "Not part of a scan".to_owned(),
         (Some(Some("cut")), _) => "Truncated by Kafka".to_owned(),
@@ -83,10 +92,7 @@ pub(crate) fn row_finding_label(row: &LogRow) -> String {
         (Some(Some("LOST")), _) => "Segments deleted".to_owned(),
         (Some(_), status) if status != Status::Damaged => String::new(),
         (_, Status::Waiting) => String::new(),
-        _ => {
-            let worst = row.worst().map(|it| capitalized(&finding(it)));
-            worst.unwrap_or_default()
-        }
+        _ => row.worst().map(describe).unwrap_or_default(),
     }
 }
 

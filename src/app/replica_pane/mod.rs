@@ -12,7 +12,7 @@ use crate::present::facts::Presence;
 use crate::present::replicas::cluster::{features_text, truncation_text};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, UNKNOWN, eta_text, hidden_text, quorum};
-use crate::present::text::{age, bytes, clock, count, plural, rate};
+use crate::present::text::{age, bytes, clock, count, plural, rate, recent_age};
 
 /// A sample older than this is not called live.
 const LIVE_MS: i64 = 60_000;
@@ -60,10 +60,8 @@ pub(crate) fn freshness(state: &State) -> Option<Note> {
         return cluster.lost.as_ref().map(|_| Tone::Warn.note("no answer"));
     };
     let (at, now) = (sample.facts.at, state.now);
-    let is_recorded = state.setup.subject == Subject::Recording
-        || sample.facts.found_by == ClusterFacts::FROM_DEMO;
-    let when = Some(age(at, now)).filter(|it| it != "now");
-    let when = when.unwrap_or_else(|| "just now".to_owned());
+    let is_recorded = state.setup.subject == Subject::Recording || sample.facts.is_from_demo();
+    let when = recent_age(at, now);
     Some(match &cluster.lost {
         _ if sample.is_from_disk() => Tone::Warn.note(format!("from disk, {}", sample.age())),
         Some(_) => Tone::Warn.note(format!("last answer {when}")),
@@ -157,26 +155,35 @@ impl<'a> Sample<'a> {
 
     /// Returns the state of a broker in a word or two.
     pub(crate) fn broker_label(self, broker: &BrokerSummary) -> Note {
+        let (tone, label, _) = self.broker_state(broker);
+        tone.note(label)
+    }
+
+    /// Returns the state of a broker as a label, and as the predicate of a sentence.
+    fn broker_state(self, broker: &BrokerSummary) -> (Tone, &'static str, &'static str) {
         let world = self.state.shown();
         let presence = world.presence().filter(|_| broker.is_local);
         let is_running = matches!(presence, Some(Presence::Running { .. }));
-        let (tone, label) = match broker.state {
-            _ if !self.is_current() && presence == Some(&Presence::Down) => (Tone::Danger, "down"),
-            BrokerState::Down if !self.is_current() => (Tone::Warn, "was down"),
-            BrokerState::Silent if !self.is_current() => (Tone::Warn, "no answer"),
-            _ if !self.is_current() => (Tone::Plain, "was up"),
-            BrokerState::Down if is_running && world.booting().is_some() => {
-                (Tone::Busy, "starting")
+        match broker.state {
+            _ if !self.is_current() && presence == Some(&Presence::Down) => {
+                (Tone::Danger, "down", "is down")
             }
-            BrokerState::Down if is_running => (Tone::Danger, "fenced"),
-            BrokerState::Down => (Tone::Danger, "down"),
-            BrokerState::Silent => (Tone::Danger, "no answer"),
-            BrokerState::DirOffline => (Tone::Danger, "dir offline"),
-            BrokerState::Lagging => (Tone::Warn, "lagging"),
-            BrokerState::CatchingUp => (Tone::Busy, "catching up"),
-            BrokerState::Up => (Tone::Good, "up"),
-        };
-        tone.note(label)
+            BrokerState::Down if !self.is_current() => (Tone::Warn, "was down", "was down"),
+            BrokerState::Silent if !self.is_current() => {
+                (Tone::Warn, "no answer", "does not answer")
+            }
+            _ if !self.is_current() => (Tone::Plain, "was up", "was up"),
+            BrokerState::Down if is_running && world.booting().is_some() => {
+                (Tone::Busy, "starting", "is starting")
+            }
+            BrokerState::Down if is_running => (Tone::Danger, "fenced", "runs but is fenced"),
+            BrokerState::Down => (Tone::Danger, "down", "is down"),
+            BrokerState::Silent => (Tone::Danger, "no answer", "does not answer"),
+            BrokerState::DirOffline => (Tone::Danger, "dir offline", "has an offline log dir"),
+            BrokerState::Lagging => (Tone::Warn, "lagging", "is lagging"),
+            BrokerState::CatchingUp => (Tone::Busy, "catching up", "is catching up"),
+            BrokerState::Up => (Tone::Good, "up", "is up"),
+        }
     }
 
     /// Returns the time until a broker or a replica is in sync. Only one that answers can have an estimate.
@@ -193,14 +200,7 @@ impl<'a> Sample<'a> {
 
     /// Returns what is wrong with a broker, in its longest form first.
     pub(crate) fn broker_sentences(self, broker: &BrokerSummary) -> [Note; 3] {
-        let label = self.broker_label(broker);
-        let state = match label.text.as_str() {
-            "no answer" => "does not answer".to_owned(),
-            "dir offline" => "has an offline log dir".to_owned(),
-            "fenced" => "runs but is fenced".to_owned(),
-            past if past.starts_with("was ") => past.to_owned(),
-            present => format!("is {present}"),
-        };
+        let (tone, _, state) = self.broker_state(broker);
         let this = if broker.is_local { " (this one)" } else { "" };
         let subject = format!("Broker {}{this} {state}", broker.id);
         let lag = if broker.lag.is_known() {
@@ -222,7 +222,7 @@ impl<'a> Sample<'a> {
             format!("{subject}, {lag}."),
             format!("{subject}."),
         ]
-        .map(|text| label.tone.note(text))
+        .map(|text| tone.note(text))
     }
 
     /// Returns the answer to "who is behind" in one line, in its longest form first.

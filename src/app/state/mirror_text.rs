@@ -6,9 +6,9 @@ use crate::app::state::{MirrorPage, MirrorView, State};
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
 use crate::present::mirror::summary::version_basis;
 use crate::present::mirror::text::{partition, position};
-use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState, UNREACHED};
+use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
 use crate::present::text::sentence;
-use crate::present::text::{age, count, offset, plural};
+use crate::present::text::{count, offset, plural, recent_age};
 use crate::terms::{Offset, shell};
 
 pub(crate) const UNKNOWN: &str = "unknown";
@@ -66,10 +66,9 @@ pub(crate) fn headline(world: &MirrorState, view: &MirrorView) -> Option<Note> {
 pub(crate) fn freshness(state: &State, world: &MirrorState) -> String {
     match world
         .read_at
-        .map(|at| age(at, world.clock.unwrap_or(state.now)))
+        .map(|at| recent_age(at, world.clock.unwrap_or(state.now)))
     {
         _ if state.view.mirror.reading => "reading again".to_owned(),
-        Some(age) if age == "now" => "read just now".to_owned(),
         Some(age) => format!("read {age}"),
         None => "from the configuration only".to_owned(),
     }
@@ -162,7 +161,7 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
         Item::Flow(index) => {
             let (flow, figures) = flow(index)?;
             let mut notes = flow_notes(flow, figures);
-            let unreached = world.sources.iter().filter(|it| it.ends_with(UNREACHED));
+            let unreached = world.unreached();
             notes.extend(unreached.map(|it| Tone::Warn.note(format!("Cluster {it}."))));
             (flow.name.to_string(), notes)
         }

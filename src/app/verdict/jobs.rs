@@ -100,7 +100,7 @@ fn killed(world: &World, job: &KilledJob) -> Option<Unfinished> {
     Some(Unfinished {
         text: format!("{subject} was killed before it finished."),
         next,
-        needs_check: next != FINISH_CLEANUP,
+        needs_check: job.undoes.is_some() || job.act != Some(PlanKind::CleanUp),
     })
 }
 

@@ -96,6 +96,7 @@ pub(crate) enum CheckStage {
 pub(crate) struct HostVerdict {
     /// One of a fixed set of labels, such as `DO NOT START`.
     pub(crate) label: &'static str,
+    kind: Label,
     pub(crate) urgency: Urgency,
     /// Why, in full sentences.
     pub(crate) reason: String,
@@ -123,14 +124,15 @@ impl HostVerdict {
     fn new(label: Label, reason: impl Into<String>, next: impl Into<String>) -> Self {
         Self {
             label: label.text(),
+            kind: label,
             urgency: label.urgency(),
             reason: reason.into(),
             next: next.into(),
         }
     }
 
-    fn is(&self, label: Label) -> bool {
-        self.label == label.text()
+    pub(crate) fn is(&self, label: Label) -> bool {
+        self.kind == label
     }
 
     fn with_urgency(self, urgency: Urgency) -> Self {

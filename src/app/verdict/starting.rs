@@ -6,7 +6,7 @@ use crate::app::state::{Boot, State, World};
 use crate::engine::JobOutcome;
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
-use crate::present::startup::crash_loop::while_down;
+use crate::present::startup::crash_loop::{while_down, without_label};
 use crate::present::startup::status::ended_by;
 use crate::present::text::{clock, percent, plural};
 use crate::present::urgency::Urgency;
@@ -22,7 +22,7 @@ pub(super) fn in_progress(state: &State) -> Option<HostVerdict> {
     if let Some(text) = &foresight.crash_loop {
         return Some(HostVerdict::new(
             Label::CrashLoop,
-            without_label(text),
+            sentence(without_label(text)),
             RECOVER_OFFLINE,
         ));
     }
@@ -119,19 +119,17 @@ fn failure(world: &World) -> Option<(Label, String)> {
         .max(world.logs.failures_dismissed_at());
     let Some(boot) = world.boot.as_ref().filter(|boot| !boot.is_up()) else {
         let history = world.failed_boots().filter(|_| settled_at.is_none())?;
-        return Some((Label::CrashLoop, without_label(&while_down(history)?)));
+        return Some((
+            Label::CrashLoop,
+            sentence(without_label(&while_down(history)?)),
+        ));
     };
     if settled_at.is_some_and(|at| at >= boot.report.at) {
         return None;
     }
     if let Some(text) = boot.foresight(world.measured_rate).crash_loop {
-        return Some((Label::CrashLoop, without_label(&text)));
+        return Some((Label::CrashLoop, sentence(without_label(&text))));
     }
     let text = ended_by(boot.report.end.as_ref()?, boot.report.kernel_kill.as_ref());
     Some((Label::StartupFailed, sentence(&text)))
-}
-
-/// The description of a crash loop begins with the verdict, which the dashboard shows by itself.
-fn without_label(text: &str) -> String {
-    sentence(text.strip_prefix("CRASH LOOP: ").unwrap_or(text))
 }

@@ -90,7 +90,7 @@ fn write_configs(
                 topic: args.topic.clone(),
                 key: config.key.to_owned(),
                 value: config.value,
-                source: config.source,
+                source: config.source.to_owned(),
             }))?;
         }
         return Ok(());
@@ -102,12 +102,11 @@ fn write_configs(
             Some(readable) => format!("{} ({readable})", config.value),
             None => config.value,
         };
-        let source = match config.source.as_str() {
-            "?" => "unknown",
-            "broker's file" => "server.properties",
-            source => source,
-        };
-        table.row(vec![config.key.to_owned(), value, source.to_owned()]);
+        table.row(vec![
+            config.key.to_owned(),
+            value,
+            config.source_label.to_owned(),
+        ]);
     }
     writeln!(out)?;
     Ok(table.write(out)?)

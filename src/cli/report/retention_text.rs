@@ -122,11 +122,8 @@ fn write_settings(out: &mut dyn Write, read: &HostLogs, log: &RetainedLog) -> io
         add("Topic size limit", budget);
     }
     add("Log start offset", text::offset(facts.log_start_offset));
-    let high_watermark = retention::high_watermark_label(facts.high_watermark);
-    add(
-        "High watermark",
-        high_watermark.replace("high watermark ", ""),
-    );
+    let high_watermark = retention::high_watermark_text(facts.high_watermark);
+    add("High watermark", high_watermark);
     add(
         "Log end offset",
         retention::optional_offset(facts.log_end_offset),

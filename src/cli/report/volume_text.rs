@@ -49,7 +49,7 @@ pub(crate) fn write_volumes(
             if finding.severity > Severity::Routine || is_nearly_full(row) || output::verbose() {
                 let mut finding = finding.clone();
                 // The last line has this command, with a real size and dir.
-                if finding.next.contains("cleanup --free") && is_nearly_full(row) {
+                if row.full_finding().as_ref() == Some(&finding) && is_nearly_full(row) {
                     finding.next.clear();
                 }
                 TextReport::new(out).finding(Some(&row.facts.dir), None, &finding)?;

@@ -56,10 +56,32 @@ pub(crate) async fn retention_configs(
     ];
     let values = topic_values(client, topic).await?;
     let configs = KEYS.into_iter().filter_map(|key| {
-        let (value, source) = key_change(&values, key, None).in_force?;
-        Some(TopicConfigValue { key, value, source })
+        let entry = values.get(key)?;
+        let source = origin_name(entry.origin);
+        Some(TopicConfigValue {
+            key,
+            value: entry.value.clone()?,
+            source,
+            source_label: match entry.origin {
+                ConfigOrigin::File => "server.properties",
+                ConfigOrigin::Other => "unknown",
+                _ => source,
+            },
+        })
     });
     Ok(configs.collect())
+}
+
+/// Returns where a value is set, spelled as in stored plans and in the JSON output.
+fn origin_name(origin: ConfigOrigin) -> &'static str {
+    match origin {
+        ConfigOrigin::Topic => "topic",
+        ConfigOrigin::Broker => "broker",
+        ConfigOrigin::ClusterDefault => "all brokers",
+        ConfigOrigin::File => "broker's file",
+        ConfigOrigin::Default => "default",
+        ConfigOrigin::Other => "?",
+    }
 }
 
 /// Returns the value that is set on the topic itself, not an inherited one.
@@ -77,20 +99,12 @@ pub(crate) fn key_change(
     value: Option<String>,
 ) -> KeyChange {
     let entry = values.get(key);
-    let origin = |origin: ConfigOrigin| match origin {
-        ConfigOrigin::Topic => "topic",
-        ConfigOrigin::Broker => "broker",
-        ConfigOrigin::ClusterDefault => "all brokers",
-        ConfigOrigin::File => "broker's file",
-        ConfigOrigin::Default => "default",
-        ConfigOrigin::Other => "?",
-    };
     KeyChange {
         key: key.to_owned(),
         value,
         before: own_value(values, key),
         in_force: entry
-            .and_then(|entry| Some((entry.value.clone()?, origin(entry.origin).to_owned()))),
+            .and_then(|entry| Some((entry.value.clone()?, origin_name(entry.origin).to_owned()))),
     }
 }
 

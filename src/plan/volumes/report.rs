@@ -42,6 +42,19 @@ pub struct VolumeRow {
 }
 
 impl VolumeRow {
+    /// Returns the finding that the volume is full, if it is.
+    pub(crate) fn full_finding(&self) -> Option<Finding> {
+        let space = self.facts.space.filter(|_| self.is_full())?;
+        let text = format!(
+            "The volume is full: the broker has {} free, and startup needs at least {}.",
+            size_text(space.free),
+            size_text(MIN_STARTUP_BYTES)
+        );
+        let next =
+            "Run krescue cleanup --free SIZE --on DIR to list what can be deleted, safest first.";
+        Some(Finding::new(FindingCode::Volume, Severity::Fatal, text).next(next))
+    }
+
     /// Returns the dir's Kafka bytes, allocated.
     pub fn kafka(&self) -> u64 {
         self.kinds.kafka().allocated
@@ -124,22 +137,8 @@ impl VolumeReport {
         let mut findings: Vec<Finding> = row.facts.problems.iter().map(problem).collect();
         let volume = |severity, text: String| Finding::new(FindingCode::Volume, severity, text);
         if let Some(space) = row.facts.space {
-            if row.is_full() {
-                findings.push(
-                    volume(
-                        Severity::Fatal,
-                        format!(
-                            "The volume is full: the broker has {} free, and startup needs at \
-                             least {}.",
-                            size_text(space.free),
-                            size_text(MIN_STARTUP_BYTES)
-                        ),
-                    )
-                    .next(
-                        "Run krescue cleanup --free SIZE --on DIR to list what can be deleted, \
-                         safest first.",
-                    ),
-                );
+            if let Some(full) = row.full_finding() {
+                findings.push(full);
             } else if space.used_percent() >= self.full_at {
                 findings.push(volume(
                     Severity::Warning,

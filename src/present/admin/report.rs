@@ -125,7 +125,9 @@ pub(crate) struct TopicConfigValue {
     pub(crate) key: &'static str,
     pub(crate) value: String,
     /// Where the value is set, spelled as in the JSON output.
-    pub(crate) source: String,
+    pub(crate) source: &'static str,
+    /// The same for a table.
+    pub(crate) source_label: &'static str,
 }
 
 /// Returns in one sentence how much a topic retains.
@@ -167,7 +169,8 @@ mod tests {
         let config = |(key, value): &(&'static str, &str)| TopicConfigValue {
             key,
             value: (*value).to_owned(),
-            source: "topic".to_owned(),
+            source: "topic",
+            source_label: "topic",
         };
         retention_summary("t", &pairs.iter().map(config).collect::<Vec<_>>())
     }

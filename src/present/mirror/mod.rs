@@ -18,7 +18,7 @@ use crate::mirror::{
 use crate::terms::{KafkaVersion, Timestamp};
 
 /// The end of a line of [`MirrorState::sources`] about a cluster that could not be reached.
-pub(crate) const UNREACHED: &str = ": no broker answers";
+const UNREACHED: &str = ": no broker answers";
 
 /// The state of MirrorMaker 2.
 #[derive(Debug, Clone, Default)]
@@ -79,6 +79,11 @@ impl MirrorFlow {
 }
 
 impl MirrorState {
+    /// Returns the lines of `sources` about clusters that could not be reached.
+    pub(crate) fn unreached(&self) -> impl Iterator<Item = &String> {
+        self.sources.iter().filter(|it| it.ends_with(UNREACHED))
+    }
+
     /// Computes everything that the pane shows from `facts`. `given` is the version that the user named.
     pub fn new(facts: &Facts, flows: &[Flow], given: Option<KafkaVersion>) -> Self {
         let found = lint(facts, flows);

@@ -95,7 +95,7 @@ pub(crate) fn steps_text<'a>(steps: impl IntoIterator<Item = &'a [Step]>) -> Str
         }
     }
     // Changes to segments come first, because only they affect records.
-    counts.sort_by_key(|(kind, _)| kind.one != "segment");
+    counts.sort_by_key(|(kind, _)| !kind.is_segment);
     let part = |(kind, count): &(StepKind, u64)| {
         format!("{} {}", kind.verb, plural(*count, kind.one, kind.many))
     };
@@ -108,6 +108,7 @@ struct StepKind {
     verb: &'static str,
     one: &'static str,
     many: &'static str,
+    is_segment: bool,
 }
 
 impl StepKind {
@@ -115,6 +116,7 @@ impl StepKind {
         verb: "truncate",
         one: "segment",
         many: "segments",
+        is_segment: true,
     };
 
     fn of(step: &Step) -> Self {
@@ -123,11 +125,13 @@ impl StepKind {
             verb,
             one: "file",
             many: "files",
+            is_segment: false,
         };
         let directory = |verb| Self {
             verb,
             one: "directory",
             many: "directories",
+            is_segment: false,
         };
         match step.action {
             StepAction::SetLen { .. } if is_segment => Self::TRUNCATE,

@@ -41,6 +41,11 @@ impl ClusterFacts {
     /// The value of `found_by` in a sample that a demo answered from its recording.
     pub(crate) const FROM_DEMO: &'static str = "the recorded answers of a demo";
 
+    /// Checks whether a demo answered this sample. A recording holds that only in `found_by`.
+    pub(crate) fn is_from_demo(&self) -> bool {
+        self.found_by == Self::FROM_DEMO
+    }
+
     /// Returns what a replica will truncate, if that is known.
     pub fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_here = Some(row.broker) == self.node_id;

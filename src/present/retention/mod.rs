@@ -9,7 +9,7 @@ pub(crate) mod summary;
 pub(crate) use explain::{explain_segment, explain_stale_file};
 
 pub use settings::{budget, limits, policy, setting, source, sources};
-pub(crate) use settings::{high_watermark_label, limit_rows, limits_label, setting_origin};
+pub(crate) use settings::{high_watermark_text, limit_rows, limits_label, setting_origin};
 
 use std::fmt::Write as _;
 

@@ -87,14 +87,14 @@ pub(crate) fn limits_label(limits: &RetentionLimits) -> String {
 }
 
 /// Returns the high watermark with the kind of its source, because a checkpoint can differ from the value that Kafka will use.
-pub(crate) fn high_watermark_label(high_watermark: HighWatermark) -> String {
+pub(crate) fn high_watermark_text(high_watermark: HighWatermark) -> String {
     let (offset, kind) = match high_watermark {
         HighWatermark::Told(offset) => (offset, "from the leader"),
         HighWatermark::SoleInSync(offset) => (offset, "expected"),
         HighWatermark::Checkpoint(offset) => (offset, "checkpointed"),
-        HighWatermark::Unknown => return format!("high watermark {UNKNOWN}"),
+        HighWatermark::Unknown => return UNKNOWN.to_owned(),
     };
-    format!("high watermark {} ({kind})", text::offset(offset))
+    format!("{} ({kind})", text::offset(offset))
 }
 
 /// Returns the source and the age of a partition's high watermark, log start offset and settings.

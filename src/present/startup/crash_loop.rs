@@ -7,6 +7,8 @@ use crate::terms::{Timestamp, shell};
 
 use crate::present::text;
 
+/// The start of the description of a crash loop.
+const LABEL: &str = "CRASH LOOP: ";
 /// The recommended limit, as a multiple of the startup time.
 const MARGIN: u64 = 2;
 /// The assumed seconds for a shutdown plus a startup that recovers nothing.
@@ -108,11 +110,16 @@ pub fn while_down(history: &History) -> Option<String> {
     let failed = &history.failed;
     (failed.len() >= 2).then(|| {
         format!(
-            "CRASH LOOP: {} failed startups in a row, {}",
+            "{LABEL}{} failed startups in a row, {}",
             failed.len(),
             ends(failed)
         )
     })
+}
+
+/// Returns the description of a crash loop for a screen that shows the label by itself.
+pub(crate) fn without_label(text: &str) -> &str {
+    text.strip_prefix(LABEL).unwrap_or(text)
 }
 
 /// Returns how many seconds krescue takes to read what the startup reads. It cannot beat a disk-bound broker.
@@ -256,7 +263,7 @@ fn crash_loop(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<Strin
             format!(" in {}", text::duration(seconds))
         });
     let mut sentence = format!(
-        "CRASH LOOP: {} failed startups{within}, {}",
+        "{LABEL}{} failed startups{within}, {}",
         failed.len(),
         ends(failed)
     );

@@ -17,6 +17,8 @@ pub(crate) struct Review {
     pub(crate) unfolded: Unfolded,
     /// How write mode was enabled while this dialog was open.
     pub(crate) write_mode: Option<EnabledBy>,
+    /// Whether the refusal that the dialog shows is only that the session is read-only.
+    pub(crate) needs_write_mode: bool,
 }
 
 /// The part that is shown below the effect.
@@ -36,8 +38,6 @@ pub(crate) enum EnabledBy {
 }
 
 impl Review {
-    pub(crate) const READ_ONLY: &str = "This session is read-only. Press w to enable changes.";
-
     /// Returns the number of paragraphs of the effect and the notes.
     pub(crate) fn summary_len(&self) -> usize {
         self.text.effect.len() + self.text.notes.len()

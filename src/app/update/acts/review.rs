@@ -29,6 +29,7 @@ pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Vec<
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
         unfolded: Unfolded::Nothing,
         write_mode: None,
+        needs_write_mode: false,
     };
     let dialog = PlanDialog {
         hash: shown.hash.clone(),
@@ -152,8 +153,10 @@ fn enable(state: &mut State, by: EnabledBy) {
 /// Enables write mode for `:arm`.
 pub(super) fn enable_by_command(state: &mut State, effects: &mut Vec<Effect>) {
     enable(state, EnabledBy::Command);
+    let review = state.view.dialogs.review.as_ref();
+    let is_lifted = review.is_some_and(|it| it.needs_write_mode);
     if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
-        controls.refused.take_if(|why| why == Review::READ_ONLY);
+        controls.refused.take_if(|_| is_lifted);
         return;
     }
     let text = "Changes are enabled until the next plan is applied.";
@@ -162,7 +165,7 @@ pub(super) fn enable_by_command(state: &mut State, effects: &mut Vec<Effect>) {
 
 /// Opens the confirmation, or shows why the plan cannot be applied.
 fn ask(state: &mut State, effects: &mut Vec<Effect>) {
-    let refusal = refusal(state);
+    let refusal = check(state);
     let Some(review) = &mut state.view.dialogs.review else {
         return;
     };
@@ -180,8 +183,15 @@ fn ask(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-fn refusal(state: &State) -> Option<String> {
-    obstacle(state).or_else(|| (!state.session.is_armed()).then(|| Review::READ_ONLY.to_owned()))
+/// Returns why the plan cannot be applied now, and notes in the review whether write mode would lift that.
+fn check(state: &mut State) -> Option<String> {
+    const READ_ONLY: &str = "This session is read-only. Press w to enable changes.";
+    let obstacle = obstacle(state);
+    let needs_write_mode = obstacle.is_none() && !state.session.is_armed();
+    if let Some(review) = &mut state.view.dialogs.review {
+        review.needs_write_mode = needs_write_mode;
+    }
+    obstacle.or_else(|| needs_write_mode.then(|| READ_ONLY.to_owned()))
 }
 
 /// Returns why the plan in the dialog cannot be applied even in write mode.
@@ -284,7 +294,7 @@ fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> 
 /// Applies the confirmed plan and ends write mode.
 fn apply(state: &mut State, effects: &mut Vec<Effect>) {
     // The broker may have started while the phrase was typed.
-    if let Some(why) = refusal(state) {
+    if let Some(why) = check(state) {
         if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
             *controls.refused = Some(why);
         }

@@ -6,7 +6,7 @@ use super::report::MirrorReport;
 use crate::cli::args::PromoteArgs;
 use crate::cli::output;
 use crate::cli::report::{MirrorLine, PromoteStepLine};
-use crate::mirror::{PromoteStep, flow_status, promote_steps};
+use crate::mirror::{PromoteStep, checklist, flow_status};
 use crate::ops::mirror::left_out::{unknown_groups_finding, unknown_topics_finding};
 use crate::ops::{Exit, OpError};
 use crate::present::text::{capitalized, sentence};
@@ -15,7 +15,10 @@ pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Resul
     let (context, known) = (report.context, report.known);
     let flow = known.flow(&args.flow)?;
     let name = flow.name.to_string();
-    let steps = promote_steps(&known.facts, flow, context.now);
+    let write_offsets = report
+        .sources
+        .command(context, &["failover", &name, "--csv", "DIR"]);
+    let steps = checklist(&known.facts, flow, context.now, write_offsets);
     report.begin("mirror promote")?;
     if !report.json {
         let (source, target) = (&flow.name.source, &flow.name.target);
@@ -27,16 +30,7 @@ pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Resul
             "This command only lists them and changes nothing."
         )?;
     }
-    let write_offsets = report
-        .sources
-        .command(context, &["failover", &name, "--csv", "DIR"]);
-    for (number, mut step) in (1..).zip(steps) {
-        // The checklist does not know the sources, so it abbreviates them in this command.
-        for line in &mut step.lines {
-            if line.starts_with("krescue mirror failover ") {
-                line.clone_from(&write_offsets);
-            }
-        }
+    for (number, step) in (1..).zip(steps) {
         if report.json {
             report.line(&MirrorLine::PromoteStep(PromoteStepLine {
                 flow: name.clone(),

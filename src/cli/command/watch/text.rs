@@ -125,7 +125,7 @@ impl StartupText {
                 .partition
                 .as_ref()
                 .is_some_and(|it| damaged.contains(it));
-            if label == "Note" && !explains_loss && urgent.is_none() && !output::verbose() {
+            if style == Style::Plain && !explains_loss && urgent.is_none() && !output::verbose() {
                 let count = harmless.entry(event.code).or_default();
                 *count += 1;
                 if *count > MAX_SIMILAR {

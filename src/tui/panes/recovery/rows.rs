@@ -220,16 +220,10 @@ impl<'a> Listing<'a> {
                 recovery_pane::loss_label(row.loss()).unwrap_or_default(),
                 by_status,
             ),
-            Field::Finding => {
-                let label = recovery_pane::row_finding_label(row);
-                let kind = label.split(" at offset").next().unwrap_or_default();
-                let kind = kind.split(" at byte").next().unwrap_or_default();
-                plain(Some(if width < WIDE_FINDING {
-                    kind.to_owned()
-                } else {
-                    label
-                }))
+            Field::Finding if width < WIDE_FINDING => {
+                plain(Some(recovery_pane::row_finding_kind(row)))
             }
+            Field::Finding => plain(Some(recovery_pane::row_finding_label(row))),
             Field::Result => (recovery_pane::progress::result(row, meter()), by_status),
             Field::Progress => plain(None),
         }

@@ -55,7 +55,10 @@ impl Strip<'_> {
         let column = |offset| self.map.column_of(log, offset);
         let start = column(log.log_start_offset).unwrap_or(0);
         let start_label = format!("log start {}", text::offset(log.log_start_offset));
-        let end_label = words::high_watermark_label(log.high_watermark);
+        let end_label = format!(
+            "high watermark {}",
+            words::high_watermark_text(log.high_watermark)
+        );
         let (start_width, end_width) = (width(&start_label) + 1, width(&end_label) + 1);
         let last = area.width.saturating_sub(1);
         let marked_end = log.high_watermark.offset().and_then(column);

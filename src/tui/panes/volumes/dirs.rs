@@ -168,7 +168,7 @@ impl<'a> Page<'a> {
         }
         let available = usize::from(inner.height).saturating_sub(lines.len() + last.len());
         let findings = view.notes_of(index).map_or(&[][..], |it| &it.findings);
-        lines.extend(self.findings(findings, inner.width, available));
+        lines.extend(self.findings(row, findings, inner.width, available));
         let spare = usize::from(inner.height).saturating_sub(lines.len() + last.len());
         let rows = [
             Constraint::Length(cells(lines.len())),
@@ -213,7 +213,13 @@ impl<'a> Page<'a> {
     }
 
     /// Returns the findings that fit whole into `available` lines, worst first, and a line that counts the others.
-    fn findings(&self, findings: &[Finding], width: u16, available: usize) -> Vec<Line<'static>> {
+    fn findings(
+        &self,
+        row: &VolumeRow,
+        findings: &[Finding],
+        width: u16,
+        available: usize,
+    ) -> Vec<Line<'static>> {
         let theme = self.theme;
         let mut lines = Vec::new();
         let mut shown = 0;
@@ -224,7 +230,7 @@ impl<'a> Page<'a> {
             };
             let mut prose = Prose::default();
             prose.text(words::finding_text(finding), style);
-            if let Some(remedy) = words::remedy(finding) {
+            if let Some(remedy) = words::remedy(row, finding) {
                 prose.text(remedy, theme.key);
             }
             let more = prose.lines(width);
