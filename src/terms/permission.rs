@@ -1,4 +1,6 @@
-//! Recognizes "permission denied" in facts and findings, which keep the cause of an error as text.
+//! Recognizes "permission denied" in `Finding`, `DirProblem`, `DirState` and `SmallFile`.
+//!
+//! These types are public and exhaustive, and hold an error only as text. Where the `io::Error` is at hand, test its kind.
 
 /// How `std::io::Error` ends the message of `EACCES`.
 const EACCES: &str = "(os error 13)";
@@ -20,5 +22,15 @@ mod tests {
         let text = format!("{denied}: Kafka exits");
         assert_eq!(permission_denied(&text), Some(denied.as_str()));
         assert_eq!(permission_denied(&cause(nix::errno::Errno::EIO)), None);
+    }
+
+    #[test]
+    fn a_stored_error_is_recognized_by_its_whole_number() {
+        let denied = "cannot open /d/meta.properties: Permission denied (os error 13)";
+        assert_eq!(permission_denied(denied), Some(denied));
+        assert_eq!(
+            permission_denied("cannot read /d: Owner died (os error 130)"),
+            None
+        );
     }
 }

@@ -195,7 +195,7 @@ fn plan_rebuild(
         let found = match scan(reader, target, *base, *len, &mut buffer) {
             Ok(found) => found,
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
-            Err(ReadFailure::Unreadable(cause)) => {
+            Err(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause)) => {
                 plan.findings.push(unreadable(cause));
                 continue;
             }

@@ -132,8 +132,8 @@ impl LogDriver<'_> {
         };
         let mut plan = match self.recover(source, damage, buffer) {
             Ok(plan) => plan,
-            Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
-            Err(ReadFailure::Unreadable(cause)) => {
+            Err(failure) => {
+                let cause = damage.add_failure(failure, None)?;
                 return Ok(self.target.untouched(Verdict::Unreadable { cause }));
             }
         };
@@ -169,7 +169,7 @@ impl LogDriver<'_> {
             Ok(scan) => damage.add(self.target, &request, &scan, ReadFor::Verification),
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
             // Startup does not read these bytes, so the plan stays valid. `verify` reports the error.
-            Err(ReadFailure::Unreadable(_)) => {}
+            Err(ReadFailure::Unreadable(_) | ReadFailure::BadSector(_)) => {}
         }
         Ok(())
     }
@@ -197,11 +197,12 @@ impl LogDriver<'_> {
                     }
                     log_verify::take_scan(self.reader, self.target, plan, &scan, epochs.as_deref());
                 }
-                Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
-                Err(ReadFailure::Unreadable(cause)) => plan.findings.push(
-                    Finding::new(FindingCode::Unreadable, Severity::Fatal, cause)
-                        .file(request.log.file.clone()),
-                ),
+                Err(failure) => {
+                    let file = &request.log.file;
+                    let cause = damage.add_failure(failure, Some(file))?;
+                    let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, cause);
+                    plan.findings.push(finding.file(file.clone()));
+                }
             }
             rest = later;
         }

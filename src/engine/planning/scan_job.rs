@@ -578,10 +578,10 @@ mod tests {
 
     #[test]
     fn an_unreadable_partition_is_skipped_and_reported_with_file_and_position() {
-        for (trouble, texts) in [
-            (Trouble::BadSector, ["at byte 4096", "os error 5"]),
-            (Trouble::Vanished, ["cannot open", "00.log"]),
-            (Trouble::Shrank, ["shrank from", "00.log"]),
+        for (trouble, texts, offers_salvage) in [
+            (Trouble::BadSector, ["at byte 4096", "os error 5"], true),
+            (Trouble::Vanished, ["cannot open", "00.log"], false),
+            (Trouble::Shrank, ["shrank from", "00.log"], false),
         ] {
             let dir = tempfile::tempdir().unwrap();
             let partition = dir.path().join("t-0");
@@ -612,6 +612,12 @@ mod tests {
             assert!(texts.iter().all(|text| cause.contains(text)), "{cause}");
             assert_eq!(log.steps, []);
             assert_eq!(log.findings[0].code, FindingCode::Unreadable);
+            let next = &log.findings[0].next;
+            assert_eq!(
+                next.contains("krescue salvage t-0"),
+                offers_salvage,
+                "{next}"
+            );
         }
     }
 

@@ -7,6 +7,7 @@ use super::dir_facts::read_whole;
 use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::job::context::JobContext;
 use crate::engine::store::contents::Contents;
+use crate::format::file_name::PartitionFile;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
 use crate::log::{
@@ -33,11 +34,19 @@ pub(in crate::engine) enum ReadFailure {
     Cancelled,
     /// The file could not be read. The message has the file, the position and the cause.
     Unreadable(String),
+    /// The disk could not read a part of a segment, which a salvage can skip. The message is as for `Unreadable`.
+    BadSector(String),
 }
 
 impl From<DiskError> for ReadFailure {
     fn from(error: DiskError) -> Self {
-        Self::Unreadable(error.message())
+        let name = error.path.file_name().and_then(|name| name.to_str());
+        let is_segment = name.is_some_and(|name| PartitionFile::parse(name).is_log());
+        if is_segment && error.source.raw_os_error() == Some(nix::libc::EIO) {
+            Self::BadSector(error.message())
+        } else {
+            Self::Unreadable(error.message())
+        }
     }
 }
 

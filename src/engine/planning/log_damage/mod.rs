@@ -11,6 +11,8 @@ use self::message::Fate;
 use self::offer::offer_salvage;
 use super::log_target::LogTarget;
 use crate::disk::{DiskError, Storage};
+use crate::engine::EngineError;
+use crate::engine::read::log_reader::ReadFailure;
 use crate::engine::store::damage_store::{DamageRecord, DamageStore, DamageSubject};
 use crate::format::checksum::crc32c_append;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
@@ -46,9 +48,27 @@ pub(in crate::engine) struct ScannedDamage {
     read: BTreeMap<Offset, ReadFor>,
     places: Vec<(Offset, DamagedPlace)>,
     gaps: u64,
+    /// The [`Finding::file`] of each finding that reports a bad sector.
+    bad_sectors: Vec<Option<String>>,
 }
 
 impl ScannedDamage {
+    /// Adds a failed read and returns its message. `file` is `None` if the partition cannot be planned without it.
+    pub(in crate::engine) fn add_failure(
+        &mut self,
+        failure: ReadFailure,
+        file: Option<&str>,
+    ) -> Result<String, EngineError> {
+        match failure {
+            ReadFailure::Cancelled => Err(EngineError::Cancelled),
+            ReadFailure::Unreadable(cause) => Ok(cause),
+            ReadFailure::BadSector(cause) => {
+                self.bad_sectors.push(file.map(str::to_owned));
+                Ok(cause)
+            }
+        }
+    }
+
     /// Adds a scan. Repeated scans and the pieces of a split segment are ignored.
     pub(in crate::engine) fn add(
         &mut self,
@@ -99,7 +119,7 @@ impl DamageReport<'_> {
         let known = self
             .store
             .map(|store| (store, self.add_known(plan, store, scanned)));
-        offer_salvage(self.target, plan);
+        offer_salvage(self.target, plan, &scanned.bad_sectors);
         let Some((store, mut records)) = known else {
             return Ok(());
         };

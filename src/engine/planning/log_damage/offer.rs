@@ -6,7 +6,11 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::PartitionPlan;
 use crate::terms::shell;
 
-pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan) {
+pub(super) fn offer_salvage(
+    target: &LogTarget,
+    plan: &mut PartitionPlan,
+    bad_sectors: &[Option<String>],
+) {
     if !matches!(target.parsed, DirName::Normal(_))
         || plan.findings.iter().any(Finding::refuses_salvage)
     {
@@ -14,7 +18,6 @@ pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan) {
     }
     let inputs = &target.inputs;
     let checkpointed = inputs.recovery_point.max(inputs.high_watermark);
-    let bad_sector = format!("(os error {})", nix::libc::EIO);
     let is_repairable = |finding: &&mut Finding| match (finding.code, finding.damage) {
         (FindingCode::BaseOffsetCorrupt, _) => true,
         // An end that was never checkpointed is a torn tail, which recovery trims.
@@ -28,9 +31,7 @@ pub(super) fn offer_salvage(target: &LogTarget, plan: &mut PartitionPlan) {
                     .as_deref()
                     .is_some_and(|it| PartitionFile::parse(it).is_log())
         }
-        (FindingCode::Unreadable, None) => {
-            finding.text.contains(".log") && finding.text.contains(&bad_sector)
-        }
+        (FindingCode::Unreadable, None) => bad_sectors.contains(&finding.file),
         _ => false,
     };
     for finding in plan.findings.iter_mut().filter(is_repairable) {

@@ -70,7 +70,7 @@ pub(super) fn plan_salvage(
         Ok(None) => (Vec::new(), Vec::new()),
         Err(Failure::Refused(refusals, notes)) => (refusals, notes),
         Err(Failure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
-        Err(Failure::Read(ReadFailure::Unreadable(cause))) => {
+        Err(Failure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
             return Ok(target.untouched(Verdict::Unreadable { cause }));
         }
     };

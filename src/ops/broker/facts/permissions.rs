@@ -79,8 +79,9 @@ impl Inspection {
         sources.into_iter().find_map(|(dir, name)| {
             let path = dir.join(name);
             let error = fs::read_dir(&path).err()?;
-            let text = format!("cannot list {}: {error}", path.display());
-            self.denied(&text).map(str::to_owned)
+            let is_denied = error.kind() == ErrorKind::PermissionDenied
+                && !self.candidate.runs_as_broker_user();
+            is_denied.then(|| format!("cannot list {}: {error}", path.display()))
         })
     }
 
