@@ -13,14 +13,6 @@ use crate::ops::retention::ReportedSettings;
 use crate::present::text::plural;
 use crate::settings::topic_config::{TopicConfigFile, TopicEntry};
 
-/// A part of each finding about a topic that this host does not have.
-const NOT_HERE: &str = "no log dir holds";
-
-/// Checks whether a finding says that `--topic-config` names a topic without a directory on this host.
-pub(crate) fn is_about_absent_topic(finding: &Finding) -> bool {
-    finding.code == FindingCode::TopicConfigUnused && finding.text.contains(NOT_HERE)
-}
-
 /// Returns the problems of the `--topic-config` file, for a command whose report has no place for them.
 pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {
     let Some(path) = &context.settings.topic_config else {
@@ -35,11 +27,15 @@ pub(crate) fn topic_config_problems(context: &Context) -> Vec<Finding> {
     };
     let candidate = find_candidates(context).and_then(only_candidate);
     let log_dirs = candidate.map(|candidate| candidate.broker.log_dirs.value);
-    check_file(&file, &log_dirs.unwrap_or_default())
+    [
+        absent_topics(&file, &log_dirs.unwrap_or_default()),
+        check_lines(&file),
+    ]
+    .concat()
 }
 
-/// Returns a finding for every line of `file` that has no effect on the topics in `log_dirs`.
-pub(crate) fn check_file(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec<Finding> {
+/// Returns a finding for every line of `file` that has no effect on any host.
+pub(super) fn check_lines(file: &TopicConfigFile) -> Vec<Finding> {
     let path = file.path.display();
     if file.topics.is_empty() {
         let text = format!("--topic-config {path} contains no topic settings");
@@ -47,7 +43,7 @@ pub(crate) fn check_file(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec<Fi
             "Save them with: kafka-configs.sh --bootstrap-server HOST:PORT --describe --entity-type topics",
         )];
     }
-    let mut findings = unmatched_topics(file, &topics_on_disk(log_dirs));
+    let mut findings = Vec::new();
     for (topic, entry) in &file.topics {
         findings.extend(bad_settings(file, topic, entry));
     }
@@ -120,7 +116,9 @@ pub(crate) fn topics_on_disk(log_dirs: &[PathBuf]) -> BTreeSet<String> {
     topics
 }
 
-fn unmatched_topics(file: &TopicConfigFile, on_disk: &BTreeSet<String>) -> Vec<Finding> {
+/// Returns the findings about the topics of `file` that have no directory in `log_dirs`.
+pub(super) fn absent_topics(file: &TopicConfigFile, log_dirs: &[PathBuf]) -> Vec<Finding> {
+    let on_disk = topics_on_disk(log_dirs);
     let (mut findings, mut on_other_brokers) = (Vec::new(), Vec::new());
     for (topic, entry) in &file.topics {
         if on_disk.contains(topic) {
@@ -131,7 +129,7 @@ fn unmatched_topics(file: &TopicConfigFile, on_disk: &BTreeSet<String>) -> Vec<F
             continue;
         }
         let place = place(file, entry.line);
-        let text = format!("{place} is not used: {NOT_HERE} a topic named {topic}");
+        let text = format!("{place} is not used: no log dir holds a topic named {topic}");
         let next = match topic.rsplit_once('-') {
             Some((name, number)) if on_disk.contains(name) && number.parse::<u32>().is_ok() => {
                 format!("Settings apply to topics, not partitions: write {name}.")
@@ -148,7 +146,7 @@ fn unmatched_topics(file: &TopicConfigFile, on_disk: &BTreeSet<String>) -> Vec<F
             Severity::Routine
         };
         let text = format!(
-            "--topic-config {}: the settings of {} are not used, because {NOT_HERE} them",
+            "--topic-config {}: the settings of {} are not used, because no log dir holds them",
             file.path.display(),
             crate::present::text::topic_list(on_other_brokers)
         );

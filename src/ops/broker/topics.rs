@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::identity::read_meta;
-use super::topic_file::check_file;
+use super::topic_file::{absent_topics, check_lines};
 use super::zookeeper::ZooKeeperReading;
 use super::{Candidate, Identity};
 use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
@@ -79,6 +79,8 @@ pub struct TopicSettings {
     pub metadata_version: Option<i16>,
     /// The problems that were found while reading the settings.
     pub findings: Vec<Finding>,
+    /// Those of `findings` about topics in the `--topic-config` file that this host does not have.
+    pub(crate) absent_topics: Vec<Finding>,
     /// Where the settings came from, as text for people. Empty if they were not read.
     pub source: String,
 }
@@ -244,7 +246,9 @@ fn collect(
     if let Some(file) = &settings.topic_config {
         topics.source = file.value.display().to_string();
         let file = TopicConfigFile::read(&file.value)?;
-        topics.findings.extend(check_file(&file, log_dirs));
+        topics.absent_topics = absent_topics(&file, log_dirs);
+        topics.findings.extend_from_slice(&topics.absent_topics);
+        topics.findings.extend(check_lines(&file));
         topics.named = file.overrides();
         topics.file = Some(Arc::new(file));
         for (topic, overrides) in &topics.named.clone() {

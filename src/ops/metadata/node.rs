@@ -3,7 +3,6 @@
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{DiskError, RealStorage};
 use crate::engine::{read_replica_ends, read_valid_records};
-use crate::ops::broker::topic_file::is_about_absent_topic;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::offline::preconditions::check_stopped;
 use crate::ops::offline::{find_plan, resume_command, undo_command};
@@ -24,8 +23,10 @@ pub(crate) fn inspect(context: &Context) -> Result<Inspection, OpError> {
 /// of the other nodes too.
 pub(crate) fn inspect_for_plan(context: &Context) -> Result<Inspection, OpError> {
     let mut inspection = inspect(context)?;
-    let findings = &mut inspection.topics.findings;
-    findings.retain(|it| !is_about_absent_topic(it));
+    let topics = &mut inspection.topics;
+    topics
+        .findings
+        .retain(|it| !topics.absent_topics.contains(it));
     Ok(inspection)
 }
 
