@@ -5,9 +5,9 @@ use super::line::LineTime;
 use super::problem::BootProblem;
 
 /// Separates a fatal error from an earlier error that may or may not have caused it.
-pub(crate) const EARLIER_ERROR: &str = "; earlier error: ";
+const EARLIER_ERROR: &str = "; earlier error: ";
 /// Starts the cause of a startup that hangs.
-pub(crate) const HANGS: &str = "the startup hangs because Kafka cannot load its metadata log";
+const HANGS: &str = "the startup hangs because Kafka cannot load its metadata log";
 /// Separates an exception from its root cause.
 const CAUSED_BY: &str = "; caused by: ";
 /// A process that keeps logging for this long after an error has survived it.
@@ -28,6 +28,16 @@ const HARMLESS: [&str; 12] = [
     "Closing socket for",
     "Exception while processing request",
 ];
+
+/// Checks whether the cause of a failed startup says that it hangs. Recordings hold the cause only as text.
+pub(crate) fn is_hang(cause: &str) -> bool {
+    cause.starts_with(HANGS)
+}
+
+/// Returns Kafka's errors in the cause of a failed startup, the fatal one first.
+pub(crate) fn errors_in(cause: &str) -> impl Iterator<Item = &str> {
+    cause.split(EARLIER_ERROR)
+}
 
 /// What the log shows so far about the reason for a failure.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -140,5 +150,27 @@ fn describe(trouble: &BootProblem) -> String {
     match &trouble.cause {
         Some(cause) => format!("{text}: {cause}"),
         None => text.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_causes_in_released_recordings_are_read() {
+        assert!(is_hang(
+            "the startup hangs because Kafka cannot load its metadata log: Error loading metadata log record"
+        ));
+        let failed =
+            "Exiting Kafka due to fatal exception; earlier error: Error while loading logs";
+        assert!(!is_hang(failed));
+        assert_eq!(
+            Vec::from_iter(errors_in(failed)),
+            [
+                "Exiting Kafka due to fatal exception",
+                "Error while loading logs"
+            ]
+        );
     }
 }

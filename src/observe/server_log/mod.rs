@@ -27,7 +27,7 @@ pub use dir_failure::{DirFailure, dir_failures};
 pub use entities::{LoadedLog, RemovedSegment};
 pub use event::BootEvent;
 pub(crate) use event::LOADING_FAULT;
-pub(crate) use failure::{EARLIER_ERROR, HANGS};
+pub(crate) use failure::{errors_in, is_hang};
 pub use line::{Level, LineTime, LogLine};
 pub use problem::BootProblem;
 pub use reader::{LogReader, TimedEvent};

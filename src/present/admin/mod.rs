@@ -1,7 +1,10 @@
 //! The text about changes to the running cluster, for the command line and the dashboard.
 
 pub mod freeing;
+mod next_check;
 pub(crate) mod report;
+
+pub use next_check::{next_check_countdown, next_check_text};
 
 use jiff::tz::TimeZone;
 
@@ -10,15 +13,13 @@ use super::confirm::class_word;
 use crate::plan::{BrokerFreed, Class, LiveAction, LiveMirrors, LivePlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::command_line::short_hash;
-use crate::present::text::{age, bytes, date_time, duration, offset, plural};
+use crate::present::text::{age, bytes, date_time, offset, plural};
 use crate::terms::{Timestamp, shell};
 
 /// The command line lists this many groups or mirrored partitions and counts the rest.
 const MAX_RISKS: usize = 8;
 /// The command line lists this many offset changes and counts the rest.
 const MAX_OFFSET_CHANGES: usize = 24;
-/// The start of the line that says when the brokers apply retention.
-const NEXT_CHECK: &str = "each broker's next retention check";
 
 /// Returns a plan as plain lines of text.
 pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
@@ -234,27 +235,6 @@ pub fn restore_arguments(plan: &LivePlan) -> String {
     }
 }
 
-/// Returns when the brokers apply a changed retention config.
-pub fn next_check_text(every_ms: Option<u64>) -> String {
-    let when = every_ms.map_or_else(
-        || "at an unknown time".to_owned(),
-        |ms| format!("within {}", duration(ms.div_ceil(1000))),
-    );
-    format!("{NEXT_CHECK} runs {when} (log.retention.check.interval.ms)")
-}
-
-/// Returns the longest time until every broker has applied a change that was made at `since`.
-pub fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timestamp) -> String {
-    let Some(every) = every_ms else {
-        return format!("{NEXT_CHECK} runs at an unknown time");
-    };
-    let elapsed = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
-    match every.saturating_sub(elapsed) {
-        0 => "every broker has checked retention since the change".to_owned(),
-        left => format!("{NEXT_CHECK} runs within {}", duration(left.div_ceil(1000))),
-    }
-}
-
 /// Returns which brokers confirm a change, and which do not.
 pub fn read_back(has: &[i32], has_not: &[i32]) -> Vec<String> {
     let brokers = |ids: &[i32]| {
@@ -335,7 +315,7 @@ pub fn outcome_lines(
         (OutcomeKind::Act, "Deletes", loss(plan)),
     ];
     // The countdown replaces the fixed line about the next retention check.
-    let is_current = |line: &&String| freeing.is_none() || !line.starts_with(NEXT_CHECK);
+    let is_current = |line: &&String| freeing.is_none() || !next_check::is_next_check(line);
     let done = done.iter().filter(is_current);
     lines.extend(done.map(|line| (OutcomeKind::Done, "Done", line.clone())));
     if let Some(freeing) = freeing {

@@ -2,7 +2,7 @@
 
 use super::status::ended_by;
 use crate::observe::KernelKill;
-use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, HANGS};
+use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, is_hang};
 use crate::plan::preflight::Problem;
 use crate::present::text::plural;
 
@@ -69,7 +69,7 @@ impl Outcome {
             (BootEnd::Up, AfterStart::Exited) => "exited_after_start",
             (BootEnd::Up, AfterStart::SyncUnknown) => "up_sync_unknown",
             (BootEnd::Up, AfterStart::Nothing) => "up",
-            (BootEnd::Died { cause }, _) if cause.starts_with(HANGS) => "hung",
+            (BootEnd::Died { cause }, _) if is_hang(cause) => "hung",
             (BootEnd::Died { .. }, _) => "failed",
             (BootEnd::Stopped { .. }, _) => "stopped",
             (BootEnd::Killed, _) => "killed",

@@ -1,8 +1,6 @@
 //! The remedies for failed startups. Kafka's and Java's exceptions often name neither the file nor the fix.
 
-use crate::observe::server_log::{
-    Boot, BootEnd, BootEvent, BootProblem, EARLIER_ERROR, LOADING_FAULT,
-};
+use crate::observe::server_log::{Boot, BootEnd, BootEvent, BootProblem, LOADING_FAULT, errors_in};
 
 const DAMAGED_METADATA: &str = "Kafka cannot load its metadata log. Stop the node and copy __cluster_metadata-0 to a safe place. \
      Then run krescue metadata check, which names the damaged file and the repair for this node's role";
@@ -181,7 +179,7 @@ const REMEDIES: [(&str, &str); 42] = [
 /// Returns the remedy for an exception or an error line.
 pub fn remedy(text: &str) -> Option<&'static str> {
     // The fatal error comes first and takes precedence over an earlier error.
-    text.split(EARLIER_ERROR).find_map(|error| {
+    errors_in(text).find_map(|error| {
         // From 3.7 on both modes throw the same exception, but only ZooKeeper mode has a `KafkaServer`.
         if error.contains("Invalid cluster.id") && error.contains("KafkaServer startup") {
             return Some(OTHER_ZOOKEEPER);

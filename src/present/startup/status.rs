@@ -2,7 +2,7 @@
 
 use jiff::tz::TimeZone;
 
-use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, HANGS};
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, BootProblem, is_hang};
 use crate::observe::{BootReport, BootSource, CatchUp, FirstPass, KernelKill, TimeEstimate};
 use crate::terms::Timestamp;
 
@@ -167,7 +167,7 @@ impl TroubleText {
 pub fn ended(end: &BootEnd) -> String {
     match end {
         BootEnd::Up => "the broker is up".to_owned(),
-        BootEnd::Died { cause } if cause.starts_with(HANGS) => cause.clone(),
+        BootEnd::Died { cause } if is_hang(cause) => cause.clone(),
         BootEnd::Died { cause } => format!("the startup failed: {cause}"),
         BootEnd::Stopped { signal } => {
             format!("{signal} ended the startup; the next startup repeats the whole recovery")

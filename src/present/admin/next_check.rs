@@ -1,0 +1,45 @@
+//! Writes and recognizes the line about the brokers' next retention check. The result of an apply holds it only as text.
+
+use crate::present::text::duration;
+use crate::terms::Timestamp;
+
+const NEXT_CHECK: &str = "each broker's next retention check";
+
+/// Returns when the brokers apply a changed retention config.
+pub fn next_check_text(every_ms: Option<u64>) -> String {
+    let when = every_ms.map_or_else(
+        || "at an unknown time".to_owned(),
+        |ms| format!("within {}", duration(ms.div_ceil(1000))),
+    );
+    format!("{NEXT_CHECK} runs {when} (log.retention.check.interval.ms)")
+}
+
+/// Returns the longest time until every broker has applied a change that was made at `since`.
+pub fn next_check_countdown(since: Timestamp, every_ms: Option<u64>, now: Timestamp) -> String {
+    let Some(every) = every_ms else {
+        return format!("{NEXT_CHECK} runs at an unknown time");
+    };
+    let elapsed = u64::try_from(now.0.saturating_sub(since.0)).unwrap_or(0);
+    match every.saturating_sub(elapsed) {
+        0 => "every broker has checked retention since the change".to_owned(),
+        left => format!("{NEXT_CHECK} runs within {}", duration(left.div_ceil(1000))),
+    }
+}
+
+/// Checks whether `line` is from [`next_check_text`].
+pub(super) fn is_next_check(line: &str) -> bool {
+    line.starts_with(NEXT_CHECK)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_released_line_is_written_and_recognized() {
+        let released = "each broker's next retention check runs within 5 min (log.retention.check.interval.ms)";
+        assert_eq!(next_check_text(Some(300_000)), released);
+        assert!(is_next_check(released));
+        assert!(!is_next_check("brokers 1 and 2 have the change"));
+    }
+}
