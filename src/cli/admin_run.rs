@@ -10,7 +10,8 @@ use crate::engine::Confirmed;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::freed::AppliedChange;
 use crate::ops::admin::workflow::{
-    find_matching_plan, kafka_equivalent, known_refusal, krescue_command, store_live_plan,
+    client_options, find_matching_plan, kafka_equivalent, known_refusal, krescue_command,
+    store_live_plan,
 };
 use crate::ops::admin::{LiveApply, MoveEnd, make_live_plan};
 use crate::ops::cluster::connection::BlockingClient;
@@ -183,9 +184,9 @@ impl AdminRun<'_> {
     }
 
     fn write_plan(&mut self, hash: &str, plan: &LivePlan) -> Result<(), OpError> {
-        let equivalent = kafka_equivalent(self.context, &self.live.client, plan);
+        let options = client_options(self.context, &self.live.client);
         if self.json {
-            let line = LivePlanLine::of(hash, plan, equivalent);
+            let line = LivePlanLine::of(hash, plan, plan.kafka_command(&options));
             return Ok(JsonReport::new(self.out).line(&Line::LivePlan(Box::new(line)))?);
         }
         let name = output::heading(format!("Plan {}:", short_hash(hash)));
@@ -220,7 +221,7 @@ impl AdminRun<'_> {
                 writeln!(self.out, "  {}", output::command(command))?;
             }
             writeln!(self.out, "The same change with Kafka's own tools:")?;
-            write_equivalent(self.out, plan, &equivalent)?;
+            write_equivalent(self.out, plan, &options)?;
         }
         Ok(())
     }
@@ -287,7 +288,7 @@ impl AdminRun<'_> {
 }
 
 /// Writes the command for Kafka's own tools. The description of a move's input file gets its own line.
-fn write_equivalent(out: &mut dyn Write, plan: &LivePlan, equivalent: &str) -> io::Result<()> {
+fn write_equivalent(out: &mut dyn Write, plan: &LivePlan, options: &str) -> io::Result<()> {
     let LiveAction::MoveReplica {
         partition,
         broker,
@@ -295,11 +296,9 @@ fn write_equivalent(out: &mut dyn Write, plan: &LivePlan, equivalent: &str) -> i
         ..
     } = &plan.act
     else {
-        return writeln!(out, "  {}\n", output::dim(equivalent));
+        return writeln!(out, "  {}\n", output::dim(plan.kafka_command(options)));
     };
-    let command = equivalent
-        .split_once(" (with \"topic\"")
-        .map_or(equivalent, |(command, _)| command);
+    let command = LivePlan::kafka_move_command(options);
     writeln!(out, "  {}", output::dim(command))?;
     let text = format!(
         "First write move.json with topic {}, partition {} and its current replicas. In \"log_dirs\", \

@@ -78,7 +78,12 @@ pub(crate) fn known_refusal(
 
 /// Returns the command of Kafka's own tools that makes the same change as `plan`.
 pub(crate) fn kafka_equivalent(context: &Context, client: &Client, plan: &LivePlan) -> String {
-    plan.kafka_command(&kafka_options(context, &bootstrap_list(client)))
+    plan.kafka_command(&client_options(context, client))
+}
+
+/// Returns the options with which Kafka's own tools reach the cluster of `client`.
+pub(crate) fn client_options(context: &Context, client: &Client) -> String {
+    kafka_options(context, &bootstrap_list(client))
 }
 
 /// Returns the options with which Kafka's own tools connect to the brokers in `bootstrap`.

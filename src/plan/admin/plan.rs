@@ -335,6 +335,13 @@ impl LivePlan {
         }
     }
 
+    /// Returns the command with which Kafka's own tools make the move that `move.json` describes.
+    pub(crate) fn kafka_move_command(options: &str) -> String {
+        format!(
+            "kafka-reassign-partitions.sh {options} --execute --reassignment-json-file move.json"
+        )
+    }
+
     /// Returns the equivalent command for Kafka's own tools. `options` are the connection options.
     pub fn kafka_command(&self, options: &str) -> String {
         match &self.act {
@@ -367,9 +374,11 @@ impl LivePlan {
                 to,
                 ..
             } => format!(
-                "kafka-reassign-partitions.sh {options} --execute --reassignment-json-file move.json (with \"topic\":\"{}\", \
-                 \"partition\":{}, and for broker {broker} in \"log_dirs\" \"{to}\", for the others \"any\")",
-                partition.topic, partition.partition
+                "{} (with \"topic\":\"{}\", \"partition\":{}, and for broker {broker} in \"log_dirs\" \"{to}\", \
+                 for the others \"any\")",
+                Self::kafka_move_command(options),
+                partition.topic,
+                partition.partition
             ),
             LiveAction::ProducerQuota {
                 client_id,

@@ -7,7 +7,7 @@ use crate::mirror::{
     FailoverPosition, Flow, FlowState, FlowStatus, PartitionLag, Translation, TranslationReason,
     VersionSource,
 };
-use crate::present::text::{age, count, offset, plural, until};
+use crate::present::text::{age, count, offset, plural, span};
 use crate::terms::{Offset, Timestamp};
 
 /// The text for a number that could not be determined.
@@ -115,12 +115,7 @@ pub(crate) fn retention_deadline(lag: &PartitionLag, now: Timestamp) -> String {
         _ => "no limit applies, or it was not read".to_owned(),
     };
     lag.retention.first().map_or_else(no_deadline, |(at, by)| {
-        let left = until(at, now);
-        let when = if left == "now" {
-            left
-        } else {
-            format!("in {left}")
-        };
+        let when = span(now, at).map_or_else(|| "now".to_owned(), |left| format!("in {left}"));
         let assumed = if lag.retention.is_assumed() {
             ", 7 days assumed"
         } else {

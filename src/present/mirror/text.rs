@@ -2,7 +2,7 @@
 
 use crate::mirror::{FailoverPosition, PartitionLag, PositionSource};
 use crate::present::mirror::loss::purged;
-use crate::present::text::{age, bytes, offset, plural, until};
+use crate::present::text::{age, bytes, offset, plural, span};
 use crate::terms::Timestamp;
 
 /// Describes how far a partition is copied, and when retention deletes the rest.
@@ -28,9 +28,9 @@ pub(crate) fn partition(lag: &PartitionLag, now: Timestamp) -> String {
         format!("Retention deleted {offsets} before they were copied.")
     });
     let deadline = lag.retention.first().map(|(at, by)| {
-        let when = match until(at, now) {
-            now if now == "now" => now,
-            left => format!("in {left} at the earliest"),
+        let when = match span(now, at) {
+            None => "now".to_owned(),
+            Some(left) => format!("in {left} at the earliest"),
         };
         let assumed = lag
             .retention

@@ -39,8 +39,13 @@ pub(crate) fn state_with_hidden(facts: &ClusterFacts, hidden: &HiddenTopics) -> 
 
 /// Describes the topics that ACLs hide, or returns `None` if there are none.
 pub(crate) fn hidden_text(hidden: &HiddenTopics) -> Option<String> {
+    hidden_cause(hidden).map(|cause| format!("UNKNOWN: {cause}"))
+}
+
+/// Returns [`hidden_text`] without its label.
+pub(super) fn hidden_cause(hidden: &HiddenTopics) -> Option<String> {
     let Some(first) = hidden.topics.first() else {
-        let text = "UNKNOWN: ACLs may hide topics from this client";
+        let text = "ACLs may hide topics from this client";
         return hidden.may_be_more.then(|| text.to_owned());
     };
     let at_least = if hidden.may_be_more { "at least " } else { "" };
@@ -52,7 +57,7 @@ pub(crate) fn hidden_text(hidden: &HiddenTopics) -> Option<String> {
         ),
     };
     Some(format!(
-        "UNKNOWN: ACLs hide {at_least}{} ({}{others})",
+        "ACLs hide {at_least}{} ({}{others})",
         plural(hidden.partitions, "partition", "partitions"),
         first.escape_debug()
     ))

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use super::cluster::hidden_cause;
 use super::facts::{ClusterFacts, ReplicaForecast};
-use super::{cause, hidden_text, missing_fact, partition_notes, remedy, truncation_note};
+use super::{cause, missing_fact, partition_notes, remedy, truncation_note};
 use crate::observe::cluster::{
     BrokerVolume, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow,
 };
@@ -142,9 +143,8 @@ impl ReplicaReport {
                 add(Urgency::Work, "UNKNOWN", text);
             }
         }
-        if let Some(hidden) = hidden_text(&self.hidden) {
-            let text = sentence(hidden.trim_start_matches("UNKNOWN: "));
-            add(Urgency::Work, "UNKNOWN", text);
+        if let Some(hidden) = hidden_cause(&self.hidden) {
+            add(Urgency::Work, "UNKNOWN", sentence(&hidden));
         }
         problems
     }
