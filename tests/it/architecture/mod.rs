@@ -1,6 +1,7 @@
 //! Checks the code against the layer table in `src/lib.rs`.
 
 mod source;
+mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
