@@ -65,7 +65,7 @@ fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Ve
         is_recovery: false,
         unfolded: Unfolded::Nothing,
         write_mode: None,
-        needs_write_mode: false,
+        blocked_by: None,
     };
     review::open(state, Overlay::Live(dialog), content, effects);
 }

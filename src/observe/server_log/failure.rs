@@ -166,7 +166,7 @@ mod tests {
             "Exiting Kafka due to fatal exception; earlier error: Error while loading logs";
         assert!(!is_hang(failed));
         assert_eq!(
-            Vec::from_iter(errors_in(failed)),
+            errors_in(failed).collect::<Vec<_>>(),
             [
                 "Exiting Kafka due to fatal exception",
                 "Error while loading logs"

@@ -169,7 +169,7 @@ impl PlanView<'_> {
         } else {
             KeyHint::new("w", "Enable changes")
         };
-        let can_proceed = self.refused.is_none() || review.needs_write_mode;
+        let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [
             can_proceed.then_some(proceed),
             Some(KeyHint::new(

@@ -74,10 +74,10 @@ fn tests_of_words(files: &[SourceFile]) -> Vec<(&SourceFile, String)> {
         format!(r"(?m:^ *(?:\| )?(?:Some\()?{PHRASE}\)? (?:=>|\|))"),
         format!(r"{SENTENCE_FIELD}{SEARCH}[^'\[|]"),
     ];
-    let test = Regex::new(&forms.join("|")).unwrap();
+    let pattern = Regex::new(&forms.join("|")).unwrap();
     let mut found = Vec::new();
     for file in files {
-        for place in test.find_iter(&file.code) {
+        for place in pattern.find_iter(&file.code) {
             let line = file.code[..place.start()].matches('\n').count() + 1;
             let text = format!("{}:{line}: {}", file.path.display(), place.as_str().trim());
             found.push((file, text));

@@ -17,8 +17,16 @@ pub(crate) struct Review {
     pub(crate) unfolded: Unfolded,
     /// How write mode was enabled while this dialog was open.
     pub(crate) write_mode: Option<EnabledBy>,
-    /// Whether the refusal that the dialog shows is only that the session is read-only.
-    pub(crate) needs_write_mode: bool,
+    /// Why the last attempt to go on was refused.
+    pub(crate) blocked_by: Option<Blocker>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Blocker {
+    /// Write mode is all that is missing.
+    ReadOnly,
+    /// The plan cannot be applied even in write mode.
+    Obstacle,
 }
 
 /// The part that is shown below the effect.
@@ -38,6 +46,10 @@ pub(crate) enum EnabledBy {
 }
 
 impl Review {
+    pub(crate) fn needs_write_mode(&self) -> bool {
+        self.blocked_by == Some(Blocker::ReadOnly)
+    }
+
     /// Returns the number of paragraphs of the effect and the notes.
     pub(crate) fn summary_len(&self) -> usize {
         self.text.effect.len() + self.text.notes.len()

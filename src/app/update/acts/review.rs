@@ -7,7 +7,7 @@ use crate::app::effect::{Effect, Scope};
 use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
 use crate::app::plan_text::{PlanText, plan_lines};
-use crate::app::state::forms::review::{EnabledBy, Review, Unfolded};
+use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
 use crate::app::update::{keys, live, notify};
@@ -29,7 +29,7 @@ pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Vec<
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
         unfolded: Unfolded::Nothing,
         write_mode: None,
-        needs_write_mode: false,
+        blocked_by: None,
     };
     let dialog = PlanDialog {
         hash: shown.hash.clone(),
@@ -154,7 +154,7 @@ fn enable(state: &mut State, by: EnabledBy) {
 pub(super) fn enable_by_command(state: &mut State, effects: &mut Vec<Effect>) {
     enable(state, EnabledBy::Command);
     let review = state.view.dialogs.review.as_ref();
-    let is_lifted = review.is_some_and(|it| it.needs_write_mode);
+    let is_lifted = review.is_some_and(Review::needs_write_mode);
     if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
         controls.refused.take_if(|_| is_lifted);
         return;
@@ -186,12 +186,15 @@ fn ask(state: &mut State, effects: &mut Vec<Effect>) {
 /// Returns why the plan cannot be applied now, and notes in the review whether write mode would lift that.
 fn check(state: &mut State) -> Option<String> {
     const READ_ONLY: &str = "This session is read-only. Press w to enable changes.";
-    let obstacle = obstacle(state);
-    let needs_write_mode = obstacle.is_none() && !state.session.is_armed();
+    let (blocker, why) = match obstacle(state) {
+        Some(why) => (Blocker::Obstacle, why),
+        None if state.session.is_armed() => return None,
+        None => (Blocker::ReadOnly, READ_ONLY.to_owned()),
+    };
     if let Some(review) = &mut state.view.dialogs.review {
-        review.needs_write_mode = needs_write_mode;
+        review.blocked_by = Some(blocker);
     }
-    obstacle.or_else(|| needs_write_mode.then(|| READ_ONLY.to_owned()))
+    Some(why)
 }
 
 /// Returns why the plan in the dialog cannot be applied even in write mode.
