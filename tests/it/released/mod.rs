@@ -4,5 +4,7 @@
 mod pins;
 
 mod api;
+mod archive;
 mod stored;
+mod stored_1abdcf8b;
 mod unnamed;

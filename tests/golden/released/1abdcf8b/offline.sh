@@ -1,0 +1,159 @@
+#!/usr/bin/env bash
+# Writes the archives that need no running broker, with a build of commit 1abdcf8b. See ../README.md.
+# Usage, as root: offline.sh KRESCUE REPOSITORY. The variable ONLY selects one archive.
+. "$(dirname "$0")/common.sh"
+
+unpack demo-data/crashed.tar.zst "$scratch/crashed"
+unpack demo-data/broker.tar.zst "$scratch/replicated"
+unpack tests/golden/damaged-metadata/combined-4.4.0.tar.zst "$scratch/voter"
+metadata=data1/__cluster_metadata-0
+
+# Copies the broker $1 with the partitions $2... into the current folder. Preallocated indexes keep their first 4,800
+# bytes, which is a whole number of entries, so that the tests have little to unpack.
+copy_broker() {
+  local dir
+  for dir in data1 data2; do
+    mkdir $dir
+    find "$scratch/$1/$dir" -maxdepth 1 -type f -exec cp -a -t $dir {} +
+  done
+  for dir in $metadata "${@:2}"; do cp -a --sparse=always "$scratch/$1/$dir" "$dir"; done
+  find data1 data2 -name '*index' -size +1M -exec truncate -s 4800 {} +
+  configure
+}
+copy_third_broker() { copy_broker replicated "$@" && configure node.id=3 controller.quorum.voters=3@127.0.0.1:0; }
+overwrite() { printf '%b' "$3" | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; }
+xor() { overwrite "$1" "$2" "\\0$(printf %o $(($(od -An -tu1 -j "$2" -N1 "$1") ^ $3)))"; }
+
+crashed() { copy_third_broker data1/notifications-0 data1/payments-1; }
+with_stale_files() {
+  copy_third_broker data1/users-0
+  cp -a data1/users-0 data1/gone-0.0123456789abcdef0123456789abcdef-delete
+}
+with_old_segments() { copy_third_broker data1/notifications-0; }
+undamaged() { copy_broker crashed data1/orders-1 data1/sessions-0; }
+with_bad_checkpoint() { undamaged && echo garbage >data1/cleaner-offset-checkpoint; }
+with_bad_index() {
+  copy_third_broker data1/orders-1
+  xor data1/orders-1/00000000000000000000.index 7 1
+}
+with_lost_bytes() { undamaged && overwrite data1/orders-1/00000000000000000000.log 9000 'sixteen bad bytes'; }
+with_donor() { with_lost_bytes && mkdir donor && cp -a "$scratch/crashed/data1/orders-1" donor && find donor -name '*index' -delete; }
+
+voter() {
+  copy_broker voter data1/orders-0 data2/orders-1 data1/orders-2 data2/late-0 data1/late-1 data1/last-0
+  # A partition that was written after the metadata log would make each copy of that log look old.
+  find data1 data2 -type f -exec touch -d @1796040000 {} +
+}
+second_broker() {
+  mkdir other && (cd other && voter && sed -i s/node.id=1/node.id=2/ data?/meta.properties &&
+    configure node.id=2 process.roles=broker listeners=PLAINTEXT://127.0.0.1:0)
+}
+newest() { find $metadata -name "*.$1" | sort | tail -n 1; }
+with_bad_snapshot() { voter && truncate -s 2017 "$(newest checkpoint)"; }
+creates_late() { grep -laP '\x01\x02\x00\x05late' $metadata/*.log; }
+with_bad_batch() { voter && xor "$(creates_late)" 66 1; }
+without_segment() { voter && rm "$(creates_late | sed s/log$//)"*; }
+with_stray() { voter && mv data1/orders-0 data1/orders-0.0123456789abcdef0123456789abcdef-stray; }
+without_log() { voter && rm -r $metadata; }
+with_other_copy() { without_log && second_broker; }
+with_other_facts() {
+  with_other_copy && rm -r other/$metadata
+  (cd other && on_host metadata export) >facts.json && rm -r other
+}
+without_majority() { voter && configure controller.quorum.voters=1@127.0.0.1:0,2@127.0.0.2:0,3@127.0.0.3:0; }
+
+# Writes the archive $1 from two hosts that the function $2 sets up. $3 is the command that applies a stored plan, and
+# the other arguments are added to it to make the plan. With `no_undo`, the plan has no undo. With `kill_at`, the job of
+# a third host is killed before it renames or deletes that file.
+scenario() {
+  local name=$1 set_up=$2 host command
+  [ "${ONLY:-$name}" = "$name" ] || return 0
+  echo "$name"
+  read -ra command <<<"$3"
+  begin
+  echo "$3" >expected/command.txt
+  for host in planned applied ${kill_at:+killed}; do
+    mkdir /srv/$host && cd /srv/$host && "$set_up"
+    on_host "${command[@]}" "${@:4}" --json >/srv/expected/$host-plan.jsonl
+  done
+  apply() { on_host "${command[@]}" --apply --yes "$(plan_of "$1-plan")" --json >/dev/null; }
+
+  cd /srv/applied && apply applied
+  [ -n "${no_undo:-}" ] || on_host undo "$(plan_of applied-plan)" --json >/srv/expected/undo-plan.jsonl
+  list_history applied
+  if [ -n "${kill_at:-}" ]; then
+    cd /srv/killed
+    under=(strace -f -o /dev/null -P "$PWD/$kill_at" -e "inject=unlink,unlinkat,rename,renameat,renameat2:signal=KILL")
+    if apply killed 2>/dev/null; then echo "the job was not killed" >&2 && exit 1; fi
+    under=()
+    list_history killed
+  fi
+  freeze
+
+  cd /srv/planned && apply planned
+  checksums >/srv/expected/planned-applied.sha256
+  [ "${command[0]}" != metadata ] || on_host metadata show --json >/srv/expected/planned-metadata.jsonl
+  if [ -z "${no_undo:-}" ]; then
+    cd /srv/applied && on_host undo "$(plan_of applied-plan)" --apply --yes "$(plan_of undo-plan)" --json >/dev/null
+    checksums >/srv/expected/applied-undone.sha256
+  fi
+  if [ -n "${kill_at:-}" ]; then
+    cd /srv/killed && apply killed
+    checksums >/srv/expected/killed-resumed.sha256
+  fi
+  finish "$name"
+}
+
+scenario recover crashed recover --like-kafka --hand-over clean
+scenario recover-undecided crashed recover
+scenario recover-cut-here crashed recover --decide payments-1=cut-here
+scenario recover-leave crashed recover --decide payments-1=leave
+scenario recover-salvage crashed recover --decide payments-1=salvage
+scenario truncate undamaged "truncate orders-1 --to-offset 100"
+scenario mend-checkpoint with_bad_checkpoint "preflight --fix"
+scenario mend-index with_bad_index "verify --fix"
+no_undo=1 scenario move-replica undamaged "move orders-1 --to ./data2"
+no_undo=1 scenario balance undamaged balance
+scenario salvage-correct crashed "salvage payments-1"
+scenario salvage-drop with_lost_bytes "salvage orders-1" --no-other-copy
+scenario salvage-donor with_donor "salvage orders-1" --from donor/orders-1
+scenario metadata-remove-files with_bad_snapshot "metadata repair"
+scenario metadata-merge with_bad_batch "metadata repair"
+scenario metadata-merge-with-loss without_segment "metadata repair"
+scenario metadata-restore-strays with_stray "metadata repair"
+scenario metadata-copy with_other_copy "metadata repair" --from other/data1
+kill_at=$metadata/krescue-is-repairing.cleaned scenario metadata-rebuild with_other_facts "metadata rebuild" --facts facts.json
+scenario metadata-single-voter without_majority "metadata quorum" --allow-missing
+
+# The files that are not plans: facts, known damage, the results of verify, and the audit of a purge and of a refusal.
+if [ "${ONLY:-facts}" = facts ]; then
+  begin
+  mkdir host && cd host && crashed
+  on_host status --json >../status.json
+  { eventually grep -q '"found"' ../check.jsonl && printf q; } | record check.jsonl
+  on_host recover --decide payments-1=leave --apply --yes-to-all --json >../expected/recover.jsonl
+  on_host preflight --json >../expected/preflight.jsonl
+  on_host quarantine purge --plan "$(plan_of recover)" --yes-to-all --json >/dev/null
+  mkdir -p "$scratch/etc/krescue" && echo 'read_only = true' >"$scratch/etc/krescue/policy.toml"
+  mount -t overlay -o "lowerdir=$scratch/etc:/etc" overlay /etc
+  if on_host truncate payments-1 --to-offset 0 --apply --yes-to-all &>/dev/null; then exit 1; fi
+  umount /etc
+  on_host volumes --json >/dev/null
+  on_host verify --json >../expected/verify.jsonl
+  list_history host
+  cd /srv
+  krescue status --merge status.json --json >expected/status-merge.jsonl || [ $? = 3 ]
+  unpack demo-data/mirror.tar.zst "$scratch/mirror"
+  mirror=(krescue --state-dir "$scratch/state" --now 1796079275020 mirror)
+  for cluster in primary secondary; do
+    (cd "$scratch/mirror" && "${mirror[@]}" facts --cluster $cluster=$cluster/data1,$cluster/data2) >$cluster.json
+  done
+  "${mirror[@]}" translate --all --facts primary.json secondary.json --json >expected/translate.jsonl || [ $? = 3 ]
+  freeze
+  finish facts
+fi
+
+# A cleanup is applied only by the real clock.
+clock=()
+no_undo=1 scenario cleanup-stale-files with_stale_files "cleanup --stale-files"
+no_undo=1 scenario cleanup-retention with_old_segments "cleanup --past-retention" --quarantine none

@@ -1,0 +1,125 @@
+//! Files that commit `1abdcf8b` stored still open. `tests/golden/released/README.md` describes them.
+
+mod admin;
+mod facts;
+mod plans;
+
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use krescue::engine::PlanStore;
+use krescue::plan::RecoveryPlan;
+use lz4_flex::frame::FrameDecoder;
+use serde_json::Value;
+
+use super::archive::{Archive, ROOT};
+use crate::support::program::{RunOutput, run};
+
+fn open(name: &str) -> Archive {
+    Archive::open(&format!("1abdcf8b/{name}"))
+}
+
+fn folder(host: &str) -> PathBuf {
+    Path::new(ROOT).join(host)
+}
+
+/// Runs `command` with the options under which the files of `host` were written.
+fn on_host(host: &str, command: &str) -> RunOutput {
+    // A cleanup is applied only by the real clock, and the follower's files were written by it.
+    let by_real_clock = command.starts_with("cleanup") || host == "follower";
+    let clock = if by_real_clock {
+        ""
+    } else {
+        "--now 1796041076517"
+    };
+    let line = format!(
+        "--config {ROOT}/{host}/server.properties --state-dir {ROOT}/{host}/state --kafka-version 4.4.0 {clock} \
+         {command} --json"
+    );
+    run(&folder(host), &line.split_whitespace().collect::<Vec<_>>())
+}
+
+fn assert_log_dirs(archive: &Archive, host: &str, expected: &str) {
+    archive.assert_files(&folder(host), &["data1", "data2"], expected);
+}
+
+/// Fails unless the jobs, the backups and the audit of `host` are listed as the released program listed them.
+fn assert_history(archive: &Archive, host: &str) {
+    archive.assert_same_lines(&on_host(host, "jobs"), "job", &format!("{host}-jobs"));
+    archive.assert_same_lines(&on_host(host, "audit"), "audit", &format!("{host}-audit"));
+    let (backups, expected) = (on_host(host, "quarantine ls"), format!("{host}-quarantine"));
+    if archive.expected_lines(&expected).is_empty() {
+        assert!(backups.exits(0).kind("kept").is_empty());
+    } else {
+        archive.assert_same_lines(&backups, "kept", &expected);
+    }
+}
+
+/// Fails unless `read` has every value of `stored`. Its objects may have more fields.
+#[track_caller]
+fn assert_includes(read: &Value, stored: &Value) {
+    match (read, stored) {
+        (Value::Object(_), Value::Object(fields)) => {
+            for (name, value) in fields {
+                assert!(
+                    value.is_null() || !read[name].is_null(),
+                    "{name} is lost in {read}"
+                );
+                assert_includes(&read[name], value);
+            }
+        }
+        (Value::Array(read), Value::Array(stored)) => {
+            assert_eq!(read.len(), stored.len(), "{read:?} was {stored:?}");
+            for (read, stored) in read.iter().zip(stored) {
+                assert_includes(read, stored);
+            }
+        }
+        _ => assert_eq!(read, stored),
+    }
+}
+
+/// Opens a plan of `host`, and fails if anything in its file is not read.
+///
+/// Opening checks the hash, which covers the steps. The file also has the verdict and the findings of each partition.
+fn open_whole(archive: &Archive, host: &str, hash: &str) -> RecoveryPlan {
+    let stored = PlanStore::new(&folder(host).join("state"))
+        .find(hash)
+        .unwrap();
+    assert_eq!(stored.hash, hash);
+    let mut packed = archive.bytes(&format!("{host}/state/plans/{hash}/plan.jsonl.lz4"));
+    let mut lines = Vec::<Value>::new();
+    while !packed.is_empty() {
+        let mut line = String::new();
+        FrameDecoder::new(&mut packed)
+            .read_to_string(&mut line)
+            .unwrap();
+        lines.push(serde_json::from_str(&line).unwrap());
+    }
+    let mut written = lines.remove(0);
+    for chunk in &lines {
+        let dir = usize::try_from(chunk[0].as_u64().unwrap()).unwrap();
+        let partitions = written["log_dirs"][dir]["partitions"]
+            .as_array_mut()
+            .unwrap();
+        partitions.extend(chunk[1].as_array().unwrap().iter().map(|row| {
+            // A row is an array. In the plan, the verdict's fields are those of the partition.
+            let mut partition = row[2].clone();
+            for (field, column) in [("dir_name", 0), ("findings", 3), ("segments", 5)] {
+                partition[field] = row[column].clone();
+            }
+            partition
+        }));
+    }
+    assert_includes(&serde_json::to_value(&stored.plan).unwrap(), &written);
+    stored.plan
+}
+
+/// Fails unless the job of `ran` ran to its end. The plan may leave something, such as an undecided partition.
+#[track_caller]
+fn assert_done(host: &str, ran: &RunOutput) {
+    assert!(matches!(ran.exit, 0 | 3), "{ran:?}");
+    let jobs = on_host(host, "jobs").kind("job");
+    let job = jobs.iter().find(|job| job["id"] == ran.summary()["job"]);
+    let state = &job.unwrap()["state"];
+    assert!(state == "done" || state == "done_but_left", "{ran:?}");
+}
