@@ -8,8 +8,8 @@ use std::time::Duration;
 use super::output;
 use super::report::{PartitionState, ProgressLine, ProgressReport};
 use super::signals::StopSignal;
-use crate::engine::{Confirmed, JobOutcome, JobState, LogState, StoredPlan};
-use crate::ops::broker::Inspection;
+use crate::engine::{Confirmed, JobOutcome, JobState, LogState};
+use crate::ops::offline::gate::Token;
 use crate::ops::offline::{exit_of, killed_cause, start_job};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{LogDirPlan, PartitionPlan};
@@ -54,13 +54,12 @@ impl Applied {
 /// The job could not be started, or its folder could not be read. A job that fails is a result, not an error.
 pub(super) fn apply(
     context: &Context,
-    inspection: &Inspection,
-    stored: &StoredPlan,
+    token: Token,
     confirmed: Confirmed,
     mut on_line: impl FnMut(ProgressLine) -> Result<(), OpError>,
 ) -> Result<Applied, OpError> {
     let signal = StopSignal::on_signals();
-    let mut handle = start_job(context, inspection, &stored.plan, &stored.hash, confirmed)?;
+    let mut handle = start_job(context, token, confirmed)?;
     let job = handle.id().to_string();
     let mut progress = ProgressReport::start();
     let mut logs: HashMap<PathBuf, HashMap<String, LogState>> = HashMap::new();

@@ -8,11 +8,13 @@ use rustix::termios::{QueueSelector, tcflush};
 
 use super::args::Answers;
 use super::output::{self, danger};
-use crate::ops::offline::preconditions::check_may_change;
+use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::loss::LossAccount;
 use crate::plan::{Class, PlanKind, RecoveryPlan};
+use crate::present::account;
 use crate::present::confirm::Phrase;
-use crate::present::offline::summary::risk;
+use crate::present::offline::review::Risk;
 
 const YES_OR_NO: &str = "Apply this plan? y/N ";
 
@@ -22,20 +24,20 @@ pub(super) fn can_ask() -> bool {
 }
 
 /// Asks for the phrase that the risk of `plan` requires.
-pub(super) fn ask(plan: &RecoveryPlan, host: &str) -> Result<(), OpError> {
+pub(super) fn ask(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Result<(), OpError> {
     let phrase = Phrase::of(plan, host);
     let question = match (&phrase, plan.class()) {
         (Phrase::Yes, _) => format!("\n{YES_OR_NO}"),
         (Phrase::Exactly(text), Some(Class::C)) => {
-            let meaning = if matches!(plan.act, PlanKind::Metadata(_)) {
+            let meaning = if matches!(plan.act, PlanKind::Metadata(_) | PlanKind::Mend) {
                 ""
             } else {
                 " (the host and the size)"
             };
-            let risk = danger(risk(plan)).to_string();
+            let risk = account::plan_warning(loss).unwrap_or_else(|| Risk::of(plan, loss).text());
             output::lines([
                 "",
-                &risk,
+                &danger(risk).to_string(),
                 &format!("Type \"{text}\"{meaning} to apply this plan: "),
             ])
         }

@@ -3,9 +3,10 @@
 use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
-use super::report::{ProgressReport, RunLine};
-use crate::engine::{DraftPlan, PlanSpec, Reading, start_plan};
+use super::report::{ProgressLine, ProgressReport, RunLine};
+use crate::engine::{DraftPlan, PlanHandle, PlanSpec, Reading, start_plan};
 use crate::ops::broker::Inspection;
+use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
 
 impl Inspection {
@@ -55,9 +56,25 @@ impl Inspection {
 /// The engine could not make the plan.
 pub(super) fn make_plan(
     spec: PlanSpec,
-    mut on_line: impl FnMut(crate::cli::report::ProgressLine) -> Result<(), OpError>,
+    on_line: impl FnMut(ProgressLine) -> Result<(), OpError>,
 ) -> Result<DraftPlan, OpError> {
-    let handle = start_plan(spec)?;
+    follow(start_plan(spec)?, on_line)
+}
+
+/// An observer that shows only the progress of scans, as [`make_plan`] does.
+pub(super) struct ScanProgress<F: FnMut(ProgressLine) -> Result<(), OpError>>(pub(super) F);
+
+impl<F: FnMut(ProgressLine) -> Result<(), OpError>> Observer for ScanProgress<F> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        follow(handle, &mut self.0)
+    }
+}
+
+/// Waits for a plan that is being made, and shows its progress.
+pub(super) fn follow(
+    handle: PlanHandle,
+    mut on_line: impl FnMut(ProgressLine) -> Result<(), OpError>,
+) -> Result<DraftPlan, OpError> {
     let mut progress = ProgressReport::start();
     while !handle.is_finished() {
         // Findings are printed in order from the finished plan, so an event only wakes this loop.

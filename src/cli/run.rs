@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 
 use super::args::{
-    Args, Command, GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineCommand,
-    ReferenceCommand, StatusArgs, WatchArgs,
+    AddedCommand, Args, Command, GlobalArgs, Invocation, MetadataArgs, MetadataCommand,
+    QuarantineCommand, ReferenceCommand, StatusArgs, WatchArgs,
 };
 use super::command;
 use super::command::DumpDepth;
@@ -50,7 +50,10 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     } else {
         Box::new(TextWriter(stdout))
     };
-    let ends_in_summary = invocation.args.command.as_ref().is_some_and(prints_lines);
+    let ends_in_summary = match &invocation.added {
+        Some(AddedCommand::AcceptLoss(args)) => args.json,
+        None => invocation.args.command.as_ref().is_some_and(prints_lines),
+    };
     let exit = execute(invocation, &mut out).unwrap_or_else(|error| {
         if ends_in_summary {
             let _ = JsonReport::new(&mut out).end_with_error(&error);
@@ -124,7 +127,11 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
                 check_partition_paths(&context, &invocation.partition_paths)?;
             }
             let unreported = warn_of_hidden_settings(&invocation.args);
-            dispatch(invocation.args, out).inspect_err(|_| unreported.iter().for_each(warn))?
+            let exit = match invocation.added {
+                Some(added) => dispatch_added(added, &invocation.args.global, out),
+                None => dispatch(invocation.args, out),
+            };
+            exit.inspect_err(|_| unreported.iter().for_each(warn))?
         }
     };
     out.flush()?;
@@ -226,6 +233,19 @@ fn warn_of_hidden_settings(args: &Args) -> Option<Finding> {
 
 fn warn(finding: &Finding) {
     output::warn(format!("{}. {}", finding.text, finding.next).trim_end());
+}
+
+fn dispatch_added(
+    command: AddedCommand,
+    global: &GlobalArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let AddedCommand::AcceptLoss(args) = command;
+    let flags = Flags {
+        quarantine: args.quarantine.clone(),
+        ..Flags::default()
+    };
+    command::accept_loss(&Context::read(global, flags)?, &args, out)
 }
 
 fn dispatch(args: Args, out: &mut dyn Write) -> Result<Exit, OpError> {

@@ -176,11 +176,10 @@ impl Dashboard {
             .as_ref()
             .filter(|shown| shown.hash == hash);
         let shown = shown.ok_or_else(|| OpError::refused("a newer plan replaced this one"))?;
+        let token = offline::gate::pass(&self.context, inspection, (&shown.plan, hash), false);
         offline::start_job(
             &self.context,
-            inspection,
-            &shown.plan,
-            hash,
+            token.map_err(|it| it.error)?,
             Confirmed::Typed,
         )
         .map(WatchedJob::new)

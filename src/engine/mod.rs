@@ -26,10 +26,12 @@ mod segments;
 mod store;
 mod survey;
 
+pub(crate) use apply::obstacles::{Obstacle, Shortage, check_obstacles};
 pub use apply::run::apply_here;
 pub use audit::audit_file::{
     AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit,
 };
+pub(crate) use audit::audit_file::{AuditRecord, read_audit_records};
 pub use audit::job_audit::audit_refusal;
 pub use backup::kept_plans::{PlanBackup, list_backups, purge_backup};
 pub use error::EngineError;
@@ -60,12 +62,13 @@ pub use planning::plan_spec::{
 };
 pub use planning::relocation_job::{RelocationSpec, make_relocation};
 pub use planning::salvage::spec::SalvageSpec;
-pub(crate) use planning::salvage::spec::{Donor, DonorError};
+pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError};
 pub use planning::undo_plan::plan_undo;
 pub(crate) use planning::{
     cleanup_job::make_cleanup_with_uploads, relocation_job::make_relocations,
 };
 pub(crate) use planning::{plan_job::start_plan_reusing, reuse::EarlierScan};
+pub(crate) use read::dir_facts::read_accepted_losses;
 pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
 pub use read::metadata_dir::{follow_metadata_dir, read_metadata_dir};

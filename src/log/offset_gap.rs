@@ -78,7 +78,6 @@ impl OffsetGap {
         )
         .file(segment_file_name(self.after, FileKind::Log))
         .offset(self.from)
-        .next(self.next())
     }
 
     /// Returns the finding's message.

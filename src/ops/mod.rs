@@ -16,6 +16,7 @@ mod error_code;
 pub(crate) mod export;
 pub(crate) mod metadata;
 pub mod mirror;
+pub(crate) mod next_step;
 pub(crate) mod offline;
 pub mod preflight;
 pub mod recording;

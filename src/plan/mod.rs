@@ -11,6 +11,7 @@ mod compat;
 mod content;
 mod follower;
 mod inputs;
+pub(crate) mod loss;
 pub mod metadata;
 mod policy;
 pub mod preflight;

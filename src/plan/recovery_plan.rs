@@ -293,6 +293,10 @@ impl RecoveryPlan {
 
     /// Returns the highest class of the steps that an apply runs; `None` if it runs none.
     pub fn class(&self) -> Option<Class> {
+        // It deletes nothing, but the start that it allows gives the records up.
+        if self.accepts_losses() {
+            return Some(Class::C);
+        }
         if let (PlanKind::Metadata(method), None) = (self.act, &self.undoes) {
             let has_steps = self.partitions().any(|log| !log.steps.is_empty())
                 || self.log_dirs.iter().any(|dir| !dir.mends.is_empty());

@@ -160,6 +160,7 @@ impl Phrase {
         let is_metadata = matches!(plan.act, PlanKind::Metadata(_));
         match plan.class() {
             None | Some(Class::A) => Self::Yes,
+            Some(_) if plan.accepts_losses() => Self::Exactly(format!("{host} accept loss")),
             Some(Class::B) if is_metadata => Self::Exactly(METADATA_LOG_DIR.to_owned()),
             Some(Class::C) if is_metadata => Self::Exactly(format!("{host} metadata")),
             Some(Class::B) => Self::Exactly(match changed_partitions(plan).as_slice() {

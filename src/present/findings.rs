@@ -134,7 +134,7 @@ pub(crate) fn summary(with_problems: u64, partitions: u64, total_bytes: u64) -> 
 }
 
 /// Returns a code as JSON and `krescue explain` spell it.
-fn code_name(code: FindingCode) -> String {
+pub(crate) fn code_name(code: FindingCode) -> String {
     match serde_json::to_value(code) {
         Ok(serde_json::Value::String(name)) => name,
         _ => format!("{code:?}"),

@@ -2,6 +2,7 @@
 //!
 //! Everything here is pure: no I/O, no clock, no terminal type and no dashboard state.
 
+pub(crate) mod account;
 pub mod admin;
 pub mod audit;
 pub(crate) mod balance;
@@ -17,7 +18,9 @@ pub(crate) mod loss;
 pub mod metadata;
 pub(crate) mod metadata_check;
 pub mod mirror;
+pub(crate) mod next_step;
 pub(crate) mod offline;
+pub(crate) mod plan_line;
 pub mod recording;
 pub mod recovery;
 pub mod replicas;

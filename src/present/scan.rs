@@ -2,25 +2,13 @@
 
 use super::facts::Presence;
 use super::findings::summary;
-use super::start_verdict::{Impact, do_not_start};
+use super::start_verdict::Impact;
 use super::status::segment_bytes;
 use super::text::plural;
 use crate::format::file_name::DirName;
 use crate::plan::preflight::Problem;
-use crate::plan::{LossDecision, PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::terms::TopicPartition;
-
-/// Says what Kafka would delete from the partitions that need a decision. Returns `None` if there are none.
-pub(crate) fn danger_text(plan: &RecoveryPlan) -> Option<String> {
-    let mut undecided: Vec<(&str, &LossDecision)> = plan
-        .partitions()
-        .filter_map(|log| match &log.verdict {
-            Verdict::Ask(ask) if !ask.accepted => Some((log.dir_name.as_str(), ask)),
-            _ => None,
-        })
-        .collect();
-    do_not_start(&mut undecided).map(|text| format!("{text}."))
-}
 
 /// Says in how many of the `selected` partitions the scan found problems. An empty selection means all partitions except
 /// the metadata log, which a scan does not read.

@@ -5,13 +5,17 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::text::{bytes, count, plural};
+use super::account;
+use super::text::{bytes, capitalized, count, plural};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
+use crate::plan::loss::{LossAccount, LossEntry};
 use crate::plan::preflight::{Problem, StartupEffect};
 
 /// The rule that reports a configuration which could not be checked.
 pub(crate) const CONFIG_UNCHECKED: &str = "config_unchecked";
+/// The rule that reports that no batch was read.
+pub(crate) const BATCHES_UNREAD: &str = "batches_unread";
 /// The rule name of the findings that come from reading the partitions.
 pub(crate) const LOG_RULE: &str = "log";
 
@@ -139,6 +143,26 @@ impl Assessment {
             partition,
             loss: loss_text,
         }
+    }
+
+    /// Takes the statements about records from the loss account of a start. The verdict stays.
+    pub(crate) fn with_account(mut self, loss: &LossAccount) -> Self {
+        let mut statements = account::outlook(loss);
+        let is_about_records = self.cause.as_ref().is_some_and(|cause| {
+            Impact::of(cause) == Impact::DataLoss && cause.at_boot != StartupEffect::MarksStray
+        });
+        let is_listed = loss.entries.iter().any(LossEntry::is_data_loss);
+        if self.verdict == StartVerdict::DoNotStart {
+            // A verdict that forbids the start has no use for what is normal after one.
+            statements.truncate(if is_listed { 1 } else { 0 });
+        }
+        if !is_about_records || statements.is_empty() {
+            statements.insert(0, self.reason);
+        }
+        let (first, rest) = statements.split_at(1);
+        let rest = rest.iter().map(|it| capitalized(it));
+        self.reason = Vec::from_iter(first.iter().cloned().chain(rest)).join(". ");
+        self
     }
 
     /// Returns one sentence that begins with the verdict.

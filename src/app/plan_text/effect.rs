@@ -50,8 +50,6 @@ fn metadata_repair(shown: &ShownPlan) -> Vec<PlanLine> {
         Tone::Plain,
         summary::headline(plan, &shown.hash),
     )];
-    let amounts = summary::amounts(plan).into_iter();
-    lines.extend(amounts.map(|(label, text)| line(label, Tone::Good, with_period(&text))));
     let findings = plan.partitions().flat_map(|log| &log.findings);
     for finding in findings.filter(|it| it.severity > Severity::Routine) {
         let (label, tone) = match finding.code {

@@ -4,51 +4,20 @@ mod details;
 mod effect;
 pub(crate) mod live;
 
-use crate::plan::{
-    Class, LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict,
-};
-use crate::present::loss::{Loss, decision, partitions};
+use crate::plan::{Class, LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::present::loss::{Loss, decision};
 
 use super::state::{ShownPlan, State, shortens};
 use crate::present::command_line::short_hash;
-use crate::present::confirm::{PlanSummary, class_word};
+use crate::present::confirm::class_word;
 use crate::present::offline::metadata;
 use crate::present::text;
 
+pub(crate) use crate::present::offline::review::title;
+pub use crate::present::plan_line::{PlanLine, Tone};
+pub(crate) use crate::present::plan_line::{first_few, line};
 pub use details::plan_lines;
 pub(crate) use effect::{rounding, startup_text};
-
-/// The severity of a line.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Tone {
-    /// The line is neutral.
-    Plain,
-    /// The line is good news.
-    Good,
-    /// The line describes a change or a problem.
-    Warn,
-    /// The line describes a loss of valid data.
-    Danger,
-}
-
-/// A labelled line.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlanLine {
-    /// The label; empty if the line continues the one above.
-    pub label: &'static str,
-    /// The text.
-    pub text: String,
-    /// The severity.
-    pub tone: Tone,
-}
-
-pub(crate) fn line(label: &'static str, tone: Tone, text: impl Into<String>) -> PlanLine {
-    PlanLine {
-        label,
-        text: text.into(),
-        tone,
-    }
-}
 
 /// The text that a plan dialog shows before its details are unfolded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,48 +59,6 @@ impl PlanText {
     }
 }
 
-/// Returns what a plan does, as a title.
-pub(crate) fn title(plan: &RecoveryPlan) -> String {
-    if let Some(undone) = &plan.undoes {
-        return format!("Undo plan {}", short_hash(undone));
-    }
-    let is_skipped = |log: &&PartitionPlan| matches!(log.verdict, Verdict::Skipped { .. });
-    let selected: Vec<_> = plan.partitions().filter(|log| !is_skipped(log)).collect();
-    let object = match selected.as_slice() {
-        [one] => one.dir_name.clone(),
-        all => partitions(all.len()),
-    };
-    match (plan.act, selected.as_slice()) {
-        (PlanKind::Recover, _) => {
-            let mut skipped = plan.partitions().filter(is_skipped);
-            if skipped.all(|log| log.dir_name == "__cluster_metadata-0") {
-                "Recover the broker".to_owned()
-            } else {
-                format!("Recover {object}")
-            }
-        }
-        (PlanKind::Truncate, [one]) if let Verdict::Truncate(cut) = &one.verdict => {
-            format!("Truncate {object} at {}", target_text(cut.asked))
-        }
-        (PlanKind::Salvage, _) => format!("Salvage {object}"),
-        (PlanKind::Truncate, _) => format!("Truncate {object}"),
-        (PlanKind::CleanUp, _) => {
-            let freed = PlanSummary::of(plan).freed_bytes;
-            format!("Free {} of disk space", text::bytes(freed))
-        }
-        (PlanKind::Mend, _) => "Fix startup problems".to_owned(),
-        (PlanKind::Metadata(_), _) => "Repair the metadata log".to_owned(),
-        (PlanKind::Move, _) => format!("Move {object}"),
-    }
-}
-
-fn target_text(target: TruncationTarget) -> String {
-    match target {
-        TruncationTarget::Offset(offset) => format!("offset {}", text::offset(offset)),
-        other => other.label(),
-    }
-}
-
 fn risk(shown: &ShownPlan) -> (&'static str, Tone) {
     let plan = &shown.plan;
     let class = plan.class();
@@ -146,7 +73,7 @@ fn risk(shown: &ShownPlan) -> (&'static str, Tone) {
             } else {
                 Tone::Good
             };
-            (metadata::risk_label(method), tone)
+            (metadata::risk(method).0, tone)
         }
         Some(Class::C) if plan.act == PlanKind::Move => ("Moves the only copy", Tone::Warn),
         Some(_) if plan.act == PlanKind::Move => (class_word(Some(Class::A)), Tone::Good),
@@ -185,13 +112,4 @@ fn dir_label(state: &State, dir: &LogDirPlan) -> String {
     let logs = &state.world.logs;
     let row = logs.dir_at(&dir.path).and_then(|at| logs.dirs.get(at));
     row.map_or_else(|| dir.path.display().to_string(), |row| row.label.clone())
-}
-
-/// Joins the first few sentences, and says how many more the details have.
-pub(crate) fn first_few(sentences: &[String], count: usize) -> String {
-    let shown = sentences.get(..count).unwrap_or(sentences).join(" ");
-    match sentences.len().saturating_sub(count) {
-        0 => shown,
-        more => format!("{shown} The details list {more} more."),
-    }
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Subcommand as _};
 
-use super::{Args, Command, OutputArgs, ReferenceCommand};
+use super::{AddedCommand, Args, Command, OutputArgs, ReferenceCommand};
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
@@ -19,6 +19,8 @@ pub(in crate::cli) struct Invocation {
     pub(in crate::cli) output: OutputArgs,
     /// Set instead of `args.command` for a command that prints reference text.
     pub(in crate::cli) reference: Option<ReferenceCommand>,
+    /// Set instead of `args.command` for a command that was added after the release.
+    pub(in crate::cli) added: Option<AddedCommand>,
     /// The command's name, or an empty string if none was given.
     pub(in crate::cli) name: String,
     /// The partitions that were named by the path of their dir.
@@ -39,7 +41,11 @@ impl Invocation {
         let reference = ReferenceCommand::has_subcommand(&name)
             .then(|| ReferenceCommand::from_arg_matches(&matches))
             .transpose()?;
+        let added = AddedCommand::has_subcommand(&name)
+            .then(|| AddedCommand::from_arg_matches(&matches))
+            .transpose()?;
         Ok(Self {
+            added,
             args: Args::from_arg_matches(&matches)?,
             output: OutputArgs::from_arg_matches(&matches)?,
             reference,
@@ -75,7 +81,7 @@ impl Invocation {
     /// Returns whether the command opens the dashboard.
     pub(in crate::cli) fn console(&self) -> Console {
         let has_dashboard = match &self.args.command {
-            None => self.reference.is_none(),
+            None => self.reference.is_none() && self.added.is_none(),
             Some(Command::Demo(_) | Command::Replay(_)) => true,
             Some(Command::Mirror(mirror)) => mirror.command.is_none(),
             Some(_) => false,

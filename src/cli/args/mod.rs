@@ -2,6 +2,7 @@
 //!
 //! Scripts depend on these names. Add an alias instead of renaming an option.
 
+mod accept_loss;
 mod answers;
 mod audit;
 mod balance;
@@ -39,6 +40,7 @@ mod words;
 
 #[doc(hidden)]
 pub use super::compat::args::*;
+pub(super) use accept_loss::{AcceptLossArgs, AddedCommand};
 pub use answers::{Answers, HandOverArg};
 pub use audit::AuditArgs;
 pub use balance::BalanceArgs;

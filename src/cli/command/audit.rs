@@ -6,9 +6,10 @@ use jiff::tz::TimeZone;
 
 use crate::cli::args::AuditArgs;
 use crate::cli::output::{self, heading, name_some, paragraph};
-use crate::cli::report::{JsonReport, Line, MAX_NAMES};
-use crate::engine::{AuditAction, AuditContents, AuditEntry, read_audit};
+use crate::cli::report::{JsonReport, Line, MAX_NAMES, write_lines};
+use crate::engine::{AuditAction, AuditRecord, read_audit_records};
 use crate::ops::{Context, Exit, OpError};
+use crate::present::account;
 use crate::present::audit::{action_text, group_heading, is_same_group, step_text};
 use crate::present::loss::partitions;
 use crate::present::text::plural;
@@ -19,12 +20,9 @@ pub(in crate::cli) fn audit(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
-    let AuditContents {
-        mut entries,
-        damaged,
-    } = read_audit(state_dir)?;
+    let (mut entries, damaged) = read_audit_records(state_dir)?;
     if let Some(wanted) = &args.plan {
-        entries.retain(|entry| {
+        entries.retain(|AuditRecord { entry, .. }| {
             let mut plans = [&entry.plan, &entry.undoes].into_iter().flatten();
             plans.any(|plan| plan.starts_with(&wanted.0))
         });
@@ -68,9 +66,11 @@ pub(in crate::cli) fn audit(
     Ok(Exit::Ok)
 }
 
-fn write_entries(out: &mut dyn Write, entries: &[AuditEntry]) -> io::Result<()> {
+fn write_entries(out: &mut dyn Write, entries: &[AuditRecord]) -> io::Result<()> {
     let zone = TimeZone::system();
-    let groups: Vec<&[AuditEntry]> = entries.chunk_by(is_same_group).collect();
+    let groups: Vec<&[AuditRecord]> = entries
+        .chunk_by(|a, b| is_same_group(&a.entry, &b.entry))
+        .collect();
     if !groups.is_empty() {
         let actions = plural(groups.len() as u64, "action is", "actions are");
         writeln!(out, "{actions} in the audit log, oldest first.")?;
@@ -79,14 +79,25 @@ fn write_entries(out: &mut dyn Write, entries: &[AuditEntry]) -> io::Result<()> 
     for group in groups {
         if let Some(first) = group.first() {
             writeln!(out)?;
-            paragraph(out, 0, heading(group_heading(first, &zone)))?;
+            paragraph(out, 0, heading(group_heading(&first.entry, &zone)))?;
         }
         has_files |= write_partitions(out, group)?;
-        for entry in group
-            .iter()
-            .filter(|it| !matches!(it.act, AuditAction::Log { .. }))
+        for AuditRecord {
+            entry,
+            loss_account,
+        } in group
         {
-            paragraph(out, 2, action_text(&entry.act, output::verbose()))?;
+            if !matches!(entry.act, AuditAction::Log { .. }) {
+                paragraph(out, 2, action_text(&entry.act, output::verbose()))?;
+            }
+            if let Some(loss) = loss_account.as_ref().filter(|it| !it.entries.is_empty()) {
+                let lines = if output::verbose() {
+                    account::detail_lines(loss)
+                } else {
+                    account::lines(loss)
+                };
+                write_lines(out, &lines)?;
+            }
         }
     }
     if has_files && !output::verbose() {
@@ -96,9 +107,9 @@ fn write_entries(out: &mut dyn Write, entries: &[AuditEntry]) -> io::Result<()> 
 }
 
 /// Prints the partitions that one job changed, and returns whether there are any.
-fn write_partitions(out: &mut dyn Write, group: &[AuditEntry]) -> io::Result<bool> {
+fn write_partitions(out: &mut dyn Write, group: &[AuditRecord]) -> io::Result<bool> {
     let mut names = Vec::new();
-    for entry in group {
+    for AuditRecord { entry, .. } in group {
         let AuditAction::Log {
             partition,
             steps,

@@ -3,11 +3,14 @@
 use std::io::{self, Write};
 
 use crate::cli::output::{self, Style};
-use crate::cli::report::{Report as _, RunLine, TextReport};
+use crate::cli::report::{Report as _, RunLine, TextReport, write_lines};
 use crate::ops::Context;
 use crate::ops::offline::repeated_options;
+use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
+use crate::present::account;
 use crate::present::findings::{Layout, Occasion, Row, printable, sections};
+use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Impact, StartVerdict};
 
 /// A longer subject gets a line of its own.
@@ -117,4 +120,37 @@ pub(super) fn write_next(
     let command = format!("krescue{} {words}", repeated_options(context));
     writeln!(out)?;
     output::next_command(out, text, command)
+}
+
+/// Prints a next step after an empty line, with its command if it is a plan.
+pub(super) fn write_next_step(out: &mut dyn Write, step: &NextStep) -> io::Result<()> {
+    let Some(text) = step.text() else {
+        return Ok(());
+    };
+    writeln!(out)?;
+    match step.command() {
+        Some(command) => {
+            let text = format!("{text} This shows the plan, and --apply applies it:");
+            output::next_command(out, &printable(&text), command)
+        }
+        None => output::next(out, printable(&text)),
+    }
+}
+
+/// Prints a loss account after an empty line, unless it has no entry.
+pub(super) fn write_account(out: &mut dyn Write, loss: &LossAccount) -> io::Result<()> {
+    if loss.entries.is_empty() {
+        return Ok(());
+    }
+    let lines = if output::verbose() {
+        account::detail_lines(loss)
+    } else {
+        account::lines(loss)
+    };
+    writeln!(
+        out,
+        "\n{}",
+        output::heading("Records lost if the broker starts now")
+    )?;
+    write_lines(out, &lines)
 }

@@ -2,12 +2,13 @@
 
 use std::io::Write;
 
-use super::relocate::relocate;
+use super::plan_run::PlanRun;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::MoveArgs;
 use crate::ops::admin::move_route::{inspect_local_broker, no_listener_refusal};
 use crate::ops::broker::Presence;
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::AdminRequest;
 
@@ -24,7 +25,11 @@ pub(in crate::cli) fn move_replica(
     };
     let presence = match local {
         Some(broker) if broker.presence == Presence::Down => {
-            return relocate(context, args, broker, out);
+            let request = Request::Move {
+                partition: args.partition.clone(),
+                to: args.to.clone().unwrap_or_default(),
+            };
+            return PlanRun::new(context, request, (&args.answers, args.json), out).run();
         }
         broker => broker.map(|broker| broker.presence),
     };

@@ -1,107 +1,187 @@
-//! The steps that all commands with an offline plan share: show the plan, ask, apply it and report the result.
+//! The command line's side of the route from a request to a job: show the plan, ask, apply it and report the result.
 
 use std::io::{self, Write};
+use std::sync::Arc;
 
+use super::findings::write_next_step;
+use super::plan_observer::Printer;
 use super::plan_text::PlanText;
+use super::repair_options::write_options;
 use crate::cli::apply::{Applied, apply};
 use crate::cli::args::Answers;
+use crate::cli::confirm::check_allowed;
+use crate::cli::planning::ScanProgress;
+use crate::cli::report::balance::end_without_moves;
 use crate::cli::report::{
-    Detail, JsonReport, Line, PartitionState, Parts, ProgressLine, Report, Summary, with_report,
-    write_plan,
+    Advice, Detail, JsonReport, Line, PartitionState, Parts, ProgressLine, Report, Summary,
+    with_report, write_plan,
 };
 use crate::cli::{confirm, output};
-use crate::engine::{Confirmed, DraftPlan, Reading, StoredPlan};
+use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
 use crate::log::Severity;
 use crate::ops::broker::Inspection;
-use crate::ops::offline::PreparedPlan;
+use crate::ops::next_step::Advisor;
+use crate::ops::offline::gate::{self, Refusal, Token};
 use crate::ops::offline::outcome::{exit_of_shown, exit_without_job};
-use crate::ops::offline::preconditions::check_broker;
-pub(super) use crate::ops::offline::stored::check_act;
-use crate::ops::offline::stored::{check_quarantine, inspect_broker_of};
-use crate::ops::offline::{check_version, find_plan, resume_command, store_plan};
+use crate::ops::offline::prepare::{self, Planner, Prepared, Purpose};
+use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::offline::stored::{check_stored, inspect_broker_of};
+use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
+use crate::ops::preflight::start::check_structure;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::loss::LossAccount;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::present::next_step::{NextStep, StepKind};
+use crate::present::offline::decision::start_warning;
 use crate::present::offline::has_work;
 use crate::present::offline::salvage::loses_records;
+use crate::present::start_verdict::StartVerdict;
 use crate::settings::state_dir_warning;
 use crate::terms::shell;
 
 /// One run of a command that makes or applies an offline plan.
 pub(super) struct PlanRun<'a> {
     pub(super) context: &'a Context,
+    pub(super) request: Request,
     pub(super) answers: &'a Answers,
     pub(super) json: bool,
-    /// The name of the subcommand.
-    pub(super) command: &'static str,
-    /// The subcommand with the arguments that make the same plan again, without `--apply`.
-    pub(super) subcommand_line: String,
     /// The number of problems that the plan does not fix. If there are any, exit code 0 becomes 3.
     pub(super) unfixed_problems: usize,
     pub(super) out: &'a mut dyn Write,
 }
 
-impl PlanRun<'_> {
-    /// Applies the stored plan of `--yes HASH`, for a command whose other arguments do not shape the plan.
-    pub(super) fn apply_by_hash(&mut self, hash: &str, kind: PlanKind) -> Result<Exit, OpError> {
-        let stored = find_plan(self.context, hash)?;
-        check_act(&stored, kind)?;
-        check_quarantine(self.context, &stored)?;
-        self.apply_stored(&stored)
+/// A plan with everything that is printed about it.
+#[derive(Clone, Copy)]
+pub(super) struct Shown<'a> {
+    pub(super) inspection: &'a Inspection,
+    pub(super) plan: &'a RecoveryPlan,
+    pub(super) hash: &'a str,
+    pub(super) loss: &'a LossAccount,
+}
+
+impl<'a> PlanRun<'a> {
+    pub(super) fn new(
+        context: &'a Context,
+        request: Request,
+        (answers, json): (&'a Answers, bool),
+        out: &'a mut dyn Write,
+    ) -> Self {
+        Self {
+            context,
+            request,
+            answers,
+            json,
+            unfixed_problems: 0,
+            out,
+        }
     }
 
-    /// Applies a plan that an earlier command showed and stored.
-    pub(super) fn apply_stored(&mut self, stored: &StoredPlan) -> Result<Exit, OpError> {
-        let inspection = inspect_broker_of(self.context, &stored.plan)?;
-        check_broker(&inspection, &stored.plan)?;
-        check_version(&inspection, &stored.plan)?;
-        self.begin(&inspection, &stored.plan)?;
-        self.print_headline(&inspection, &stored.plan, &stored.hash)?;
-        self.print_details(&inspection, &stored.plan, &stored.hash)?;
-        self.apply(&inspection, stored, Confirmed::ByHash)
+    /// Runs the whole command.
+    pub(super) fn run(mut self) -> Result<Exit, OpError> {
+        if let Some(exit) = self.begin()? {
+            return Ok(exit);
+        }
+        let mut inspection = prepare::inspect(self.context, &self.request)?;
+        let completed =
+            prepare::complete(self.context, &mut inspection, &self.request, self.purpose());
+        if let Err(error) = completed {
+            return self.refuse(&inspection, None, error.into());
+        }
+        let reading = match self.request {
+            Request::Salvage(..) => Reading::Everything,
+            Request::Cleanup { .. } | Request::Move { .. } | Request::Balance { .. } => {
+                Reading::Structure
+            }
+            _ => Reading::AsBoot,
+        };
+        let line = inspection.run_line(self.context, self.request.command(), reading);
+        self.with_report(|report| Ok(report.run(&line)?))?;
+        self.plan_and_show(&inspection)
+    }
+
+    /// Refuses what is known to fail before any log dir is read. With `--yes HASH`, applies that plan and returns the exit
+    /// code.
+    pub(super) fn begin(&mut self) -> Result<Option<Exit>, OpError> {
+        let context = self.context;
+        prepare::check_request(context, &self.request, self.purpose())?;
+        if self.answers.apply {
+            let like_kafka = matches!(&self.request, Request::Recover(it) if it.like_kafka);
+            check_allowed(context, self.request.command(), self.answers, like_kafka)?;
+        }
+        let Some(hash) = self.answers.stored() else {
+            return Ok(None);
+        };
+        let stored = find_plan(context, &hash.0)?;
+        check_stored(context, &self.request, &stored)?;
+        let shown = Shown {
+            inspection: &inspect_broker_of(context, &stored.plan)?,
+            plan: &stored.plan,
+            hash: &stored.hash,
+            loss: &PlanStore::new(&context.state_dir()?.value).loss_of(&stored),
+        };
+        self.print_run(shown.inspection, shown.plan)?;
+        self.print_plan(shown)?;
+        self.apply(shown, &stored).map(Some)
+    }
+
+    fn purpose(&self) -> Purpose {
+        if self.answers.apply {
+            Purpose::Apply
+        } else {
+            Purpose::Review
+        }
     }
 
     /// Prints the `run` line for a plan that exists already.
-    pub(super) fn begin(
+    pub(super) fn print_run(
         &mut self,
         inspection: &Inspection,
         plan: &RecoveryPlan,
     ) -> Result<(), OpError> {
-        let mut run = inspection.run_line(self.context, self.command, Reading::AsBoot);
+        let mut run = inspection.run_line(self.context, self.request.command(), Reading::AsBoot);
         run.kafka_version = plan.kafka_version.to_string();
         run.version_source.clone_from(&plan.version_source);
         run.now = plan.now.rfc3339();
         self.with_report(|report| Ok(report.run(&run)?))
     }
 
-    /// Stores the plan, so that `--yes HASH` can name it.
-    pub(super) fn store(&self, made: DraftPlan) -> Result<PreparedPlan, OpError> {
-        store_plan(self.context, made)
+    /// Plans the request, prints the plan, and applies it if `--apply` was given.
+    pub(super) fn plan_and_show(&mut self, inspection: &Inspection) -> Result<Exit, OpError> {
+        let (context, request, purpose) = (self.context, self.request.clone(), self.purpose());
+        let mut printer = Printer::new(self, inspection);
+        let mut planner = Planner {
+            context,
+            inspection,
+            purpose,
+            earlier: None,
+            observer: &mut printer,
+        };
+        let prepared = planner.prepare(&request);
+        match (prepared, printer.balance) {
+            (Ok(Some(prepared)), _) => self.show(inspection, &prepared),
+            (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),
+            (Ok(None), None) => Ok(Exit::Ok),
+            (Err(error), _) => self.refuse(inspection, None, error.into()),
+        }
     }
 
     /// Prints a plan, and applies it if `--apply` was given.
     pub(super) fn show(
         &mut self,
         inspection: &Inspection,
-        kept: &PreparedPlan,
+        prepared: &Prepared,
     ) -> Result<Exit, OpError> {
-        self.check_apply(inspection, kept)?;
-        self.print_headline(inspection, kept.plan(), kept.hash())?;
-        self.show_details(inspection, kept)
-    }
-
-    /// Like [`Self::show`], for a command that has printed its own first line.
-    pub(super) fn show_details(
-        &mut self,
-        inspection: &Inspection,
-        kept: &PreparedPlan,
-    ) -> Result<Exit, OpError> {
-        self.check_apply(inspection, kept)?;
-        let (plan, hash) = (kept.plan(), kept.hash());
-        self.print_details(inspection, plan, hash)?;
+        let (kept, plan) = (&prepared.kept, prepared.kept.plan());
+        let shown = Shown {
+            inspection,
+            plan,
+            hash: kept.hash(),
+            loss: &prepared.loss,
+        };
+        self.print_plan(shown)?;
         let exit = match kept {
             PreparedPlan::Stored(stored) if self.answers.apply && has_work(plan) => {
-                let confirmed = self.confirm(plan)?;
-                return self.apply(inspection, stored, confirmed);
+                return self.apply(shown, stored);
             }
             PreparedPlan::Stored(_) if self.answers.apply => {
                 self.print_partitions(plan, |_, log| PartitionState::without_job(log))?;
@@ -110,63 +190,179 @@ impl PlanRun<'_> {
             _ => exit_of_shown(inspection, plan),
         };
         let is_stored = matches!(kept, PreparedPlan::Stored(_));
-        self.with_text(inspection, plan, hash, |text| text.next_step(is_stored))?;
+        let next = match self.open_decisions(shown, false)? {
+            Some(next) => next,
+            None if has_work(plan) => self.offer(shown, is_stored)?,
+            None => NextStep::NOTHING,
+        };
         let summary = Summary {
-            plan: Some(hash.to_owned()),
             stored: is_stored,
             exit,
             ..Summary::empty()
         };
-        self.end(plan, summary)
+        self.end(shown, summary, &next)
     }
 
-    /// Refuses `--apply` before the operator reads and confirms a plan that cannot be applied.
-    fn check_apply(&self, inspection: &Inspection, kept: &PreparedPlan) -> Result<(), OpError> {
-        if self.answers.apply {
-            check_broker(inspection, kept.plan())?;
-            check_version(inspection, kept.plan())?;
+    /// Asks the gate about a plan that is only shown. Prints the command that applies it, or the refusal.
+    fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
+        match gate::check_plan(self.context, shown.inspection, shown.plan, false) {
+            Ok(()) if is_stored => {
+                self.with_text(shown, |text| text.how_to_apply())?;
+                let kind = StepKind::Plan {
+                    action: "apply this plan".to_owned(),
+                    arguments: self.request.arguments(self.context),
+                };
+                Ok(NextStep { kind, code: None })
+            }
+            Ok(()) => {
+                self.with_text(shown, |text| text.only_preview())?;
+                Ok(NextStep::NOTHING)
+            }
+            Err(refusal) => {
+                let next = self.after_refusal(shown.inspection, &refusal);
+                self.with_text(shown, |text| text.refusal(&refusal.error, &next))?;
+                Ok(next)
+            }
         }
-        Ok(())
     }
 
-    fn confirm(&mut self, plan: &RecoveryPlan) -> Result<Confirmed, OpError> {
-        if self.answers.yes_to_all {
-            return Ok(Confirmed::YesToAll);
-        }
-        self.out.flush()?;
-        confirm::ask(plan, &self.context.host)?;
-        Ok(Confirmed::Typed)
+    /// If the plan leaves decisions open, prints their options and returns the step that makes them.
+    fn open_decisions(
+        &mut self,
+        shown: Shown<'_>,
+        is_applied: bool,
+    ) -> Result<Option<NextStep>, OpError> {
+        let (Request::Recover(recovery), Some(warning)) =
+            (&self.request, start_warning(shown.plan))
+        else {
+            return Ok(None);
+        };
+        let is_open = |partition| {
+            let mut logs = shown.plan.partitions();
+            logs.any(|log| {
+                log.topic_partition.as_ref() == Some(partition) && log.verdict.is_unresolved()
+            })
+        };
+        let decided = recovery
+            .decisions
+            .iter()
+            .filter(|(it, _)| !is_applied && !is_open(it));
+        let base = Recovery {
+            decisions: decided.cloned().collect(),
+            ..recovery.clone()
+        };
+        let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
+        let mut progress = ScanProgress(|_| Ok(()));
+        let mut advisor = Advisor::new(self.context, shown.inspection, scan, &mut progress);
+        let next = advisor
+            .repair(base)
+            .map_or(NextStep::NOTHING, |it| it.shown);
+        let can_apply_rest = !is_applied && has_work(shown.plan);
+        self.with_text(shown, |text| {
+            writeln!(text.out)?;
+            output::paragraph(text.out, 0, output::danger(&warning))?;
+            write_options(text.out, &advisor.repairs, can_apply_rest)?;
+            write_next_step(text.out, &next)
+        })?;
+        Ok(Some(next))
     }
 
-    fn apply(
+    fn after_refusal(&self, inspection: &Inspection, refusal: &Refusal) -> NextStep {
+        let mut progress = ScanProgress(|_| Ok(()));
+        let mut advisor = Advisor::new(self.context, inspection, None, &mut progress);
+        advisor.after_refusal(&self.request, refusal).shown
+    }
+
+    /// Reports a refusal with the step that leads on from it. Any other error is passed on.
+    fn refuse(
         &mut self,
         inspection: &Inspection,
-        stored: &StoredPlan,
-        confirmed: Confirmed,
+        shown: Option<Shown<'_>>,
+        refusal: Refusal,
     ) -> Result<Exit, OpError> {
+        if refusal.error.exit != Exit::Refused {
+            return Err(refusal.error);
+        }
+        let next = self.after_refusal(inspection, &refusal);
+        let mut error = refusal.error;
+        if self.json {
+            let summary = Summary {
+                plan: shown.map(|it| it.hash.to_owned()),
+                stored: shown.is_some(),
+                advice: Advice::of(&next, shown.map(|it| it.loss)),
+                ..Summary::empty()
+            };
+            JsonReport::new(self.out).end_with_refusal(&error, shown.map(|it| it.plan), summary)?;
+        }
+        match (next.text(), next.command()) {
+            (Some(text), Some(command)) => error
+                .hints
+                .push(format!("{}: {command}", text.trim_end_matches('.'))),
+            (Some(text), None) if next.code.as_deref() != Some(error.code.name()) => {
+                error.hints.push(text)
+            }
+            _ => {}
+        }
         self.out.flush()?;
-        let (context, plan) = (self.context, &stored.plan);
-        let applied = apply(context, inspection, stored, confirmed, |line| {
-            self.progress_line(line)
-        })?;
+        let _ = error.write(&mut output::stderr());
+        Ok(error.exit)
+    }
+
+    /// Asks the gate, and then the operator.
+    fn confirm(&mut self, shown: Shown<'_>) -> Result<(Token, Confirmed), Refusal> {
+        let (context, answers) = (self.context, self.answers);
+        let pass = || {
+            gate::pass(
+                context,
+                shown.inspection,
+                (shown.plan, shown.hash),
+                answers.yes_to_all,
+            )
+        };
+        let token = pass()?;
+        if answers.yes_to_all {
+            return Ok((token, Confirmed::YesToAll));
+        } else if answers.stored().is_some() {
+            return Ok((token, Confirmed::ByHash));
+        }
+        self.out.flush().map_err(OpError::from)?;
+        confirm::ask(shown.plan, shown.loss, &context.host)?;
+        // The question may have waited for a long time.
+        Ok((pass()?, Confirmed::Typed))
+    }
+
+    fn apply(&mut self, shown: Shown<'_>, stored: &StoredPlan) -> Result<Exit, OpError> {
+        let (token, confirmed) = match self.confirm(shown) {
+            Ok(passed) => passed,
+            Err(refusal) => return self.refuse(shown.inspection, Some(shown), refusal),
+        };
+        self.out.flush()?;
+        let (context, plan) = (self.context, shown.plan);
+        let applied = apply(context, token, confirmed, |line| self.progress_line(line))?;
         self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;
-        self.with_text(inspection, plan, &stored.hash, |text| text.result(&applied))?;
+        self.with_text(shown, |text| text.result(&applied))?;
+        let next = self.open_decisions(shown, applied.began)?;
+        if matches!(self.request, Request::Cleanup { .. }) {
+            super::cleanup::warn_if_still_full(self, plan, shown.inspection)?;
+        }
         self.out.flush()?;
         if let Some(error) = self.failure(stored, &applied) {
             let _ = error.write(&mut output::stderr());
         }
         let summary = Summary {
-            plan: Some(stored.hash.clone()),
             stored: true,
             // The job does not know about log dirs that could not be inspected.
             exit: match applied.exit {
-                Exit::Ok if !inspection.broken.is_empty() || loses_records(plan) => Exit::Findings,
+                Exit::Ok if !shown.inspection.broken.is_empty() || loses_records(plan) => {
+                    Exit::Findings
+                }
                 exit => exit,
             },
             job: Some(applied.job),
             cause: applied.cause,
+            ..Summary::empty()
         };
-        self.end(plan, summary)
+        self.end(shown, summary, &next.unwrap_or(NextStep::NOTHING))
     }
 
     /// Returns the error to print for a job that did not run to its end.
@@ -180,26 +376,17 @@ impl PlanRun<'_> {
         })
     }
 
-    fn print_headline(
-        &mut self,
-        inspection: &Inspection,
-        plan: &RecoveryPlan,
-        hash: &str,
-    ) -> Result<(), OpError> {
-        // `cleanup` starts with its own answer.
-        if self.json || plan.act == PlanKind::CleanUp && plan.undoes.is_none() {
-            return Ok(());
+    fn print_plan(&mut self, shown: Shown<'_>) -> Result<(), OpError> {
+        let Shown {
+            inspection, plan, ..
+        } = shown;
+        // These two start with their own answer.
+        let has_answer = matches!(self.request, Request::Cleanup { .. })
+            || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
+        if !self.json && !has_answer {
+            let is_preview = !self.answers.apply;
+            self.with_text(shown, |text| text.headline(is_preview))?;
         }
-        let is_preview = !self.answers.apply;
-        self.with_text(inspection, plan, hash, |text| text.headline(is_preview))
-    }
-
-    fn print_details(
-        &mut self,
-        inspection: &Inspection,
-        plan: &RecoveryPlan,
-        hash: &str,
-    ) -> Result<(), OpError> {
         let parts = if self.answers.apply && self.json {
             Parts::Steps
         } else {
@@ -221,20 +408,14 @@ impl PlanRun<'_> {
             })?)
         })?;
         if !self.json {
-            #[expect(
-                clippy::redundant_closure_for_method_calls,
-                reason = "the method is not generic over the lifetime"
-            )]
-            self.with_text(inspection, plan, hash, |text| text.totals())?;
+            self.with_text(shown, |text| text.review())?;
         }
-        if let Some(unit) = inspection
-            .candidate
-            .unit
-            .as_ref()
-            .filter(|_| has_work(plan) && !plan.beside_broker)
-        {
+        let unit = inspection.candidate.unit.as_ref();
+        if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {
+            let unit = shell::quote(unit);
             self.note(&format!(
-                "Warning: systemd could start the broker during the apply. Prevent that: systemctl mask --runtime {unit}", unit = shell::quote_display(&unit)))?;
+                "Warning: systemd could start the broker during the apply. Prevent that: systemctl mask --runtime {unit}"
+            ))?;
         }
         let state_dir = self.context.settings.state_dir.as_ref();
         if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
@@ -252,29 +433,55 @@ impl PlanRun<'_> {
         self.with_report(|report| Ok(write_plan(report, plan, Parts::Partitions, &reached)?))
     }
 
-    fn end(&mut self, plan: &RecoveryPlan, mut summary: Summary) -> Result<Exit, OpError> {
+    fn end(
+        &mut self,
+        shown: Shown<'_>,
+        mut summary: Summary,
+        next: &NextStep,
+    ) -> Result<Exit, OpError> {
+        summary.plan = Some(shown.hash.to_owned());
+        summary.advice = Advice::of(next, Some(shown.loss));
+        if self.request == Request::Fix {
+            self.add_verdict(shown, &mut summary)?;
+        }
         if summary.exit == Exit::Ok && self.unfixed_problems > 0 {
             summary.exit = Exit::Findings;
         }
-        self.with_report(|report| Ok(report.summary(plan, &summary)?))?;
+        self.with_report(|report| Ok(report.summary(shown.plan, &summary)?))?;
         Ok(summary.exit)
+    }
+
+    /// Ends `preflight --fix` with the verdict on the files as they are now.
+    fn add_verdict(&mut self, shown: Shown<'_>, summary: &mut Summary) -> Result<(), OpError> {
+        let (result, next) = check_structure(self.context, shown.inspection)?;
+        let is_blocked = result.assessment.verdict == StartVerdict::DoNotStart;
+        if is_blocked && summary.exit == Exit::Ok {
+            summary.exit = Exit::Findings;
+        }
+        if !has_work(shown.plan) || summary.job.is_some() {
+            summary.advice = Advice::of(&next, Some(&result.loss));
+            if is_blocked && summary.job.is_none() {
+                self.with_text(shown, |text| write_next_step(text.out, &next))?;
+            }
+        }
+        summary.advice.set_verdict(&result.assessment);
+        Ok(())
     }
 
     /// Lets `write` print text for people. With `--json` it goes to standard error, where a failure is ignored.
     fn with_text(
         &mut self,
-        inspection: &Inspection,
-        plan: &RecoveryPlan,
-        hash: &str,
+        shown: Shown<'_>,
         write: impl FnOnce(&mut PlanText<'_>) -> io::Result<()>,
     ) -> Result<(), OpError> {
         let mut buffer = output::TextWriter(Vec::new());
         write(&mut PlanText {
             context: self.context,
-            inspection,
-            plan,
-            hash,
-            words: &self.subcommand_line,
+            request: &self.request,
+            inspection: shown.inspection,
+            plan: shown.plan,
+            hash: shown.hash,
+            loss: shown.loss,
             out: &mut buffer,
         })?;
         if self.json {

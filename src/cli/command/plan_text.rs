@@ -2,22 +2,25 @@
 
 use std::io::{self, Write};
 
-use super::ask_warning::{write_decisions_of, write_partial_apply};
+use super::findings::write_next_step;
 use crate::cli::apply::Applied;
 use crate::cli::output::{
     self, danger, good, heading, name_some, next, next_command, paragraph, warning,
 };
-use crate::cli::report::{MAX_NAMES, PartitionState, write_totals};
+use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
 use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, VersionBasis};
-use crate::ops::offline::preconditions::check_applicable;
+use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
-use crate::ops::{Context, Exit};
+use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
+use crate::plan::loss::LossAccount;
+use crate::present::account;
 use crate::present::command_line::short_hash;
 use crate::present::loss::partitions;
+use crate::present::next_step::NextStep;
 use crate::present::offline::decision::start_warning;
-use crate::present::offline::salvage::{loss_text, salvaged};
+use crate::present::offline::review::PlanReview;
 use crate::present::offline::{has_work, is_changed, summary};
 use crate::present::text::with_period;
 use crate::terms::shell;
@@ -28,8 +31,8 @@ pub(super) struct PlanText<'a> {
     pub(super) inspection: &'a Inspection,
     pub(super) plan: &'a RecoveryPlan,
     pub(super) hash: &'a str,
-    /// The subcommand with the arguments that made the plan.
-    pub(super) words: &'a str,
+    pub(super) loss: &'a LossAccount,
+    pub(super) request: &'a Request,
     pub(super) out: &'a mut dyn Write,
 }
 
@@ -49,7 +52,7 @@ impl PlanText<'_> {
         } else {
             paragraph(self.out, 0, answer)?;
         }
-        if let Some(text) = summary::data_loss(self.plan) {
+        if let Some(text) = account::plan_warning(self.loss) {
             paragraph(self.out, 0, danger(text))?;
         }
         self.unresolved()?;
@@ -66,8 +69,8 @@ impl PlanText<'_> {
         Ok(())
     }
 
-    /// Prints the broker, the amounts, the risk and the backup.
-    pub(super) fn totals(&mut self) -> io::Result<()> {
+    /// Prints the broker, the loss, the effect, the risk and the backup.
+    pub(super) fn review(&mut self) -> io::Result<()> {
         if !has_work(self.plan) {
             return Ok(());
         }
@@ -81,64 +84,49 @@ impl PlanText<'_> {
             String::new()
         };
         let (hash, host) = (short_hash(self.hash), &self.context.host);
-        write_totals(
+        write_review(
             self.out,
-            self.plan,
+            (&PlanReview::of(self.plan, self.loss), self.loss),
             &format!("Plan {hash} for {broker} on {host}{version}"),
         )
     }
 
-    /// Prints the command that applies the plan, or else what has to happen first.
-    pub(super) fn next_step(&mut self, is_stored: bool) -> io::Result<()> {
-        let applicable =
-            has_work(self.plan).then(|| check_applicable(self.context, self.inspection, self.plan));
-        if start_warning(self.plan).is_some() {
-            self.open_decisions()?;
-            if matches!(applicable, Some(Ok(()))) {
-                return write_partial_apply(self.out, self.plan);
-            }
-        }
-        let Some(applicable) = applicable else {
-            return Ok(());
-        };
+    /// Prints the command that applies the plan.
+    pub(super) fn how_to_apply(&mut self) -> io::Result<()> {
         writeln!(self.out)?;
-        match applicable {
-            Ok(()) if is_stored => {
-                let command = apply_command(self.context, self.words, self.plan, self.hash);
-                next_command(self.out, "Apply this plan:", command)
-            }
-            Ok(()) => paragraph(
-                self.out,
-                0,
-                "This plan is only a preview. It was not stored and cannot be applied.",
-            ),
-            Err(error) => {
-                let text = with_period(&format!("This plan cannot be applied, because {error}"));
-                paragraph(self.out, 0, warning(text))?;
-                error
-                    .hints
-                    .first()
-                    .map_or(Ok(()), |hint| next(self.out, hint))
-            }
+        let command = apply_command(self.context, self.request, self.plan, self.hash);
+        next_command(self.out, "Apply this plan:", command)
+    }
+
+    pub(super) fn only_preview(&mut self) -> io::Result<()> {
+        writeln!(self.out)?;
+        let text = "This plan is only a preview. It was not stored and cannot be applied.";
+        paragraph(self.out, 0, text)
+    }
+
+    /// Prints why the gate refuses the plan, and the step that leads on.
+    pub(super) fn refusal(&mut self, error: &OpError, step: &NextStep) -> io::Result<()> {
+        writeln!(self.out)?;
+        let text = with_period(&format!("This plan cannot be applied, because {error}"));
+        paragraph(self.out, 0, warning(text))?;
+        if step.arguments().is_some() || step.code.as_deref() != Some(error.code.name()) {
+            return write_next_step(self.out, step);
         }
+        (error.hints.first()).map_or(Ok(()), |hint| next(self.out, hint))
     }
 
     /// Prints what the job did, how to undo it and what to do next.
     pub(super) fn result(&mut self, applied: &Applied) -> io::Result<()> {
         if applied.exit == Exit::Refused && !applied.began {
-            return self.open_decisions();
+            return Ok(());
         }
         writeln!(self.out)?;
         let unfinished = self.unfinished(applied);
         let is_done = matches!(applied.exit, Exit::Ok | Exit::Findings) && unfinished.is_empty();
         if is_done {
             paragraph(self.out, 0, good(summary::result(self.plan)))?;
-            for (log, salvage) in salvaged(self.plan) {
-                paragraph(
-                    self.out,
-                    0,
-                    format!("{}: {}", log.dir_name, loss_text(salvage)),
-                )?;
+            if self.plan.undoes.is_none() {
+                paragraph(self.out, 0, account::result_text(self.loss))?;
             }
             if let Some(text) = summary::new_log_end(self.plan) {
                 paragraph(self.out, 0, text)?;
@@ -169,9 +157,7 @@ impl PlanText<'_> {
         if let Some(command) = self.way_back(applied) {
             writeln!(self.out, "To undo: {}", output::command(command))?;
         }
-        if start_warning(self.plan).is_some() {
-            self.open_decisions()
-        } else if is_done {
+        if is_done && start_warning(self.plan).is_none() {
             self.how_to_start()
         } else {
             Ok(())
@@ -183,16 +169,6 @@ impl PlanText<'_> {
         lines
             .iter()
             .try_for_each(|line| paragraph(self.out, 0, warning(line)))
-    }
-
-    /// Repeats the warning near the end of the output, where it is still on the screen.
-    fn open_decisions(&mut self) -> io::Result<()> {
-        let Some(text) = start_warning(self.plan) else {
-            return Ok(());
-        };
-        writeln!(self.out)?;
-        paragraph(self.out, 0, danger(text))?;
-        write_decisions_of(self.out, self.plan, self.context, self.words)
     }
 
     /// Returns the partitions that the plan changes and the job did not finish.

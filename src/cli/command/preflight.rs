@@ -1,24 +1,24 @@
 //! `preflight`: checks whether the broker can be started or stopped, and plans repairs.
 
 use std::io::Write;
+use std::sync::Arc;
 
 use super::findings::{
-    layout, verdict_style, worst_style, write_answer, write_findings, write_next, write_provenance,
+    layout, verdict_style, worst_style, write_account, write_answer, write_findings,
+    write_next_step, write_provenance,
 };
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
-use crate::cli::confirm::check_allowed;
-use crate::cli::planning::make_plan;
-use crate::cli::report::{JsonReport, Report as _, RunLine};
+use crate::cli::planning::{ScanProgress, make_plan};
+use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::engine::Reading;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
-use crate::ops::offline::plan_preflight_fixes;
-use crate::ops::offline::preconditions::check_stopped;
-use crate::ops::preflight::start::{Depth, FailPolicy, StartCheck, StartResult, exit_of};
+use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::request::Request;
+use crate::ops::preflight::start::{Depth, FailPolicy, StartCheck, exit_of};
 use crate::ops::preflight::stop::{Checked, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
-use crate::plan::{PlanKind, RecoveryPlan, Verdict};
 use crate::present::findings::{Layout, Occasion, printable};
 use crate::present::text::plural;
 
@@ -27,21 +27,9 @@ pub(in crate::cli) fn preflight(
     args: &PreflightArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let answers = &args.answers;
-    if answers.apply {
-        check_allowed(context, "preflight", answers, false)?;
-    }
-    let mut run = PlanRun {
-        context,
-        answers,
-        json: args.json,
-        command: "preflight",
-        subcommand_line: "preflight --fix".to_owned(),
-        unfixed_problems: 0,
-        out,
-    };
-    if let Some(hash) = answers.stored() {
-        return run.apply_by_hash(&hash.0, PlanKind::Mend);
+    let mut run = PlanRun::new(context, Request::Fix, (&args.answers, args.json), out);
+    if let Some(exit) = run.begin()? {
+        return Ok(exit);
     }
     // These two checks need the metadata log even while the broker is running. It is small.
     let beside = if args.stop || args.failed.is_some() {
@@ -90,13 +78,14 @@ fn start(
         Some(spec) => Some(make_plan(spec, |line| run.progress_line(line))?.plan),
         None => None,
     };
-    let result = check.result(plan.as_ref());
+    let result = check.result(run.context, plan.as_ref());
     let (verdict, headline) = (result.assessment.verdict, result.assessment.headline());
     if run.json {
         run.note(&printable(&headline))?;
     } else {
         write_answer(run.out, verdict_style(verdict), &headline)?;
         write_findings(run.out, &result.problems, Occasion::Startup, layout())?;
+        write_account(run.out, &result.loss)?;
         write_provenance(run.out, &line)?;
     }
     if wants_plan(args) {
@@ -107,30 +96,26 @@ fn start(
         Some(FailOn::Loss) => FailPolicy::Loss,
         Some(FailOn::Warning) => FailPolicy::Warning,
     });
+    write_json(run, None, &result.by_partitions)?;
+    // Finding the step can take as long as reading the damaged partitions.
+    run.out.flush()?;
+    let context = run.context;
+    let mut progress = ScanProgress(|line| run.progress_line(line));
+    let next = check
+        .next_step(context, (&result, plan.map(Arc::new)), &mut progress)
+        .shown;
     if run.json {
-        write_json(run, None, &result.by_partitions)?;
-        JsonReport::new(run.out).end_with_verdict(exit, Some(verdict), &headline)?;
+        let mut advice = Advice::of(&next, Some(&result.loss));
+        advice.set_verdict(&result.assessment);
+        JsonReport::new(run.out).end(&Summary {
+            exit,
+            advice,
+            ..Summary::empty()
+        })?;
     } else {
-        write_next_steps(run, &result, plan.as_ref())?;
+        write_next_step(run.out, &next)?;
     }
     Ok(exit)
-}
-
-fn write_next_steps(
-    run: &mut PlanRun<'_>,
-    result: &StartResult,
-    plan: Option<&RecoveryPlan>,
-) -> Result<(), OpError> {
-    if result.problems.iter().any(|it| !it.fixes.is_empty()) {
-        let text = "krescue can repair some of this. Show the plan:";
-        write_next(run.out, run.context, text, "preflight --fix")?;
-    }
-    let mut partitions = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    if partitions.any(|log| matches!(log.verdict, Verdict::Ask(_))) {
-        let text = "Show the repair options for the damaged partitions:";
-        write_next(run.out, run.context, text, "recover")?;
-    }
-    Ok(())
 }
 
 /// Prints the result of `--stop` or `--failed`. Their notes are part of the answer, so none is hidden.
@@ -146,7 +131,7 @@ fn write_checked(
     if run.json {
         write_json(run, Some(&line), problems)?;
         run.note(&printable(headline))?;
-        JsonReport::new(run.out).end_with_verdict(exit, None, headline)?;
+        JsonReport::new(run.out).end_with_headline(exit, headline)?;
     } else {
         write_answer(run.out, worst_style(problems), headline)?;
         write_findings(run.out, problems, occasion, Layout::Verbose)?;
@@ -175,14 +160,11 @@ fn write_json(
 
 /// Plans the repairs, and applies them on request.
 fn fix(run: &mut PlanRun<'_>, check: &StartCheck<'_>) -> Result<Exit, OpError> {
-    let inspection = check.broker();
-    let made = plan_preflight_fixes(run.context, inspection, &check.facts, &check.by_rules)?;
-    let kept = run.store(made)?;
     run.unfixed_problems = check.unrepairable();
     if !run.json {
         writeln!(run.out)?;
     }
-    let exit = run.show(inspection, &kept)?;
+    let exit = run.plan_and_show(check.broker())?;
     if run.unfixed_problems > 0 {
         let problems = plural(run.unfixed_problems as u64, "problem", "problems");
         run.note(&format!(

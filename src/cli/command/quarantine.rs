@@ -7,7 +7,7 @@ use crate::cli::confirm::{self, check_answer};
 use crate::cli::output::{self, Align, Table, name_some, paragraph};
 use crate::cli::report::{BackupLine, JsonReport, Line, MAX_NAMES};
 use crate::engine::{JobOutcome, PlanBackup, list_backups, purge_backup};
-use crate::ops::offline::preconditions::check_may_change;
+use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::{backups, location_options, undo_command};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;

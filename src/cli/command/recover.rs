@@ -1,96 +1,101 @@
-//! `recover`: plans and applies the recovery that Kafka would run at startup.
+//! `recover`, `truncate`, `salvage`, `accept-loss` and `undo`: turn the arguments into a request for a stopped broker.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 
 use super::plan_run::PlanRun;
-use crate::cli::args::{HandOverArg, RecoverArgs};
-use crate::cli::confirm::check_allowed;
-use crate::cli::planning::make_plan;
-use crate::engine::Decisions;
-use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
-use crate::ops::offline::preconditions::check_stopped;
-use crate::ops::offline::{self, PlanOptions, stored};
+use crate::cli::args::{AcceptLossArgs, RecoverArgs, SalvageArgs, TruncateArgs, UndoArgs};
+use crate::engine::plan_undo;
+use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::prepare::Draft;
+use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
+use crate::ops::offline::stored::inspect_broker_of;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::{OnLoss, PlanKind};
-use crate::terms::shell;
 
 pub(in crate::cli) fn recover(
     context: &Context,
     args: &RecoverArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    if args.hand_over == Some(HandOverArg::Clean) && !args.partition.is_empty() {
-        return Err(
-            OpError::usage("--hand-over clean cannot be combined with --partition").hint(
-                "A clean shutdown marker covers a whole log dir. Leave out one of the two options.",
-            ),
-        );
-    }
-    let answers = &args.answers;
-    if answers.apply {
-        check_allowed(context, "recover", answers, args.like_kafka)?;
-    }
-    let mut run = PlanRun {
-        context,
-        answers,
-        json: args.json,
-        command: "recover",
-        subcommand_line: words(args),
-        unfixed_problems: 0,
-        out,
-    };
-    if let Some(hash) = answers.stored() {
-        let plan = offline::find_plan(context, &hash.0)?;
-        stored::check_act(&plan, PlanKind::Recover)?;
-        stored::check_hand_over(&plan, args.hand_over.map(Into::into))?;
-        stored::check_quarantine(context, &plan)?;
-        stored::check_partitions(&plan, &args.partition)?;
-        stored::check_decided(&plan, &args.decide, args.like_kafka)?;
-        return run.apply_stored(&plan);
-    }
-    let mut inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
-    check_stopped(&inspection)?;
-    if answers.apply {
-        offline::check_version_before_planning(&inspection, PlanKind::Recover)?;
-    }
-    inspection.ask_cluster(context);
-    let spec = offline::plan_spec(context, &inspection, options(args))?;
-    let line = inspection.run_line(context, "recover", spec.reading);
-    run.with_report(|report| Ok(report.run(&line)?))?;
-    let made = make_plan(spec, |line| run.progress_line(line))?;
-    inspection::check_selection(&args.partition, &made.plan)?;
-    offline::check_decisions(&args.decide, &made.plan)?;
-    let kept = run.store(made)?;
-    run.show(&inspection, &kept)
-}
-
-fn options(args: &RecoverArgs) -> PlanOptions {
-    PlanOptions {
-        hand_over: args.hand_over.unwrap_or_default().into(),
-        selection: (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect()),
-        decisions: Decisions {
-            others: if args.like_kafka {
-                OnLoss::LikeKafka
-            } else {
-                OnLoss::Ask
-            },
-            by_partition: args.decide.iter().cloned().collect(),
-            ..Decisions::default()
-        },
+    let request = Request::Recover(Recovery {
+        hand_over: args.hand_over.map(Into::into),
+        partitions: args.partition.clone(),
+        decisions: args.decide.clone(),
+        like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
-        truncation: None,
-    }
+    });
+    PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }
 
-/// Returns the subcommand with the options that decide which partitions are read.
-fn words(args: &RecoverArgs) -> String {
-    let mut words = vec!["recover".to_owned()];
-    if args.distrust_marker {
-        words.push("--distrust-marker".to_owned());
+pub(in crate::cli) fn truncate(
+    context: &Context,
+    args: &TruncateArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let request = Request::Truncate {
+        partition: args.partition.clone(),
+        target: args.target.target(),
+        hand_over: args.hand_over.map(Into::into),
+    };
+    PlanRun::new(context, request, (&args.answers, args.json), out).run()
+}
+
+pub(in crate::cli) fn salvage(
+    context: &Context,
+    args: &SalvageArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let mut transactions = BTreeMap::new();
+    for (first, outcome) in &args.transaction {
+        if transactions
+            .insert(*first, *outcome)
+            .is_some_and(|it| it != *outcome)
+        {
+            return Err(OpError::usage(format!(
+                "--transaction gives both commit and abort for offset {first}"
+            )));
+        }
     }
-    if !args.partition.is_empty() {
-        let names: Vec<String> = args.partition.iter().map(ToString::to_string).collect();
-        words.push(format!("--partition {}", shell::quote(names.join(","))));
+    let choices = SalvageChoices {
+        from: args.from.clone(),
+        no_other_copy: args.no_other_copy,
+        accepts_large_correction: args.accept_large_correction,
+        transactions,
+    };
+    let request = Request::Salvage(args.partition.clone(), choices);
+    PlanRun::new(context, request, (&args.answers, args.json), out).run()
+}
+
+pub(in crate::cli) fn accept_loss(
+    context: &Context,
+    args: &AcceptLossArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    PlanRun::new(
+        context,
+        Request::AcceptLoss,
+        (&args.answers, args.json),
+        out,
+    )
+    .run()
+}
+
+pub(in crate::cli) fn undo(
+    context: &Context,
+    args: &UndoArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let undone = &args.plan.0;
+    let request = Request::Undo(undone.clone());
+    let mut run = PlanRun::new(context, request, (&args.answers, args.json), out);
+    if let Some(exit) = run.begin()? {
+        return Ok(exit);
     }
-    words.join(" ")
+    // The plan comes first, because it names the broker.
+    let made = plan_undo(&context.state_dir()?.value, undone, context.now)?;
+    let inspection = inspect_broker_of(context, &made.plan)?;
+    check_stopped(&inspection)?;
+    let prepared = Draft::from(made).store(context, &inspection)?;
+    run.print_run(&inspection, prepared.kept.plan())?;
+    run.show(&inspection, &prepared)
 }

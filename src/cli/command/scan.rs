@@ -2,7 +2,6 @@
 
 use std::io::Write;
 
-use super::ask_warning::write_decisions;
 use super::findings::{
     layout, worst_style, write_answer, write_findings, write_next, write_provenance,
 };
@@ -19,7 +18,8 @@ use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::present::findings::Occasion;
-use crate::present::scan::{danger_text, scan_summary, unread_text};
+use crate::present::offline::decision::start_warning;
+use crate::present::scan::{scan_summary, unread_text};
 use crate::present::status::StatusLogDir;
 
 pub(in crate::cli) fn scan(
@@ -32,14 +32,11 @@ pub(in crate::cli) fn scan(
         (false, true) => ReadBatches::Always,
         (false, false) => ReadBatches::IfStopped,
     };
-    let (inspection, mut spec) = prepare(context, batches, &args.partition)?;
+    let (inspection, spec) = prepare(context, batches, &args.partition)?;
     let reading = spec.reading;
     let run = inspection.run_line(context, "scan", reading);
     if args.json {
         JsonReport::new(out).run(&run)?;
-    } else {
-        // The text lists the repair options, and set-aside is one only if `recover` would have a quarantine.
-        spec.quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
     }
     let made = make_plan(spec, |line| {
         if args.json {
@@ -82,7 +79,7 @@ impl Scanned<'_> {
             ..Summary::empty()
         };
         report.summary(plan, &summary)?;
-        if let Some(danger) = danger_text(plan) {
+        if let Some(danger) = start_warning(plan) {
             report.note(&danger)?;
         }
         Ok(())
@@ -97,7 +94,7 @@ impl Scanned<'_> {
     ) -> Result<(), OpError> {
         let (inspection, plan) = (self.inspection, self.plan);
         let found = problems(inspection, plan);
-        let danger = danger_text(plan);
+        let danger = start_warning(plan);
         if let Some(danger) = &danger {
             write_answer(out, Style::Danger, danger)?;
         }
@@ -114,7 +111,7 @@ impl Scanned<'_> {
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;
         if danger.is_some() {
-            write_decisions(out, plan, context)?;
+            write_next(out, context, "Compare the repair options:", "recover")?;
         } else if self.reading == Reading::Structure && !args.structure {
             let rate = crate::present::text::rate(context.settings.live_read_rate.value);
             let text = format!("Check the batches too, at {rate}:");

@@ -13,7 +13,7 @@ use crate::cli::report::{
 use crate::engine::Reading;
 use crate::log::{Finding, FindingCode};
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
-use crate::ops::cleanup::planning_options;
+use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::ops::{Context, Exit, OpError, clock};

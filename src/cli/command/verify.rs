@@ -1,25 +1,29 @@
 //! `verify`: checks every batch and index entry. With `--fix`, it rebuilds invalid indexes.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 
 use super::findings::{
-    layout, worst_style, write_answer, write_findings, write_next, write_provenance,
+    layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
 };
 use super::plan_run::PlanRun;
 use crate::cli::args::VerifyArgs;
-use crate::cli::confirm::check_allowed;
 use crate::cli::output::{self, Style};
-use crate::cli::planning::make_plan;
-use crate::cli::report::{JsonReport, Line, ProgressReport, Report, Summary, VerifiedLine};
+use crate::cli::planning::{ScanProgress, make_plan};
+use crate::cli::report::{Advice, JsonReport, Line, ProgressReport, Report, Summary, VerifiedLine};
 use crate::cli::signals::StopSignal;
 use crate::engine::{Reading, VerifiedLog};
 use crate::format::file_name::DirName;
+use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
-use crate::ops::offline::preconditions::check_stopped;
-use crate::ops::verify::{Verification, VerifyResult, plan_index_repair};
+use crate::ops::next_step::Advisor;
+use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::request::Request;
+use crate::ops::preflight::start::{Depth, StartCheck};
+use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::PlanKind;
-use crate::present::findings::Occasion;
+use crate::present::findings::{Occasion, code_name};
+use crate::present::next_step::NextStep;
 use crate::terms::shell;
 
 pub(in crate::cli) fn verify(
@@ -28,22 +32,12 @@ pub(in crate::cli) fn verify(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let answers = &args.answers;
-    if answers.apply {
-        check_allowed(context, "verify", answers, false)?;
+    let request = |wrong| Request::RebuildIndexes(args.partition.clone(), wrong);
+    let mut run = PlanRun::new(context, request(BTreeSet::new()), (answers, args.json), out);
+    if let Some(exit) = run.begin()? {
+        return Ok(exit);
     }
-    let mut run = PlanRun {
-        context,
-        answers,
-        json: args.json,
-        command: "verify",
-        subcommand_line: "verify --fix".to_owned(),
-        unfixed_problems: 0,
-        out,
-    };
-    if let Some(hash) = answers.stored() {
-        return run.apply_by_hash(&hash.0, PlanKind::Mend);
-    }
-    let inspection = Inspection::open(context, ReadWhileRunning::ReadBatches)?;
+    let mut inspection = Inspection::open(context, ReadWhileRunning::ReadBatches)?;
     let wants_plan = args.fix || answers.apply;
     if wants_plan {
         check_stopped(&inspection)?;
@@ -65,20 +59,22 @@ pub(in crate::cli) fn verify(
         }
         let wrong = result.wrong_indexes();
         if !wrong.is_empty() {
-            let kept = run.store(plan_index_repair(context, &inspection, &wrong)?)?;
+            run.request = request(wrong);
             run.unfixed_problems = result.unrepairable();
-            return run.show(&inspection, &kept);
+            return run.plan_and_show(&inspection);
         }
         run.note("No index needs to be rebuilt.")?;
-    } else if !args.json {
-        write_next_step(&mut run, &inspection, args, &result)?;
     }
+    let next = next_step(context, &mut inspection, args, &result)?;
     let exit = result.exit();
     if args.json {
         JsonReport::new(run.out).end(&Summary {
             exit,
+            advice: Advice::of(&next, None),
             ..Summary::empty()
         })?;
+    } else {
+        write_next_step(run.out, &next)?;
     }
     Ok(exit)
 }
@@ -122,34 +118,41 @@ fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
     Ok(write_findings(out, &problems, Occasion::Startup, layout())?)
 }
 
-fn write_next_step(
-    run: &mut PlanRun<'_>,
-    inspection: &Inspection,
+fn next_step(
+    context: &Context,
+    inspection: &mut Inspection,
     args: &VerifyArgs,
     result: &VerifyResult,
-) -> Result<(), OpError> {
-    let mut verify = "verify".to_owned();
-    if !args.partition.is_empty() {
-        let names: Vec<String> = args.partition.iter().map(ToString::to_string).collect();
-        verify = format!("verify --partition {}", shell::quote(names.join(",")));
+) -> Result<NextStep, OpError> {
+    let wrong = result.wrong_indexes();
+    let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
+    if result.is_stopped {
+        let mut words = rebuild.arguments(context);
+        words.retain(|word| word != "--fix");
+        let text = format!(
+            "Continue the verification: krescue {} --resume",
+            shell::join(words)
+        );
+        return Ok(NextStep::outside(None, text));
+    } else if result.exit() == Exit::Ok {
+        return Ok(NextStep::NOTHING);
     }
-    let is_down = inspection.presence.is_down();
-    let (text, command) = if result.is_stopped {
-        ("Continue the verification:", format!("{verify} --resume"))
-    } else if !result.wrong_indexes().is_empty() {
-        let text = if is_down {
-            "Show the plan that rebuilds the invalid indexes:"
+    let mut progress = ScanProgress(|_| Ok(()));
+    // A salvage rewrites the indexes of its segments, so the damage comes first.
+    let of_broker =
+        if inspection.presence.is_down() && (wrong.is_empty() || result.unrepairable() > 0) {
+            let check = StartCheck::run_rules(context, inspection, Depth::Batches);
+            check.finish(context, &mut progress)?.1.shown
         } else {
-            "Stop the broker, then show the plan that rebuilds the invalid indexes:"
+            NextStep::NOTHING
         };
-        (text, format!("{verify} --fix"))
-    } else if is_down && result.exit() == Exit::Findings {
-        let text = "Check whether the broker can be started:";
-        (text, "preflight".to_owned())
-    } else {
-        return Ok(());
-    };
-    Ok(write_next(run.out, run.context, text, &command)?)
+    if wrong.is_empty() || of_broker.arguments().is_some() {
+        return Ok(of_broker);
+    }
+    let mut advisor = Advisor::new(context, inspection, None, &mut progress);
+    let code = Some(code_name(FindingCode::IndexCorrupt));
+    let proposal = advisor.propose(rebuild, "rebuild the invalid indexes", code);
+    Ok(proposal.map_or(of_broker, |it| it.shown))
 }
 
 fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {

@@ -12,7 +12,7 @@ use crate::engine::Reading;
 use crate::log::Finding;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
-use crate::ops::cleanup::planning_options;
+use crate::ops::offline::planning_options;
 use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};

@@ -8,7 +8,7 @@ mod overview;
 use clap::builder::{StyledStr, Styles};
 use clap::{Arg, ArgAction, Args as _, Command, CommandFactory as _, Subcommand as _};
 
-use super::args::{Args, OutputArgs, ReferenceCommand};
+use super::args::{AddedCommand, Args, OutputArgs, ReferenceCommand};
 
 const PAGES: &str = include_str!("pages.txt");
 const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
@@ -26,7 +26,8 @@ pub(super) const POSITIONAL_ALIASES: [(&str, &str); 4] = [
 pub(super) fn documented() -> Command {
     let root = OutputArgs::augment_args(Args::command());
     let about = root.get_about().cloned().unwrap_or_default();
-    let root = ReferenceCommand::augment_subcommands(root).about(about);
+    let root =
+        ReferenceCommand::augment_subcommands(AddedCommand::augment_subcommands(root)).about(about);
     with_pages(root, "")
 }
 

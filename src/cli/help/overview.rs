@@ -20,7 +20,14 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     (
         "Recover:",
-        &["recover", "salvage", "truncate", "metadata", "undo"],
+        &[
+            "recover",
+            "salvage",
+            "accept-loss",
+            "truncate",
+            "metadata",
+            "undo",
+        ],
     ),
     (
         "Free space:",

@@ -19,7 +19,6 @@ use crate::plan::{
 };
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::known_ends;
-use crate::present::start_verdict::StartVerdict;
 use crate::terms::Offset;
 
 pub(crate) struct JsonReport<'a> {
@@ -311,22 +310,14 @@ impl JsonReport<'_> {
         self.line(&Line::Finding(line))
     }
 
-    /// Prints the last line of a `preflight`.
-    pub(crate) fn end_with_verdict(
-        &mut self,
-        exit: Exit,
-        verdict: Option<StartVerdict>,
-        text: &str,
-    ) -> io::Result<()> {
-        let summary = Summary {
+    /// Prints the summary of a check whose answer is a sentence, and no verdict on a start.
+    pub(crate) fn end_with_headline(&mut self, exit: Exit, text: &str) -> io::Result<()> {
+        let mut summary = Summary {
             exit,
             ..Summary::empty()
         };
-        self.line(&Line::Summary(SummaryLine {
-            verdict,
-            verdict_text: Some(text),
-            ..summary_line(&summary)
-        }))
+        summary.advice.verdict_text = Some(text.to_owned());
+        self.end(&summary)
     }
 
     /// Prints the summary of a run that made no plan.
@@ -336,13 +327,25 @@ impl JsonReport<'_> {
 
     /// Prints the summary of a run that ended with `error`.
     pub(crate) fn end_with_error(&mut self, error: &OpError) -> io::Result<()> {
+        self.end_with_refusal(error, None, Summary::empty())
+    }
+
+    /// Like [`Self::end_with_error`], with the plan that was refused and the rest of its `summary`.
+    pub(in crate::cli) fn end_with_refusal(
+        &mut self,
+        error: &OpError,
+        plan: Option<&RecoveryPlan>,
+        summary: Summary,
+    ) -> io::Result<()> {
         let summary = Summary {
             exit: error.exit,
             cause: Some(error.to_string()),
-            ..Summary::empty()
+            ..summary
         };
         self.line(&Line::Summary(SummaryLine {
             error_code: Some(error.code.name()),
+            totals: plan.map(totals),
+            class: plan.and_then(RecoveryPlan::class),
             ..summary_line(&summary)
         }))
     }
@@ -382,8 +385,7 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
             .is_some()
             .then(|| ErrorCode::general(summary.exit).name()),
         totals: None,
-        verdict: None,
-        verdict_text: None,
+        advice: &summary.advice,
     }
 }
 

@@ -12,9 +12,11 @@ use super::live::{
 
 use crate::log::{FindingCode, Severity};
 use crate::observe::cluster::BrokerVolume;
+use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
-use crate::present::start_verdict::StartVerdict;
+use crate::present::next_step::{NextFields, NextStep};
+use crate::present::start_verdict::{Assessment, StartVerdict};
 use crate::terms::Timestamp;
 
 /// One line of JSON output. Its `kind` field is the name of the variant, unless that is renamed.
@@ -49,7 +51,7 @@ pub(crate) enum Line<'a> {
     Job(JobLine),
     /// The backup of an applied plan.
     Kept(BackupLine),
-    Audit(&'a crate::engine::AuditEntry),
+    Audit(&'a crate::engine::AuditRecord),
     /// The last line of a run.
     Summary(SummaryLine<'a>),
     /// A log that was verified.
@@ -333,12 +335,38 @@ pub(crate) struct SummaryLine<'a> {
     /// Absent where nothing was planned.
     #[serde(flatten)]
     pub(crate) totals: Option<Totals>,
+    #[serde(flatten)]
+    pub(crate) advice: &'a Advice,
+}
+
+/// The part of a summary that says where the broker stands and what to do next.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+pub(crate) struct Advice {
     /// Whether the broker can be started; only `preflight` sets it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) verdict: Option<StartVerdict>,
+    verdict: Option<StartVerdict>,
     /// The verdict as a sentence; `preflight --stop` and `--failed` set it too.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) verdict_text: Option<&'a str>,
+    pub(crate) verdict_text: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    loss_account: Option<LossAccount>,
+    #[serde(flatten)]
+    next: NextFields,
+}
+
+impl Advice {
+    pub(crate) fn of(next: &NextStep, loss: Option<&LossAccount>) -> Self {
+        Self {
+            loss_account: loss.cloned(),
+            next: next.fields(),
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn set_verdict(&mut self, assessment: &Assessment) {
+        self.verdict = Some(assessment.verdict);
+        self.verdict_text = Some(assessment.headline());
+    }
 }
 
 /// The totals of a plan.

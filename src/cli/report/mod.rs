@@ -22,7 +22,9 @@ pub(super) use boot_line::{
     BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine,
 };
 pub(super) use json::JsonReport;
-pub(super) use line::{BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time};
+pub(super) use line::{
+    Advice, BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time,
+};
 pub(super) use live::{
     BrokerLine, CatchUpLine, ConfigLine, FreedLine, LivePlanLine, LiveRunLine, LiveSummaryLine,
     MovingLine, QuorumLine, ReplicaLine, ReplicasSummaryLine,
@@ -32,7 +34,7 @@ pub(super) use mirror_line::{
     MirroredTopicLine, PositionLine, PromoteStepLine, SkippedCheckLine, SourceLine,
     TranslationLine,
 };
-pub(super) use plan::{MAX_NAMES, write_totals};
+pub(super) use plan::{MAX_NAMES, write_lines, write_review};
 pub(super) use progress::ProgressReport;
 pub(super) use retention::{log_line, segment_lines, setting_lines};
 pub(super) use text::TextReport;
@@ -72,6 +74,7 @@ pub(super) struct Summary {
     pub(super) job: Option<String>,
     /// The reason why the run was refused, failed or stopped.
     pub(super) cause: Option<String>,
+    pub(super) advice: Advice,
 }
 
 impl Summary {
@@ -83,6 +86,7 @@ impl Summary {
             exit: Exit::Ok,
             job: None,
             cause: None,
+            advice: Advice::default(),
         }
     }
 }

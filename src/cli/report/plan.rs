@@ -8,10 +8,14 @@ use crate::cli::output::{
     self, Align, Style, Table, group_by, hanging, heading, name_some, paragraph,
 };
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{Class, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
+use crate::plan::loss::LossAccount;
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict};
+use crate::present::account;
 use crate::present::loss::partitions;
+use crate::present::offline::is_changed;
 use crate::present::offline::partition::{planned_text, steps_text};
-use crate::present::offline::{is_changed, summary};
+use crate::present::offline::review::PlanReview;
+use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::recovery;
 use crate::present::text::{bytes, capitalized, plural, sentence};
 
@@ -139,7 +143,7 @@ fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io:
     write_group(out, "with warnings, which --verbose shows", &hidden)?;
     write_group(
         out,
-        "with routine changes (indexes, snapshots and stale files; no records are lost)",
+        "with routine changes (indexes, snapshots and stale files)",
         &routine,
     )
 }
@@ -223,29 +227,42 @@ fn write_findings(out: &mut dyn Write, indent: usize, findings: &[Finding]) -> i
     Ok(())
 }
 
-/// Prints what the operator agrees to by applying `plan`: the amounts, the risk, the backup and the next startup.
-pub(in crate::cli) fn write_totals(
+/// Prints what the operator agrees to by applying a plan. With `--verbose`, the loss has one row for each entry.
+pub(in crate::cli) fn write_review(
     out: &mut dyn Write,
-    plan: &RecoveryPlan,
+    (review, loss): (&PlanReview, &LossAccount),
     title: &str,
 ) -> io::Result<()> {
-    let risk_style = match plan.class() {
-        None | Some(Class::A) => Style::Good,
-        Some(Class::B) => Style::Warning,
-        Some(Class::C) => Style::Danger,
-    };
-    let mut rows = summary::amounts(plan);
-    rows.push(("Risk", risk_style.paint(summary::risk(plan)).to_string()));
-    rows.extend(summary::backup(plan).map(|text| ("Backup", text)));
-    rows.extend(
-        summary::next_startup(plan, output::verbose())
-            .map(|lines| ("Next startup", output::lines(lines))),
-    );
-    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-    for (label, value) in rows {
-        table.row(vec![label.to_owned(), value]);
-    }
+    let risk = line("Risk", review.risk.tone, review.risk.text());
+    let details = output::verbose().then(|| account::detail_lines(loss));
+    let rows = (details.iter().flatten())
+        .chain(review.loss.iter().filter(|_| details.is_none()))
+        .chain(&review.effect)
+        .chain([&risk])
+        .chain(&review.backup)
+        .chain(&review.next_startup);
     writeln!(out)?;
     paragraph(out, 0, heading(title))?;
+    write_lines(out, rows)
+}
+
+/// Prints labelled lines as a table.
+pub(in crate::cli) fn write_lines<'a>(
+    out: &mut dyn Write,
+    lines: impl IntoIterator<Item = &'a PlanLine>,
+) -> io::Result<()> {
+    let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
+    for line in lines {
+        let style = match line.tone {
+            Tone::Plain => Style::Plain,
+            Tone::Good => Style::Good,
+            Tone::Warn => Style::Warning,
+            Tone::Danger => Style::Danger,
+        };
+        table.row(vec![
+            line.label.to_owned(),
+            style.paint(&line.text).to_string(),
+        ]);
+    }
     table.write(out)
 }

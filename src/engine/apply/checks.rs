@@ -66,18 +66,7 @@ pub(in crate::engine) fn check_and_lock(
 ) -> Result<CheckedPlan, String> {
     let plan = &stored.plan;
     let mut notes = Vec::new();
-    let state_dir = std::path::absolute(state_dir).map_err(|error| error.to_string())?;
-    let quarantine = plan
-        .quarantine
-        .as_deref()
-        .map(std::path::absolute)
-        .transpose()
-        .map_err(|error| error.to_string())?;
-    let all = all_dirs(plan, spec);
-    check_outside_log_dirs(&state_dir, "state dir", &all)?;
-    if let Some(quarantine) = &quarantine {
-        check_outside_log_dirs(quarantine, "quarantine", &all)?;
-    }
+    let (all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
     check_not_in_use(&all)?;
     if plan.beside_broker
         && let Some(user) = users_in(&all).first()
@@ -101,7 +90,7 @@ pub(in crate::engine) fn check_and_lock(
     }
     let locks = lock_all(storage, plan, &all, &mut notes)?;
     let journal =
-        JournalContents::read(&state_dir, &stored.hash).map_err(|error| error.sentence())?;
+        JournalContents::read(state_dir, &stored.hash).map_err(|error| error.sentence())?;
     let interrupted = journal.as_ref().filter(|text| text.is_interrupted());
     let mut logs: Vec<(usize, &LogDirPlan, &PartitionPlan)> = Vec::new();
     for (index, dir) in plan.log_dirs.iter().enumerate() {
@@ -136,7 +125,7 @@ pub(in crate::engine) fn check_and_lock(
         Ok::<(), String>(())
     })?;
     let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
-    check_space(storage, plan, quarantine.as_deref(), &devices)?;
+    check_space(storage, plan, quarantine.as_deref(), &devices).map_err(|it| it.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
     let quarantine = quarantine.map(|root| plan_folder(&root, &stored.hash));
     Ok(CheckedPlan {
@@ -166,11 +155,28 @@ pub(in crate::engine) fn is_changed(dir: &LogDirPlan) -> bool {
             .any(|plan| plan.verdict.is_applied() && !plan.steps.is_empty())
 }
 
+/// Checks that the state dir and the quarantine are outside the log dirs. Returns all log dirs and the quarantine's
+/// absolute path.
+pub(super) fn check_places(
+    state_dir: &Path,
+    plan: &RecoveryPlan,
+    also_locked: &[PathBuf],
+) -> Result<(Vec<PathBuf>, Option<PathBuf>), String> {
+    let absolute = |path| std::path::absolute::<&Path>(path).map_err(|error| error.to_string());
+    let quarantine = plan.quarantine.as_deref().map(absolute).transpose()?;
+    let all = all_dirs(plan, also_locked);
+    check_outside_log_dirs(&absolute(state_dir)?, "state dir", &all)?;
+    if let Some(quarantine) = &quarantine {
+        check_outside_log_dirs(quarantine, "quarantine", &all)?;
+    }
+    Ok((all, quarantine))
+}
+
 /// Returns all configured log dirs without duplicates, starting with the plan's.
-fn all_dirs(plan: &RecoveryPlan, spec: &JobSpec) -> Vec<PathBuf> {
+fn all_dirs(plan: &RecoveryPlan, also_locked: &[PathBuf]) -> Vec<PathBuf> {
     let mut all: Vec<PathBuf> = Vec::new();
     let planned = plan.log_dirs.iter().map(|dir| &dir.path);
-    for dir in planned.chain(&spec.also_locked) {
+    for dir in planned.chain(also_locked) {
         // Lock a directory with two names only once: the second attempt would fail on our own lock.
         let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone());
         if !all.contains(&real) {
@@ -255,7 +261,7 @@ fn lock_all(
     Ok(locks)
 }
 
-fn check_volume(
+pub(super) fn check_volume(
     dir: &LogDirPlan,
     volume: Option<&Volume>,
     notes: &mut Vec<String>,

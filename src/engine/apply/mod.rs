@@ -9,6 +9,7 @@ pub(in crate::engine) mod log_failure;
 pub(in crate::engine) mod log_progress;
 pub(in crate::engine) mod metadata_log;
 pub(in crate::engine) mod new_owner;
+pub(in crate::engine) mod obstacles;
 pub(in crate::engine) mod permission;
 pub(in crate::engine) mod recheck;
 pub(in crate::engine) mod relocation;

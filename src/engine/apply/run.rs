@@ -32,7 +32,7 @@ use crate::engine::job::volumes::threads_or_default;
 use crate::engine::job::worker_pool::Work;
 use crate::engine::planning::dir_plan::needs_kafka_recovery;
 use crate::engine::planning::plan_job::panic_text;
-use crate::engine::store::plan_store::StoredPlan;
+use crate::engine::store::plan_store::{PlanStore, StoredPlan};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{
     HandOver, LogDirPlan, PartitionPlan, Policy, PolicyRequest, RecoveryPlan, Verdict,
@@ -136,7 +136,7 @@ fn audited(
             })
         }
     };
-    let Err(error) = audit.end(&outcome) else {
+    let Err(error) = audit.end(&outcome, PlanStore::new(state_dir).loss_of(stored)) else {
         return outcome;
     };
     let audit_error = error.message();
@@ -501,7 +501,7 @@ fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
 mod tests {
     use super::*;
     use crate::disk::RealStorage;
-    use crate::engine::{PlanSpec, PlanStore, Who, start_plan};
+    use crate::engine::{PlanSpec, Who, start_plan};
     use crate::terms::{KafkaVersion, Timestamp};
 
     #[test]

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::apply_log::writes_late;
 use super::checks::Devices;
 use super::dir_files::written_checkpoints;
+use super::obstacles::{Obstacle, Shortage};
 use crate::disk::{Storage, VolumeSpace};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
@@ -42,13 +43,13 @@ impl VolumeNeeds {
     }
 }
 
-/// Checks space and inodes on every volume. The error is a message for the operator.
+/// Checks space and inodes on every volume.
 pub(in crate::engine) fn check_space(
     storage: &dyn Storage,
     plan: &RecoveryPlan,
     quarantine: Option<&Path>,
     devices: &Devices<'_>,
-) -> Result<(), String> {
+) -> Result<(), Obstacle> {
     needs_of(storage, plan, quarantine, devices)?
         .values()
         .try_for_each(check)
@@ -125,7 +126,7 @@ fn needs_of(
     Ok(needs)
 }
 
-fn check(needs: &VolumeNeeds) -> Result<(), String> {
+fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
     if needs.files.is_empty() && needs.names == 0 {
         return Ok(());
     }
@@ -148,12 +149,17 @@ fn check(needs: &VolumeNeeds) -> Result<(), String> {
         String::new()
     };
     if bytes > space.free {
-        return Err(format!(
+        let text = format!(
             "the volume of {} has {} free but needs {}{hint}",
             needs.path.display(),
             size_text(space.free),
             size_text(bytes)
-        ));
+        );
+        let shortage = Some(Shortage {
+            path: needs.path.clone(),
+            bytes: bytes - space.free,
+        });
+        return Err(Obstacle { text, shortage });
     }
     let inodes = needs.files.len() as u64 + needs.names;
     if let Some(free) = space.free_inodes
@@ -162,7 +168,8 @@ fn check(needs: &VolumeNeeds) -> Result<(), String> {
         return Err(format!(
             "the volume of {} has {free} inodes free but needs {inodes}{hint}",
             needs.path.display()
-        ));
+        )
+        .into());
     }
     Ok(())
 }

@@ -18,6 +18,7 @@ use crate::engine::job::job_spec::Confirmed;
 use crate::engine::store::plan_store::{create_dirs, sync_dir};
 use crate::engine::{EngineError, JobOutcome, Who};
 use crate::plan::HandOver;
+use crate::plan::loss::LossAccount;
 
 /// The file name of the audit log in the state dir.
 pub const AUDIT_FILE: &str = "audit.jsonl";
@@ -47,6 +48,15 @@ pub struct AuditEntry {
     /// The action and its details.
     #[serde(flatten)]
     pub act: AuditAction,
+}
+
+/// An entry with the loss account of its plan. The entry that ends an apply has one.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct AuditRecord {
+    #[serde(flatten)]
+    pub(crate) entry: AuditEntry,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) loss_account: Option<LossAccount>,
 }
 
 /// The user and session of an audit entry.
@@ -207,7 +217,7 @@ impl AuditFile {
     }
 
     /// Appends one entry, rotating first if the file is full.
-    pub(in crate::engine) fn append(&self, entry: &AuditEntry) -> Result<(), DiskError> {
+    pub(in crate::engine) fn append(&self, entry: &impl Serialize) -> Result<(), DiskError> {
         let path = self.name(0);
         let write = |error| DiskError::new(DiskAction::Write, &path, error);
         let mut bytes = serde_json::to_vec(entry).map_err(|error| write(error.into()))?;
@@ -314,7 +324,14 @@ fn file_name(state_dir: &Path, number: u32) -> PathBuf {
 
 /// Reads all audit files of a state dir. Missing files count as empty.
 pub fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
-    let mut text = AuditContents::default();
+    let (records, damaged) = read_audit_records(state_dir)?;
+    let entries = records.into_iter().map(|it| it.entry).collect();
+    Ok(AuditContents { entries, damaged })
+}
+
+/// Returns the entries with their loss accounts, oldest first, and the number of lines that do not parse.
+pub(crate) fn read_audit_records(state_dir: &Path) -> Result<(Vec<AuditRecord>, u64), EngineError> {
+    let (mut records, mut damaged) = (Vec::new(), 0);
     for number in (0..MAX_FILES).rev() {
         let path = file_name(state_dir, number);
         let bytes = match std::fs::read(&path) {
@@ -325,18 +342,18 @@ pub fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
         let lines = bytes.split(|byte| *byte == b'\n');
         for line in lines.filter(|line| !line.is_empty()) {
             match serde_json::from_slice(line) {
-                Ok(entry) => text.entries.push(entry),
-                Err(_) => text.damaged += 1,
+                Ok(record) => records.push(record),
+                Err(_) => damaged += 1,
             }
         }
     }
-    Ok(text)
+    Ok((records, damaged))
 }
 
 /// Durably appends one entry that is not part of a job.
 pub(in crate::engine) fn audit_line(
     state_dir: &Path,
-    entry: &AuditEntry,
+    entry: &impl Serialize,
 ) -> Result<(), EngineError> {
     let file = AuditFile::open(state_dir)?;
     file.append(entry)?;

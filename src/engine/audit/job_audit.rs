@@ -3,10 +3,11 @@
 use std::path::Path;
 use std::time::Instant;
 
-use super::audit_file::{AuditAction, AuditEntry, AuditFile, AuditStep, audit_line};
+use super::audit_file::{AuditAction, AuditEntry, AuditFile, AuditRecord, AuditStep, audit_line};
 use crate::disk::DiskError;
 use crate::engine::job::job_spec::JobSpec;
 use crate::engine::{EngineError, JobOutcome, Who};
+use crate::plan::loss::LossAccount;
 use crate::plan::salvage::Salvage;
 use crate::plan::{HandOver, PartitionPlan, StepAction};
 use crate::terms::Timestamp;
@@ -65,25 +66,36 @@ impl<'a> Audit<'a> {
         self.append(AuditAction::HandOver { dir, hand_over })
     }
 
-    /// Records the job's outcome and syncs the audit log.
-    pub(in crate::engine) fn end(&self, outcome: &JobOutcome) -> Result<(), DiskError> {
-        self.append(AuditAction::End {
-            outcome: outcome.clone(),
+    /// Records the job's outcome with the plan's loss account, and syncs the audit log.
+    pub(in crate::engine) fn end(
+        &self,
+        outcome: &JobOutcome,
+        loss: LossAccount,
+    ) -> Result<(), DiskError> {
+        let is_refused = matches!(outcome, JobOutcome::Refused { .. });
+        let outcome = outcome.clone();
+        self.file.append(&AuditRecord {
+            entry: self.entry(AuditAction::End { outcome }),
+            loss_account: (!is_refused).then_some(loss),
         })?;
         self.file.sync()
     }
 
     fn append(&self, act: AuditAction) -> Result<(), DiskError> {
+        self.file.append(&self.entry(act))
+    }
+
+    fn entry(&self, act: AuditAction) -> AuditEntry {
         let elapsed = i64::try_from(self.started.elapsed().as_millis()).unwrap_or(i64::MAX);
         let at = Timestamp(self.spec.started_at.0.saturating_add(elapsed));
-        self.file.append(&AuditEntry {
+        AuditEntry {
             at: at.rfc3339(),
             who: (&self.spec.who).into(),
             confirmed: Some(self.spec.confirmed),
             plan: Some(self.spec.plan.clone()),
             undoes: self.spec.undoes.clone(),
             act,
-        })
+        }
     }
 }
 
@@ -97,7 +109,7 @@ impl<'a> PartitionAudit<'a> {
     }
 }
 
-/// Records in the audit log that the host's policy refused the command `what`.
+/// Records in the audit log that the command `what` was refused.
 pub fn audit_refusal(
     state_dir: &Path,
     (who, at): (&Who, Timestamp),

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::log_target::LogTarget;
 use super::plan_spec::PlanSpec;
 use crate::disk::SubDir;
+use crate::engine::AcknowledgedCut;
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::startup_risk::BrokerUser;
 use crate::format::file_name::DirName;
@@ -121,6 +122,8 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
     let is_tiered = is_tiered.unwrap_or(inputs.log_start_offset.is_some());
     LogTarget {
         is_gapless,
+        protects_acknowledged: spec.salvage.acknowledged != AcknowledgedCut::Trim,
+        accepted_end: facts.accepted_end(&sub_dir.name),
         is_tiered: is_tiered && !inputs.config.compact,
         dir_index,
         log_dir: facts.path.clone(),

@@ -257,6 +257,7 @@ impl LogDriver<'_> {
             target.inputs.clone(),
         )
         .tiered(target.is_tiered)
+        .protecting_acknowledged(target.protects_acknowledged)
         .reading_ahead(self.ahead);
         loop {
             match recovery.next() {

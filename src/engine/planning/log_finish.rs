@@ -4,6 +4,7 @@ use super::log_target::{LogTarget, remove_temp_step};
 use super::plan_spec::{BrokerActivity, PlanSpec};
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, OffsetGap, Severity};
+use crate::plan::loss::has_lost_tail;
 use crate::plan::{EntryKind, PartitionPlan, Verdict};
 
 /// Completes a partition's plan.
@@ -27,6 +28,7 @@ pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut 
         plan.findings
             .retain(|finding| finding.code != FindingCode::PartitionMetadata);
     }
+    note_accepted_end(target, plan);
     note_irregular_files(target, plan);
     note_gaps(spec, target, plan);
     if matches!(spec.beside, BrokerActivity::LiveBroker { .. }) {
@@ -36,6 +38,15 @@ pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut 
     note_non_utf8_names(target, plan);
     remove_temp_files(target, plan);
     plan.stamps.sort_by(|a, b| a.name.cmp(&b.name));
+}
+
+/// Turns the finding of a lost tail into a note, if an operator has accepted that end.
+fn note_accepted_end(target: &LogTarget, plan: &mut PartitionPlan) {
+    let is_accepted = target.accepted_end.is_some()
+        && target.accepted_end == plan.log_end_offset
+        && !plan.verdict.is_unresolved();
+    let tails = plan.findings.iter_mut().filter(|it| has_lost_tail(it));
+    tails.filter(|_| is_accepted).for_each(Finding::accept);
 }
 
 /// Reports segment names that are not regular files. Kafka ignores them at startup.

@@ -54,6 +54,10 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_gapless: bool,
     /// Whether its topic uses tiered storage, or may.
     pub(in crate::engine) is_tiered: bool,
+    /// Whether cutting acknowledged records needs a decision, even if none of them is valid.
+    pub(in crate::engine) protects_acknowledged: bool,
+    /// The log end offset below the high watermark that an operator has accepted.
+    pub(in crate::engine) accepted_end: Option<Offset>,
     /// The user that Kafka runs as; `None` if that is root or unknown.
     pub(in crate::engine) broker_user: Option<BrokerUser>,
     /// The first name that this user cannot change.

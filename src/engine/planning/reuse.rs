@@ -10,6 +10,7 @@ use super::discover::DirReading;
 use super::log_target::LogTarget;
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use crate::engine::store::plan_store::StoredPlan;
+use crate::log::FindingCode;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 
 /// The result of an earlier scan.
@@ -90,6 +91,8 @@ fn is_independent(plan: &PartitionPlan) -> bool {
     let allocates = |action: &StepAction| matches!(action, StepAction::Allocate { .. });
     matches!(plan.verdict, Verdict::Nothing | Verdict::Recover)
         && !plan.steps.iter().any(|step| allocates(&step.action))
+        // What happens below the high watermark depends on the other replicas and on accepted losses.
+        && (plan.findings.iter()).all(|it| it.code != FindingCode::EndBelowHighWatermark)
 }
 
 #[cfg(test)]

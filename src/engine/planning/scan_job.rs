@@ -15,7 +15,7 @@ use super::log_target::LogTarget;
 use super::plan_job::panic_text;
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use super::reuse::{EarlierScan, Reusable};
-use super::salvage::plan_salvage;
+use super::salvage::{keep_acknowledged, plan_salvage};
 use crate::disk::{ReadRateLimiter, Storage, WindowBuffer, become_idle_reader};
 use crate::engine::diagnostics::{log_partition_plan, log_planning_end, log_planning_start};
 use crate::engine::job::context::JobContext;
@@ -312,7 +312,8 @@ tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan
         } else if target.inputs.on_loss == OnLoss::Salvage {
             plan_salvage(driver, &self.spec.salvage, &mut damage, buffer)?
         } else {
-            driver.plan(&mut damage, buffer)?
+            let plan = driver.plan(&mut damage, buffer)?;
+            keep_acknowledged(driver, &self.spec.salvage, plan, buffer)?
         };
         finish(self.spec, target, &mut plan);
         // A salvage reports the damage itself.

@@ -11,7 +11,9 @@ use crate::format::file_name::{
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::{FileStamp, StopState};
+use crate::terms::Offset;
 
 /// The top-level files whose stamps a plan records.
 pub(in crate::engine) const STAMPED: [&str; 6] = [
@@ -44,6 +46,7 @@ pub(in crate::engine) struct DirFacts {
     pub(in crate::engine) high_watermarks: OffsetCheckpoint,
     /// The cleaner's first dirty offsets; empty if the checkpoint is unusable.
     pub(in crate::engine) cleaner_offsets: OffsetCheckpoint,
+    accepted: AcceptedLosses,
     /// Whether a malformed checkpoint takes the dir offline after its logs are loaded.
     pub(in crate::engine) checkpoint_io_error: bool,
     /// The read error of a checkpoint that recovery depends on. If it is set, no partition here can be planned.
@@ -53,7 +56,21 @@ pub(in crate::engine) struct DirFacts {
     pub(in crate::engine) stamps: Vec<FileStamp>,
 }
 
+/// Reads the losses that were accepted for a log dir. Without a readable file, none is.
+pub(crate) fn read_accepted_losses(storage: &dyn Storage, log_dir: &Path) -> AcceptedLosses {
+    let path = log_dir.join(ACCEPTED_LOSSES);
+    let bytes = read_whole(storage, &path, AcceptedLosses::MAX_BYTES);
+    AcceptedLosses::parse(&bytes.unwrap_or_default())
+}
+
 impl DirFacts {
+    /// Returns the log end offset that was accepted for a partition since the broker last ran.
+    pub(in crate::engine) fn accepted_end(&self, dir_name: &str) -> Option<Offset> {
+        let mut stamps = self.stamps.iter();
+        let checkpoint = stamps.find(|it| it.name == HIGH_WATERMARK_CHECKPOINT)?;
+        self.accepted.end_of(dir_name, checkpoint.mtime_ns)
+    }
+
     /// Reads a log dir's top-level files. It fails only if the directory cannot be listed.
     pub(in crate::engine) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
         let listing = LogDirListing::read(storage, path)?;
@@ -70,6 +87,11 @@ impl DirFacts {
             log_starts: OffsetCheckpoint::default(),
             high_watermarks: OffsetCheckpoint::default(),
             cleaner_offsets: OffsetCheckpoint::default(),
+            accepted: if listing.file(ACCEPTED_LOSSES).is_some() {
+                read_accepted_losses(storage, path)
+            } else {
+                AcceptedLosses::default()
+            },
             checkpoint_io_error: false,
             unreadable: None,
             findings: Vec::new(),

@@ -226,7 +226,7 @@ pub fn audit_live(
 }
 
 /// Writes a value as JSON, atomically and durably.
-fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<(), EngineError> {
+pub(super) fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<(), EngineError> {
     create_dirs(dir)?;
     let path = dir.join(format!("{name}.json"));
     let staged = dir.join(format!(".{name}.{}", std::process::id()));

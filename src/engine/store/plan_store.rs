@@ -1,4 +1,4 @@
-//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents}`.
+//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents, loss.json}`.
 //!
 //! A plan's folder appears atomically: it is filled under a temporary name and then renamed.
 
@@ -15,10 +15,12 @@ use super::plan_hash::plan_hash;
 use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
+use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
 use crate::plan::{Content, PlanKind, RecoveryPlan, StepAction};
 
 const PLAN: &str = "plan.jsonl.lz4";
 const CONTENTS: &str = "contents";
+const LOSS: &str = "loss";
 const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
 
@@ -198,6 +200,26 @@ impl PlanStore {
             let _ = std::fs::remove_file(&temp);
         }
         Ok(stored)
+    }
+
+    /// Stores the loss account that was shown with a plan. The hash does not cover it, because it depends on the time and
+    /// on the other brokers.
+    pub(crate) fn save_loss(&self, hash: &str, loss: &LossAccount) -> Result<(), EngineError> {
+        super::live_store::write(&self.plans.join(hash), LOSS, loss)
+    }
+
+    /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
+    pub(crate) fn loss_of(&self, stored: &StoredPlan) -> LossAccount {
+        let path = self.plans.join(&stored.hash).join(format!("{LOSS}.json"));
+        let saved = std::fs::read(path).ok();
+        let saved = saved.and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        saved.unwrap_or_else(|| {
+            let mut loss =
+                LossAccount::of_plan(&stored.plan, Outlook::AfterPlan, &|_| Holders::default());
+            loss.unchecked
+                .extend([Unchecked::Leader, Unchecked::Retention]);
+            loss
+        })
     }
 
     /// Returns the stored plan whose hash begins with `prefix`, at least 8 hex digits of any case.

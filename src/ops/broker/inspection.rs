@@ -8,10 +8,13 @@ use super::{
     Candidate, Identity, Presence, TopicSettings, VersionChoice, choose_version,
     cluster_topic_settings, find_candidates, only_candidate, presence_of, topic_settings,
 };
-use crate::engine::{JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs};
+use crate::engine::{
+    AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs,
+};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::cluster::running::{ClusterEvidence, LocalBroker};
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::loss::Holders;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::{SettingsError, check_log_dirs};
 use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
@@ -225,6 +228,7 @@ impl Inspection {
             spec.tiered_topics = self.topics.tiered_lookup();
         }
         spec.replicas = self.replicas();
+        spec.salvage.acknowledged = AcknowledgedCut::Ask;
         let state_dir = context.settings.state_dir.as_ref();
         spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
         spec.records_damage = context.forbidden().is_none();
@@ -267,6 +271,36 @@ impl Inspection {
     pub fn node_id(&self) -> Option<i32> {
         let configured = self.candidate.broker.node_id.as_ref().map(|id| id.value);
         configured.or(self.identity.node_id)
+    }
+
+    /// Checks whether the running cluster has answered [`Self::ask_cluster`].
+    pub(crate) fn has_cluster_answer(&self) -> bool {
+        self.cluster.is_some()
+    }
+
+    /// Returns a lookup of the other brokers that each partition is assigned to, and of the evidence about them.
+    pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
+        let (node_id, replicas) = (self.node_id(), self.replicas());
+        // A damaged metadata log can lack the record that added a replica.
+        let image = (self.topics.image.clone()).filter(|_| self.topics.damage.is_none());
+        move |partition| {
+            let evidence = replicas(partition);
+            let others = || {
+                let mut brokers = image.as_ref()?.partition(partition)?.replicas.to_vec();
+                if let Some(known) = &evidence {
+                    brokers.extend(known.isr.iter().chain(known.ends.iter().map(|(id, _)| id)));
+                }
+                let ours = node_id?;
+                brokers.retain(|id| *id != ours);
+                brokers.sort_unstable();
+                brokers.dedup();
+                Some(brokers)
+            };
+            Holders {
+                others: others(),
+                evidence,
+            }
+        }
     }
 
     /// Returns a lookup of each partition's replicas. It uses the running cluster's answer, or else the metadata

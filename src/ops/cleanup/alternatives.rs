@@ -1,6 +1,6 @@
 //! Finds ways to free space other than the planned cleanup.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::CleanupInspection;
 use crate::disk::reclaimable_files;
@@ -11,7 +11,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::volumes::usage;
 use crate::plan::Class;
 use crate::plan::cleanup::{
-    Alternative, MoveDestination, move_alternatives, retention_alternatives,
+    Alternative, AlternativeAction, MoveDestination, move_alternatives, retention_alternatives,
 };
 use crate::plan::volumes::{VolumeReport, VolumeRow};
 use crate::present::text::bytes;
@@ -33,6 +33,33 @@ pub(super) fn other_ways(
 ) -> Vec<Alternative> {
     let spec = &cleanup.spec;
     let mut ways = retention_alternatives(&cleanup.logs, &spec.on, context.now, target);
+    ways.extend(moves(inspection, cleanup, made, target));
+    ways
+}
+
+/// Returns the moves to another volume that each free at least `target` bytes, with their destinations.
+pub(crate) fn lossless_moves(
+    inspection: &Inspection,
+    cleanup: &CleanupInspection,
+    target: u64,
+) -> Vec<(TopicPartition, PathBuf)> {
+    let made = cleanup.preview().into_iter();
+    let ways = made.flat_map(|made| moves(inspection, cleanup, &made, target));
+    let enough = ways.filter(|way| way.freed >= target);
+    let moves = enough.filter_map(|way| match way.act {
+        AlternativeAction::Move { partition, to } => Some((partition, to)),
+        AlternativeAction::Shorten { .. } => None,
+    });
+    moves.collect()
+}
+
+fn moves(
+    inspection: &Inspection,
+    cleanup: &CleanupInspection,
+    made: &CleanupDraft,
+    target: u64,
+) -> Vec<Alternative> {
+    let spec = &cleanup.spec;
     let facts = volume_facts(&inspection.log_dirs);
     let here = facts.iter().find(|facts| spec.on.contains(&facts.dir));
     let here = here.and_then(|facts| facts.volume.clone());
@@ -55,8 +82,7 @@ pub(super) fn other_ways(
             None => Class::C,
         })
     };
-    ways.extend(move_alternatives(&made.partitions, &rooms, target, class));
-    ways
+    move_alternatives(&made.partitions, &rooms, target, class)
 }
 
 /// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the

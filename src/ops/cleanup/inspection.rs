@@ -156,7 +156,11 @@ fn narrow(spec: &mut CleanupSpec, choices: &[FreeChoice]) {
 }
 
 /// Returns a function that reads the offsets of the consumer groups on its first call, if batches may be read.
-fn group_reader(context: &Context, inspection: &Inspection, may_read: bool) -> GroupsLookup {
+pub(crate) fn group_reader(
+    context: &Context,
+    inspection: &Inspection,
+    may_read: bool,
+) -> GroupsLookup {
     let image = inspection.topics.image.as_ref();
     let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
     let partitions = topic.and_then(|topic| i32::try_from(topic.partitions.numbered().len()).ok());

@@ -4,7 +4,6 @@
 //! [`CleanupInspection::read`], and get a plan from [`CleanupInspection::plan`].
 
 mod alternatives;
-mod command;
 mod deletable;
 mod inspection;
 mod mirrors;
@@ -13,8 +12,8 @@ mod planning;
 mod shortfall;
 mod stale_files;
 
-pub(crate) use command::planning_options;
-pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
+pub(crate) use alternatives::lossless_moves;
+pub(crate) use inspection::{CleanupInspection, dirs_of_volume, group_reader};
 pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
 pub(crate) use planning::reclaimable;

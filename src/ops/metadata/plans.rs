@@ -9,6 +9,7 @@ use crate::engine::DraftPlan;
 use crate::format::file_name::QUORUM_STATE;
 use crate::ops::broker::Inspection;
 use crate::ops::offline::repeated_options;
+use crate::ops::offline::request::MetadataAction;
 use crate::ops::preflight::Ports;
 use crate::ops::{Context, OpError};
 use crate::plan::metadata::{
@@ -19,7 +20,7 @@ use crate::plan::preflight::{FixInputs, LogRemedy, Role};
 use crate::plan::{PlanKind, RecoveryPlan};
 
 /// What the operator brings from other nodes.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct Sources {
     /// Another node's metadata log.
     pub(crate) from: Option<PathBuf>,
@@ -186,6 +187,17 @@ impl<'a> MetadataRequest<'a> {
         };
         Ok(DraftPlan::of(draft.into_plan(&self.node, inputs)?))
     }
+}
+
+/// Returns what `metadata check` recommends, as far as it needs nothing from other nodes.
+pub(crate) fn recommended_action(
+    context: &Context,
+    inspection: &Inspection,
+) -> Result<MetadataAction, OpError> {
+    Ok(match advise(&read_stopped_node(context, inspection)?) {
+        Advice::Rebuild => MetadataAction::Rebuild,
+        _ => MetadataAction::Repair { refetch: false },
+    })
 }
 
 /// Plans what `metadata check` recommends, as far as it needs nothing from other nodes.

@@ -3,58 +3,82 @@
 use std::fmt::{Display, Write as _};
 use std::path::{Path, PathBuf};
 
+use super::request::{Request, option};
 use crate::engine::{JobSpec, PlanStore};
 use crate::ops::Context;
-use crate::plan::{HandOver, OnLoss, PlanKind, RecoveryPlan, Verdict};
+use crate::plan::{PlanKind, RecoveryPlan, Verdict};
 use crate::present::command_line::{short_hash, truncation_option};
-use crate::present::loss;
-use crate::present::offline::decision::option_name;
 use crate::settings::{Source, Sourced};
 use crate::terms::shell;
 
-/// Returns the flags of this run that another inspection or plan needs, each with a leading space.
-pub(crate) fn repeated_options(context: &Context) -> String {
+/// Returns the global options of this run that another plan needs to come out the same.
+pub(super) fn global_arguments(context: &Context) -> Vec<String> {
+    let command_config = context.command_config.as_ref();
+    let mut words = inspection_arguments(context);
+    words.extend(given("--bootstrap", context.bootstrap.as_ref()));
+    words.extend(given(
+        "--command-config",
+        command_config.map(|it| it.display()),
+    ));
+    words
+}
+
+fn inspection_arguments(context: &Context) -> Vec<String> {
     let settings = &context.settings;
-    let mut line = location_options(context);
-    push(
-        &mut line,
+    let topic_config = flag(settings.topic_config.as_ref());
+    let mut words = location_arguments(context);
+    words.extend(given(
         "--kafka-version",
         flag(settings.kafka_version.as_ref()),
-    );
-    push(
-        &mut line,
-        "--topic-config",
-        flag(settings.topic_config.as_ref()).map(|it| it.display()),
-    );
-    line
+    ));
+    words.extend(given("--topic-config", topic_config.map(|it| it.display())));
+    words
+}
+
+fn location_arguments(context: &Context) -> Vec<String> {
+    let settings = &context.settings;
+    let path = |setting| flag::<PathBuf>(setting).map(|it| it.display());
+    let mut words = given("--config", path(settings.config.as_ref()));
+    words.extend(given("--state-dir", path(settings.state_dir.as_ref())));
+    words.extend(given(
+        "--log-dirs",
+        flag(settings.log_dirs.as_ref()).map(|dirs| join(dirs)),
+    ));
+    words
+}
+
+fn given(name: &str, value: Option<impl Display>) -> Vec<String> {
+    value.map_or_else(Vec::new, |value| option(name, value))
+}
+
+/// Quotes arguments for a shell, each with a leading space.
+fn spaced(words: &[String]) -> String {
+    words
+        .iter()
+        .fold(String::new(), |line, word| line + " " + &shell::quote(word))
+}
+
+/// Returns the flags of this run that a new plan needs, each with a leading space.
+///
+/// Besides selecting the broker, they name the running cluster, which is a source of settings and of evidence.
+pub(crate) fn planning_options(context: &Context) -> String {
+    spaced(&global_arguments(context))
+}
+
+/// Returns the flags of this run that another inspection needs, each with a leading space.
+pub(crate) fn repeated_options(context: &Context) -> String {
+    spaced(&inspection_arguments(context))
 }
 
 /// Returns only the flags that select the broker and the state dir, each with a leading space.
 pub(crate) fn location_options(context: &Context) -> String {
-    let settings = &context.settings;
-    let mut line = String::new();
-    push(
-        &mut line,
-        "--config",
-        flag(settings.config.as_ref()).map(|it| it.display()),
-    );
-    push(
-        &mut line,
-        "--state-dir",
-        flag(settings.state_dir.as_ref()).map(|it| it.display()),
-    );
-    push(
-        &mut line,
-        "--log-dirs",
-        flag(settings.log_dirs.as_ref()).map(|dirs| join(dirs)),
-    );
-    line
+    spaced(&location_arguments(context))
 }
 
-/// Returns the command that applies the stored `plan`. `words` are the subcommand and its arguments.
+/// Returns the command that applies the stored `plan` of `request`.
 pub(crate) fn apply_command(
     context: &Context,
-    words: &str,
+    request: &Request,
     plan: &RecoveryPlan,
     hash: &str,
 ) -> String {
@@ -63,47 +87,8 @@ pub(crate) fn apply_command(
         let given = flag(context.settings.kafka_version.as_ref());
         push(&mut line, "--kafka-version", given);
     }
+    let words = shell::join(request.subcommand());
     format!("{line} {words} --apply --yes {}", short_hash(hash))
-}
-
-/// Returns the command that plans the recovery again with one more decision. It keeps the decisions already made.
-pub(crate) fn decide_command(
-    context: &Context,
-    words: &str,
-    plan: &RecoveryPlan,
-    partition: &str,
-    choice: OnLoss,
-) -> String {
-    let settings = &context.settings;
-    let mut line = format!("krescue{}", repeated_options(context));
-    push(&mut line, "--bootstrap", context.bootstrap.as_ref());
-    push(
-        &mut line,
-        "--command-config",
-        context.command_config.as_ref().map(|it| it.display()),
-    );
-    let _ = write!(line, " {words}");
-    // `--hand-over none` is dropped, because it rules out some of the options that are offered.
-    push(
-        &mut line,
-        "--hand-over",
-        (plan.hand_over == HandOver::Clean).then_some("clean"),
-    );
-    if flag(settings.quarantine.as_ref()).is_some() {
-        let dir = plan.quarantine.as_deref().unwrap_or(Path::new("none"));
-        push(&mut line, "--quarantine", Some(dir.display()));
-    }
-    let decided = plan
-        .partitions()
-        .filter_map(|log| Some((log.dir_name.as_str(), loss::decision(log)?)));
-    for (name, choice) in decided.chain([(partition, choice)]) {
-        push(
-            &mut line,
-            "--decide",
-            Some(format!("{name}={}", option_name(choice))),
-        );
-    }
-    line
 }
 
 /// Returns the command that shows how the applied plan `hash` would be undone.
@@ -187,6 +172,7 @@ pub(super) fn subcommand_of(plan: &RecoveryPlan) -> String {
         _ => None,
     });
     let fixed = match plan.act {
+        PlanKind::Mend if plan.accepts_losses() => "accept-loss",
         PlanKind::Mend => "preflight --fix",
         PlanKind::Metadata(method) => method.command(),
         PlanKind::CleanUp if plan.beside_broker => "cleanup --leftovers --beside-broker",

@@ -2,45 +2,27 @@
 
 use std::path::Path;
 
-use super::check_version;
-use super::stored::log_dirs_of;
+use super::gate::Token;
 use crate::engine::{self, Confirmed, JobHandle, JobOutcome, JobSpec};
-use crate::ops::broker::Inspection;
-use crate::ops::metadata::check_still_safe;
-use crate::ops::{Context, ErrorCode, Exit, OpError, clock};
-use crate::plan::RecoveryPlan;
+use crate::ops::{Context, Exit, OpError, clock};
 
-/// Starts a process that applies `plan`, which is stored under `hash`. The process outlives this one.
-///
-/// The job itself checks the host's policy, the locks and that no file changed since the plan was made.
+/// Starts a process that applies the plan of `token`. The process outlives this one.
 pub(crate) fn start_job(
     context: &Context,
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-    hash: &str,
+    token: Token,
     confirmed: Confirmed,
 ) -> Result<JobHandle, OpError> {
-    if let Some(cause) = context.forbidden() {
-        return Err(OpError::refused(cause).code(ErrorCode::ReadOnly));
-    }
-    check_version(inspection, plan)?;
-    check_still_safe(context, inspection, plan)?;
     let state_dir = &context.state_dir()?.value;
     let state_dir = std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
     let threads = context.settings.threads.as_ref();
     let spec = JobSpec {
-        plan: hash.to_owned(),
-        // A broker that keeps running holds the locks of its other log dirs.
-        also_locked: if plan.beside_broker {
-            log_dirs_of(plan)
-        } else {
-            inspection.guarded.clone()
-        },
+        plan: token.plan,
+        also_locked: token.also_locked,
         started_at: clock::now(),
         who: context.who(),
         confirmed,
         threads: threads.map(|threads| threads.value.get()),
-        undoes: plan.undoes.clone(),
+        undoes: token.undoes,
     };
     Ok(engine::start_job(&state_dir, &spec)?)
 }

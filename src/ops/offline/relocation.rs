@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::check_not_refused;
+use super::spec::check_not_refused;
 use crate::disk::RealStorage;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocation};
 use crate::format::file_name::DirName;

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use crate::engine::{Donor, DonorError, SalvageSpec};
+use crate::engine::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
 use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::log::{Finding, FindingCode};
 use crate::ops::broker::Inspection;
@@ -17,23 +17,10 @@ use crate::terms::{Offset, TopicPartition, Uuid, shell};
 /// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
 pub(super) fn salvage_spec(context: &Context, inspection: &Inspection) -> SalvageSpec {
     let node_id = inspection.node_id();
-    let topics = &inspection.topics;
-    // A damaged metadata log can lack the record that added a replica.
-    let image = topics.image.clone().filter(|_| topics.damage.is_none());
-    let evidence = inspection.replicas();
-    let other_replicas = move |partition: &TopicPartition| {
-        let mut brokers = image.as_ref()?.partition(partition)?.replicas.to_vec();
-        if let Some(known) = evidence(partition) {
-            brokers.extend(known.isr.iter().chain(known.ends.iter().map(|(id, _)| id)));
-        }
-        let ours = node_id?;
-        brokers.retain(|id| *id != ours);
-        brokers.sort_unstable();
-        brokers.dedup();
-        Some(brokers)
-    };
+    let holders = inspection.holders();
     let mut spec = SalvageSpec {
-        other_replicas: Some(Arc::new(other_replicas)),
+        acknowledged: AcknowledgedCut::Ask,
+        other_replicas: Some(Arc::new(move |partition| holders(partition).others)),
         ..SalvageSpec::default()
     };
     if context.bootstrap.is_some() {

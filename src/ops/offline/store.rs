@@ -20,6 +20,13 @@ pub(crate) enum PreparedPlan {
 }
 
 impl PreparedPlan {
+    pub(super) fn shown(made: DraftPlan) -> Self {
+        Self::Shown {
+            hash: made.hash(),
+            plan: Box::new(made.plan),
+        }
+    }
+
     pub(crate) fn plan(&self) -> &RecoveryPlan {
         match self {
             Self::Stored(stored) => &stored.plan,
@@ -46,10 +53,7 @@ pub(crate) fn writable_state_dir(context: &Context) -> Option<PathBuf> {
 pub(crate) fn store_plan(context: &Context, made: DraftPlan) -> Result<PreparedPlan, OpError> {
     Ok(match writable_state_dir(context) {
         Some(dir) => PreparedPlan::Stored(Box::new(PlanStore::new(&dir).save(made)?)),
-        None => PreparedPlan::Shown {
-            hash: made.hash(),
-            plan: Box::new(made.plan),
-        },
+        None => PreparedPlan::shown(made),
     })
 }
 

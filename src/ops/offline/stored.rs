@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::commands::{flag, join, subcommand_of};
-use super::repeated_options;
+use super::planning_options;
+use super::relocation::destination;
+use super::request::Request;
 use crate::engine::StoredPlan;
 use crate::log::FindingCode;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
@@ -56,7 +58,6 @@ fn is_for(plan: &RecoveryPlan, log_dirs: &[PathBuf]) -> bool {
 }
 
 /// Returns the first log dir of `plan` that is not one of `log_dirs`, after resolving links.
-#[cfg(feature = "tui")]
 pub(crate) fn dir_of_another_broker<'a>(
     plan: &'a RecoveryPlan,
     log_dirs: &[PathBuf],
@@ -79,8 +80,69 @@ pub(super) fn log_dirs_of(plan: &RecoveryPlan) -> Vec<PathBuf> {
     plan.log_dirs.iter().map(|dir| dir.path.clone()).collect()
 }
 
+/// Refuses a stored plan that `request` would not have made.
+pub(crate) fn check_stored(
+    context: &Context,
+    request: &Request,
+    stored: &StoredPlan,
+) -> Result<(), OpError> {
+    let plan = &stored.plan;
+    let check = |matches: bool| {
+        let words = shell::join(request.subcommand());
+        matches
+            .then_some(())
+            .ok_or_else(|| wrong_plan(context, stored, &words))
+    };
+    match request {
+        Request::Recover(recovery) => {
+            check_act(stored, PlanKind::Recover)?;
+            check_hand_over(stored, recovery.hand_over)?;
+            check_partitions(stored, &recovery.partitions)?;
+            check_decided(stored, &recovery.decisions, recovery.like_kafka)?;
+        }
+        Request::Truncate {
+            partition,
+            target,
+            hand_over,
+        } => {
+            check(is_truncation(plan, partition, *target))?;
+            check_hand_over(stored, *hand_over)?;
+        }
+        Request::Salvage(partition, choices) => {
+            check(is_salvage(plan, partition, &choices.transactions))?;
+        }
+        Request::Fix | Request::RebuildIndexes(..) | Request::AcceptLoss => {
+            check_act(stored, PlanKind::Mend)?;
+            check(plan.accepts_losses() == (*request == Request::AcceptLoss))?;
+        }
+        Request::Cleanup { beside_broker, .. } => check(
+            plan.act == PlanKind::CleanUp
+                && plan.undoes.is_none()
+                && plan.beside_broker == *beside_broker,
+        )?,
+        Request::Move { partition, to } => {
+            let to = destination(&inspect_broker_of(context, plan)?, to)?;
+            check(is_move(plan, partition, &to))?;
+        }
+        Request::Balance { .. } => check_act(stored, PlanKind::Move)?,
+        Request::Metadata(..) => {
+            check(plan.undoes.is_none())?;
+            let is_own =
+                matches!(plan.act, PlanKind::Metadata(its) if its.command() == request.command());
+            check_act(
+                stored,
+                request.kind().filter(|_| !is_own).unwrap_or(plan.act),
+            )?;
+        }
+        Request::Undo(undone) => check(is_undo(plan, undone)).map_err(|error| {
+            error.hint("An undo is a plan of its own, so --yes takes a new hash.")
+        })?,
+    }
+    check_quarantine(context, stored)
+}
+
 /// Refuses a plan that another command made.
-pub(crate) fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpError> {
+fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpError> {
     let kind = match stored.plan.act {
         same if same == act => return Ok(()),
         _ if stored.plan.undoes.is_some() => "an undo",
@@ -104,7 +166,7 @@ pub(crate) fn check_act(stored: &StoredPlan, act: PlanKind) -> Result<(), OpErro
 }
 
 /// Checks whether `plan` truncates `partition` to `target`.
-pub(crate) fn is_truncation(
+fn is_truncation(
     plan: &RecoveryPlan,
     partition: &TopicPartition,
     target: TruncationTarget,
@@ -115,7 +177,7 @@ pub(crate) fn is_truncation(
 }
 
 /// Checks whether `plan` salvages `partition`, and gives these transactions these outcomes.
-pub(crate) fn is_salvage(
+fn is_salvage(
     plan: &RecoveryPlan,
     partition: &TopicPartition,
     transactions: &BTreeMap<Offset, TransactionOutcome>,
@@ -125,7 +187,7 @@ pub(crate) fn is_salvage(
 }
 
 /// Checks whether `plan` moves `partition` to the log dir `to`.
-pub(crate) fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
+fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
     plan.undoes.is_none()
         && !plan.is_balance()
         && named(plan, partition)
@@ -133,7 +195,7 @@ pub(crate) fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path
 }
 
 /// Checks whether `plan` undoes the plan whose hash starts with `prefix`.
-pub(crate) fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
+fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
     let prefix = prefix.to_ascii_lowercase();
     plan.undoes
         .as_ref()
@@ -141,8 +203,8 @@ pub(crate) fn is_undo(plan: &RecoveryPlan, prefix: &str) -> bool {
 }
 
 /// Returns the error for a hash that does not belong to the command `words`.
-pub(crate) fn wrong_plan(context: &Context, stored: &StoredPlan, words: &str) -> OpError {
-    let (hash, options) = (short_hash(&stored.hash), repeated_options(context));
+fn wrong_plan(context: &Context, stored: &StoredPlan, words: &str) -> OpError {
+    let (hash, options) = (short_hash(&stored.hash), planning_options(context));
     OpError::usage(format!("plan {hash} was not made by `{words}`"))
         .code(ErrorCode::PlanMismatch)
         .hint(format!(
@@ -151,7 +213,7 @@ pub(crate) fn wrong_plan(context: &Context, stored: &StoredPlan, words: &str) ->
 }
 
 /// Checks `--decide` and `--like-kafka` against a stored recovery.
-pub(crate) fn check_decided(
+fn check_decided(
     stored: &StoredPlan,
     decisions: &[(TopicPartition, OnLoss)],
     like_kafka: bool,
@@ -188,7 +250,7 @@ pub(crate) fn check_decided(
 }
 
 /// Checks `--hand-over`.
-pub(crate) fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), OpError> {
+fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), OpError> {
     let planned = stored.plan.hand_over;
     match given.filter(|given| *given != planned) {
         Some(given) => Err(contradicts(
@@ -201,7 +263,7 @@ pub(crate) fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> R
 }
 
 /// Checks `--quarantine`.
-pub(crate) fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {
+fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {
     if flag(context.settings.quarantine.as_ref()).is_none()
         || context.quarantine(&log_dirs_of(&stored.plan))? == stored.plan.quarantine
     {
@@ -215,10 +277,7 @@ pub(crate) fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result
 }
 
 /// Checks `--partition`.
-pub(crate) fn check_partitions(
-    stored: &StoredPlan,
-    given: &[TopicPartition],
-) -> Result<(), OpError> {
+fn check_partitions(stored: &StoredPlan, given: &[TopicPartition]) -> Result<(), OpError> {
     if given.is_empty() {
         return Ok(());
     }

@@ -5,7 +5,9 @@ use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::start_verdict::{CONFIG_UNCHECKED, PartitionFindings, partition_problems};
+use crate::present::start_verdict::{
+    BATCHES_UNREAD, CONFIG_UNCHECKED, PartitionFindings, partition_problems,
+};
 
 /// Returns the findings of the partitions that the rules have not `reported` already.
 pub(crate) fn log_problems(plan: &RecoveryPlan, reported: &[Problem]) -> Vec<Problem> {
@@ -27,13 +29,17 @@ pub(crate) fn skipped_checks(
 ) -> Vec<Problem> {
     let mut checks = Vec::new();
     if reading == Reading::Structure {
-        checks.push(skipped(
+        let unread = skipped(
             "Batches were not read, so it is unknown whether Kafka would truncate a partition.",
             match inspection.presence {
                 Presence::Down => "Run krescue preflight without --structure or --fix.",
                 _ => "Run krescue preflight while the broker is stopped.",
             },
-        ));
+        );
+        checks.push(Problem {
+            rule: BATCHES_UNREAD,
+            ..unread
+        });
     }
     let is_reported = reported.iter().any(|it| it.rule == CONFIG_UNCHECKED);
     if inspection.candidate.broker.path.is_none() && !is_reported {

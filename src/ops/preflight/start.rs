@@ -1,14 +1,21 @@
 //! Checks whether a broker can be started: the preflight rules, then what startup would do to each partition.
 
+use std::sync::Arc;
+
 use super::checks::{log_problems, skipped_checks};
 use super::{Ports, startup_facts, startup_problems};
-use crate::engine::{PlanSpec, Reading};
+use crate::engine::{PlanSpec, Reading, start_plan};
 use crate::log::Severity;
-use crate::ops::broker::Inspection;
 use crate::ops::broker::inspection::has_problems;
-use crate::ops::{Context, Exit};
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::next_step::{Advisor, Proposal, Situation};
+use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::prepare::{Observer, Unobserved};
+use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
+use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::preflight::{Problem, StartupFacts};
+use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Assessment, LOG_RULE, StartVerdict, is_unreadable};
 
 /// How much of the partitions the caller wants read.
@@ -50,6 +57,8 @@ pub(crate) struct StartResult {
     /// The problems that reading the partitions added to those of the rules.
     pub(crate) by_partitions: Vec<Problem>,
     pub(crate) assessment: Assessment,
+    /// What is lost if the broker starts now.
+    pub(crate) loss: LossAccount,
     has_findings: bool,
     /// Whether krescue could not read something that it was asked to check.
     outcome: Outcome,
@@ -105,7 +114,7 @@ impl<'a> StartCheck<'a> {
     }
 
     /// Gives the verdict. `plan` was made from [`Self::spec`].
-    pub(crate) fn result(&self, plan: Option<&RecoveryPlan>) -> StartResult {
+    pub(crate) fn result(&self, context: &Context, plan: Option<&RecoveryPlan>) -> StartResult {
         let mut problems = self.by_rules.clone();
         if let Some(plan) = plan {
             problems.extend(log_problems(plan, &self.by_rules));
@@ -125,13 +134,54 @@ impl<'a> StartCheck<'a> {
             self.reading,
             &self.by_rules,
         ));
+        let books = Books {
+            context,
+            inspection: self.inspection,
+            facts: &self.facts,
+        };
+        let effort = match self.reading {
+            Reading::Structure => Effort::Given,
+            Reading::AsBoot | Reading::Everything => Effort::Full,
+        };
+        let loss = books.account(plan, Outlook::StartNow, effort);
         StartResult {
-            assessment: Assessment::of(&problems),
+            assessment: Assessment::of(&problems).with_account(&loss),
+            loss,
             problems,
             by_partitions,
             has_findings,
             outcome,
         }
+    }
+
+    /// Chooses the next step for `result`, which was made from `plan`.
+    pub(crate) fn next_step(
+        &self,
+        context: &Context,
+        (result, plan): (&StartResult, Option<Arc<RecoveryPlan>>),
+        observer: &mut dyn Observer,
+    ) -> Proposal {
+        let scan = plan.filter(|_| self.reading != Reading::Structure);
+        Advisor::new(context, self.inspection, scan, observer).for_broker(Situation {
+            facts: &self.facts,
+            problems: &result.problems,
+            loss: &result.loss,
+        })
+    }
+
+    /// Reads the partitions, and returns the verdict with its next step.
+    pub(crate) fn finish(
+        &self,
+        context: &Context,
+        observer: &mut dyn Observer,
+    ) -> Result<(StartResult, Proposal), OpError> {
+        let scan = self
+            .spec(context)
+            .map(|spec| observer.follow(start_plan(spec)?));
+        let plan = scan.transpose()?.map(|it| Arc::new(it.plan));
+        let result = self.result(context, plan.as_deref());
+        let next = self.next_step(context, (&result, plan), observer);
+        Ok((result, next))
     }
 
     /// Counts the problems of the rules that `preflight --fix` cannot repair.
@@ -154,6 +204,20 @@ impl StartResult {
         };
         if fails { Exit::Findings } else { Exit::Ok }
     }
+}
+
+/// Inspects the broker of `earlier` again, and returns the verdict and the next step that its names and sizes give.
+pub(crate) fn check_structure(
+    context: &Context,
+    earlier: &Inspection,
+) -> Result<(StartResult, NextStep), OpError> {
+    let candidate = earlier.candidate.clone();
+    let mut inspection =
+        Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
+    inspection.read_zookeeper(context);
+    let (result, next) = StartCheck::run_rules(context, &mut inspection, Depth::Structure)
+        .finish(context, &mut Unobserved)?;
+    Ok((result, next.shown))
 }
 
 /// Returns [`Exit::Findings`] if any problem is more than a harmless note.

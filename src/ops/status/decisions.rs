@@ -7,7 +7,9 @@ use crate::engine::PlanStore;
 use crate::format::file_name::PartitionFile;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
+use crate::plan::loss::{Holders, LossAccount, LossEntry};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
+use crate::terms::TopicPartition;
 
 /// How many stored plans are searched for partitions that the newest plan does not cover.
 const MAX_PLANS: usize = 16;
@@ -19,6 +21,8 @@ pub(super) struct OpenDecisions {
     pub(super) open: Vec<(String, LossDecision)>,
     /// The same for decisions that were planned but not applied. Startup still deletes records of these logs.
     pub(super) unapplied: Vec<(String, LossDecision)>,
+    /// What startup would delete from the partitions in `open`.
+    pub(super) loss: Vec<LossEntry>,
     /// Whether a partition needed a decision, but its segments have changed since.
     changed_since: bool,
 }
@@ -38,12 +42,13 @@ impl OpenDecisions {
             }
         }
         let mut asks: Option<Self> = None;
+        let holders = inspection.holders();
         let store = PlanStore::new(&dir.value);
         for plan in store.recoveries(&inspection.log_dirs).take(MAX_PLANS) {
             let asks = asks.get_or_insert_default();
             for dir in plan.log_dirs {
                 for log in dir.partitions {
-                    asks.take(&mut left, &dir.path, log);
+                    asks.take(&mut left, &dir.path, log, &holders);
                 }
             }
             if left.is_empty() {
@@ -59,6 +64,7 @@ impl OpenDecisions {
         left: &mut BTreeMap<(PathBuf, String), &PartitionPlan>,
         dir: &Path,
         log: PartitionPlan,
+        holders: &dyn Fn(&TopicPartition) -> Holders,
     ) {
         // A plan for other partitions says nothing about this one.
         if matches!(log.verdict, Verdict::Skipped { .. }) {
@@ -75,7 +81,10 @@ impl OpenDecisions {
                 self.unapplied.push((log.dir_name, ask.clone()));
             }
             Verdict::Ask(ask) if ask.accepted => {}
-            Verdict::Ask(ask) if is_same(&log, now) => self.open.push((log.dir_name, ask.clone())),
+            Verdict::Ask(ask) if is_same(&log, now) => {
+                self.loss.extend(LossAccount::of_log(&log, holders).entries);
+                self.open.push((log.dir_name, ask.clone()));
+            }
             Verdict::Ask(_) => self.changed_since = true,
             _ => {}
         }

@@ -1,7 +1,7 @@
 //! Reports the state of a broker from names, sizes, checkpoints and locks.
 //!
-//! It uses no network and binds no port. The only batches that it reads are the last headers of each partition, on request
-//! and only while the broker is stopped.
+//! The status uses no network and binds no port. The only batches that it reads are the last headers of each partition, on
+//! request and only while the broker is stopped.
 
 mod decisions;
 mod log_ends;
@@ -17,22 +17,27 @@ use crate::log::Severity;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::inspection::{broken_dir, has_problems};
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::offline::killed_job_advice;
+use crate::ops::next_step::{Advisor, Situation};
+use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::prepare::Unobserved;
+use crate::ops::offline::{killed_job_advice, repeated_options};
 use crate::ops::preflight::checks::{log_problems, version_check};
 use crate::ops::preflight::{Ports, startup_facts, startup_problems};
 use crate::ops::scan::host_problems;
 use crate::ops::startup::probe::{StartupProbe, probe_startup};
 use crate::ops::{Context, Exit, clock};
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
-use crate::plan::{LossDecision, RecoveryPlan};
-use crate::present::start_verdict::{Assessment, StartVerdict, do_not_start, problem_of};
+use crate::present::next_step::NextStep;
+use crate::present::start_verdict::{Assessment, StartVerdict, problem_of};
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
 use crate::present::status::{
     KnownDamage, PreflightCounts, ShutdownState, Status, StatusLogDir, StatusMetadata,
     segment_bytes,
 };
-use crate::present::{admin, startup};
+use crate::present::{account, admin, startup};
 use crate::terms::Timestamp;
 
 /// Whether the end of each partition is read. Only `status --merge` needs it.
@@ -50,9 +55,32 @@ pub(crate) struct StatusReport {
     pub(crate) state_text: String,
     /// The problems that are more than harmless notes, and the assumption about the Kafka version if one was made.
     pub(crate) problems: Vec<Problem>,
-    /// Whether a stored plan predicts a loss for which no repair has been applied.
-    pub(crate) needs_repair: bool,
+    /// What is known to be lost if the broker starts now.
+    pub(crate) loss: LossAccount,
     pub(crate) exit: Exit,
+    facts: StartupFacts,
+    assessed: Vec<Problem>,
+}
+
+impl StatusReport {
+    /// Chooses the next step. If that is a repair, its trial plan reads the partitions that are known to be damaged.
+    pub(crate) fn next_step(&self, context: &Context, inspection: &Inspection) -> NextStep {
+        if self.status.boot.is_some() {
+            let text = format!(
+                "Follow the startup: krescue{} watch",
+                repeated_options(context)
+            );
+            return NextStep::outside(None, text);
+        }
+        let situation = Situation {
+            facts: &self.facts,
+            problems: &self.assessed,
+            loss: &self.loss,
+        };
+        Advisor::new(context, inspection, None, &mut Unobserved)
+            .for_broker(situation)
+            .shown
+    }
 }
 
 /// Inspects a broker. `listing` is a plan made from [`Inspection::structure_spec`].
@@ -69,7 +97,23 @@ pub(crate) fn inspect(
     );
     let found = Problems::collect(inspection, listing, &facts);
     let decisions = OpenDecisions::of(context, inspection, listing);
-    let assessment = verdict::assess(inspection, &found.assessed, decisions.as_ref());
+    let assessed = verdict::problems(inspection, &found.assessed, decisions.as_ref());
+    let books = Books {
+        context,
+        inspection,
+        facts: &facts,
+    };
+    let known = books.account(Some(listing), Outlook::StartNow, Effort::Given);
+    let mut loss = LossAccount {
+        entries: decisions
+            .as_ref()
+            .map(|it| it.loss.clone())
+            .unwrap_or_default(),
+        unchecked: known.unchecked,
+    };
+    loss.merge(known.entries);
+    let is_stopped = !inspection.presence.is_running();
+    let assessment = is_stopped.then(|| Assessment::of(&assessed).with_account(&loss));
     let verdict = assessment.as_ref().map(|it| it.verdict);
     let exit = if found.is_serious() || verdict == Some(StartVerdict::DoNotStart) {
         Exit::Findings
@@ -132,7 +176,9 @@ pub(crate) fn inspect(
         status,
         state_text: state,
         problems: found.into_shown(inspection),
-        needs_repair: decisions.is_some_and(|it| !it.open.is_empty() || !it.unapplied.is_empty()),
+        loss,
+        facts,
+        assessed,
         exit,
     }
 }
@@ -198,9 +244,11 @@ fn alarm(
     found: &Problems,
     decisions: Option<&OpenDecisions>,
 ) -> Option<String> {
-    let open = decisions.into_iter().flat_map(|it| &it.open);
-    let mut open: Vec<(&str, &LossDecision)> = open.map(|(log, ask)| (log.as_str(), ask)).collect();
-    match (&inspection.presence, do_not_start(&mut open)) {
+    let mut open = LossAccount::default();
+    open.merge(decisions.into_iter().flat_map(|it| it.loss.clone()));
+    let reason = account::outlook(&open).into_iter().next();
+    let danger = reason.map(|it| format!("{}: {it}", StartVerdict::DoNotStart.label()));
+    match (&inspection.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with krescue recover.")),
         (Presence::Down, None) => failure(&found.by_rules, &found.listed),

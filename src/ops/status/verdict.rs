@@ -1,4 +1,4 @@
-//! Gives the verdict of `status` on starting the broker.
+//! Collects what the verdict of `status` on starting the broker rests on.
 
 use super::decisions::OpenDecisions;
 use crate::engine::Reading;
@@ -6,18 +6,14 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::preflight::checks::skipped_checks;
 use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::start_verdict::Assessment;
 
-/// Assesses the host as `preflight --structure` does, and adds the losses that stored plans predict. `found` holds the
-/// problems of the rules and of the partitions. Returns `None` while the broker is running.
-pub(super) fn assess(
+/// Returns the problems that `preflight --structure` would assess, and the losses that stored plans predict. `found` holds
+/// the problems of the rules and of the partitions.
+pub(super) fn problems(
     inspection: &Inspection,
     found: &[Problem],
     decisions: Option<&OpenDecisions>,
-) -> Option<Assessment> {
-    if inspection.presence.is_running() {
-        return None;
-    }
+) -> Vec<Problem> {
     let mut problems = found.to_vec();
     let stored = decisions.into_iter();
     for (partition, ask) in stored.flat_map(|it| it.open.iter().chain(&it.unapplied)) {
@@ -29,5 +25,5 @@ pub(super) fn assess(
         problems.push(problem);
     }
     problems.extend(skipped_checks(inspection, Reading::Structure, found));
-    Some(Assessment::of(&problems))
+    problems
 }

@@ -308,6 +308,16 @@ pub struct SegmentFacts {
 }
 
 impl PartitionFacts {
+    /// Returns the base offset and the end of each segment that is empty although its index is not and later ones exist.
+    pub(crate) fn emptied_segments(&self) -> Vec<(Offset, Offset)> {
+        let segments = self.segments();
+        let pairs = segments.iter().zip(segments.iter().skip(1));
+        let emptied = pairs.filter(|(it, _)| it.bytes == 0 && it.index.is_some_and(|len| len > 0));
+        emptied
+            .map(|(it, next)| (it.base_offset, next.base_offset))
+            .collect()
+    }
+
     /// Returns its segments in order.
     pub fn segments(&self) -> Vec<SegmentFacts> {
         let mut segments: Vec<SegmentFacts> = Vec::new();

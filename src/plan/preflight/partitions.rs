@@ -123,8 +123,8 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
     for dir in &facts.dirs {
         for log in dir.logs() {
             let segments = log.segments();
-            for (number, segment) in segments.iter().enumerate() {
-                let is_last = number + 1 == segments.len();
+            let emptied = log.emptied_segments();
+            for segment in &segments {
                 let file = segment_file_name(segment.base_offset, FileKind::Log);
                 let problem = if segment.bytes > MAX_SEGMENT {
                     let text = format!(
@@ -136,7 +136,9 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                         "Kafka did not write this file. Find out what did, and copy the \
                              partition directory from another replica.",
                     )
-                } else if segment.bytes == 0 && !is_last && segment.index.is_some_and(|len| len > 0)
+                } else if emptied
+                    .binary_search_by_key(&segment.base_offset, |it| it.0)
+                    .is_ok()
                 {
                     let text = format!(
                         "{file} has lost its records: it is empty, but its index is not and later \
@@ -144,7 +146,6 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                     );
                     Problem::new(FindingCode::SegmentEmptied, StartupEffect::Nothing, text)
                         .severity(crate::log::Severity::Loss)
-                        .next("Check whether another replica has the records.")
                 } else {
                     continue;
                 };
@@ -166,7 +167,6 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                         gap.message(),
                     )
                     .severity(crate::log::Severity::Warning)
-                    .next(gap.next())
                     .dir(&dir.path)
                     .partition(&log.dir_name)
                     .file(file),

@@ -109,12 +109,11 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
     problems
 }
 
-/// Compares the free blocks with the bytes that startup writes.
-pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    for of in by_volume(facts) {
+impl OnVolume<'_> {
+    /// Returns the bytes that the recovery of the log dirs writes.
+    fn startup_bytes(&self) -> u64 {
         let mut needed = 0;
-        for dir in of.dirs.iter().filter(|dir| !dir.is_clean()) {
+        for dir in self.dirs.iter().filter(|dir| !dir.is_clean()) {
             for log in dir.logs() {
                 let scanned = log.scanned();
                 if scanned.is_empty() {
@@ -123,11 +122,27 @@ pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
                 // An existing index is overwritten in place and needs no new blocks.
                 let unindexed = scanned.iter().filter(|segment| segment.index.is_none());
                 let indexes: u64 = unindexed
-                    .map(|segment| segment.bytes / 4096 * 20 + of.volume.block * 2)
+                    .map(|segment| segment.bytes / 4096 * 20 + self.volume.block * 2)
                     .sum();
-                needed += BLOCKS_PER_LOG * of.volume.block + indexes;
+                needed += BLOCKS_PER_LOG * self.volume.block + indexes;
             }
         }
+        needed
+    }
+}
+
+/// Returns the bytes that startup writes to the volume `device`.
+pub(crate) fn startup_bytes(facts: &StartupFacts, device: u64) -> u64 {
+    let volumes = by_volume(facts).into_iter();
+    let on_it = volumes.filter(|of| of.volume.device == device);
+    on_it.map(|of| of.startup_bytes()).sum()
+}
+
+/// Compares the free blocks with the bytes that startup writes.
+pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    for of in by_volume(facts) {
+        let needed = of.startup_bytes();
         let is_root = facts.user.as_ref().is_some_and(|user| user.uid == 0);
         let free = if is_root {
             of.volume.free

@@ -312,11 +312,11 @@ pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> F
         FindingCode::EndBelowHighWatermark,
         Severity::Loss,
         format!(
-            "This replica lacks up to {}: the log end offset {end} is below the \
-             checkpointed high watermark {high_watermark}.",
-            counted(missing, "acknowledged record")
+            "This replica lacks at least {} of acknowledged records: the log end offset {end} is below the \
+             high watermark {high_watermark}, whose checkpoint is some seconds older than the last write.",
+            counted(missing, "offset")
         ),
     )
     .offset(end)
-    .next("Make sure that a replica with these records becomes leader before this broker does.")
+    .loses(0, None)
 }

@@ -254,10 +254,19 @@ impl Recovery {
             let is_settled = state.loss.reasons.is_empty() && self.inputs.truncation.is_none();
             let replicas = self.inputs.replicas.as_ref().filter(|_| is_settled);
             let leader = replicas.and_then(|it| it.leader_to_refetch_from(high_watermark));
-            state.findings.push(match leader {
-                Some(leader) => findings::refetched_from(leader, log_end, high_watermark),
-                None => findings::end_below_high_watermark(log_end, high_watermark),
-            });
+            if let Some(leader) = leader {
+                let refetched = findings::refetched_from(leader, log_end, high_watermark);
+                return state.findings.push(refetched);
+            }
+            // Zeros hold nothing that a decision could keep.
+            let cuts = state.findings.iter();
+            let cuts = cuts.filter(|it| it.code != FindingCode::ZeroTail);
+            let bytes = cuts.map(|it| it.lost_bytes).sum();
+            if self.protects_acknowledged && is_settled && bytes > 0 {
+                state.loss.add(LossReason::BatchesBehindCut, bytes, Some(0));
+            }
+            let short = findings::end_below_high_watermark(log_end, high_watermark);
+            state.findings.push(short);
         }
     }
 

@@ -46,6 +46,7 @@ pub struct Recovery {
     dir_name: String,
     is_delete: bool,
     is_tiered: bool,
+    protects_acknowledged: bool,
     /// How many later scans come with each request.
     scans_ahead: usize,
     /// Sorted by name.
@@ -72,6 +73,7 @@ impl Recovery {
         Self {
             is_delete: matches!(DirName::parse(&dir_name), DirName::Delete(_)),
             is_tiered: false,
+            protects_acknowledged: false,
             scans_ahead: recover::SCANS_AHEAD,
             state: State::new(VirtualDir::new(&listing)),
             dir_name,
@@ -88,6 +90,15 @@ impl Recovery {
     #[must_use]
     pub(crate) fn tiered(self, is_tiered: bool) -> Self {
         Self { is_tiered, ..self }
+    }
+
+    /// Sets whether cutting a corrupt or torn batch below the high watermark needs a decision, like cutting valid records.
+    #[must_use]
+    pub(crate) fn protecting_acknowledged(self, protects_acknowledged: bool) -> Self {
+        Self {
+            protects_acknowledged,
+            ..self
+        }
     }
 
     /// Limits the later scans in each request to those that the caller starts. They are built again for every segment.

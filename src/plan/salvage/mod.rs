@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use donor::{DonorBatch, DonorCheck};
 pub(crate) use fill::{Gap, filling};
-pub(crate) use findings::{Effects, findings, runs_text};
+pub(crate) use findings::{Effects, brokers_text, findings, runs_text};
 pub(crate) use markers::{Evidence, TxnIndex};
 pub(crate) use rules::{Refusal, check_drop, check_large_correction, check_offsets};
 pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};

@@ -2,6 +2,7 @@
 
 use crate::plan::metadata::MetadataMethod;
 use crate::plan::{Class, RecoveryPlan};
+use crate::present::plan_line::Tone;
 use crate::present::text::plural;
 
 /// Returns the verb of a repair, its past tense, and its object.
@@ -54,22 +55,18 @@ pub(crate) fn restored_strays(plan: &RecoveryPlan) -> u64 {
         .count() as u64
 }
 
-/// Returns the risk of a repair as a short label.
-pub(crate) fn risk_label(method: MetadataMethod) -> &'static str {
+/// Returns the label, the tone and the explanation of a method's risk.
+pub(crate) fn risk(method: MetadataMethod) -> (&'static str, Tone, &'static str) {
     match method.class() {
-        Class::C => "METADATA LOSS",
-        Class::A | Class::B => "No data loss",
-    }
-}
-
-/// Names the risk of a repair and explains it.
-pub(crate) fn risk(method: MetadataMethod) -> &'static str {
-    match method.class() {
-        Class::C => {
-            "METADATA LOSS (class C on a scale of A to C). Settings and access rules may be lost. The plan deletes no record of a topic."
-        }
-        Class::A | Class::B => {
-            "No data loss (class B on a scale of A to C). Only the metadata log and the names of stray dirs change."
-        }
+        Class::C => (
+            "METADATA LOSS",
+            Tone::Danger,
+            "Settings and access rules may be lost. The plan deletes no record of a topic.",
+        ),
+        Class::A | Class::B => (
+            "No data loss",
+            Tone::Good,
+            "Only the metadata log and the names of stray dirs change.",
+        ),
     }
 }

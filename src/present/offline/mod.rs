@@ -1,8 +1,11 @@
 //! Describes an offline plan and the result of applying it.
 
 pub(crate) mod decision;
+pub(crate) mod effect;
 pub(crate) mod metadata;
+pub(crate) mod options;
 pub(crate) mod partition;
+pub(crate) mod review;
 pub(crate) mod salvage;
 pub(crate) mod summary;
 

@@ -1,13 +1,11 @@
-//! Sums up an offline plan: its effect in one sentence, its risk, its backup, and the result of applying it.
+//! Sums up an offline plan in one sentence, before and after it is applied.
 
-use super::salvage::salvaged;
-use super::{has_steps, has_work, is_changed, metadata, misses_clean_marker};
+use super::{has_steps, has_work, is_changed, metadata};
 use crate::log::FindingCode;
-use crate::plan::cleanup::DeletionCost;
-use crate::plan::{Class, HandOver, OnLoss, PlanKind, RecoveryPlan, Verdict};
-use crate::present::command_line::{hand_over_word, short_hash};
+use crate::plan::{PlanKind, RecoveryPlan, Verdict};
+use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
-use crate::present::loss::{self, Loss, names_text};
+use crate::present::loss::names_text;
 use crate::present::text::{self, bytes, plural, with_period};
 
 /// Returns what a plan would do, or why it does nothing.
@@ -24,11 +22,10 @@ pub(crate) fn headline(plan: &RecoveryPlan, hash: &str) -> String {
     )
 }
 
-/// Returns a warning if the plan deletes valid records that the broker does not refetch.
-pub(crate) fn data_loss(plan: &RecoveryPlan) -> Option<String> {
-    let mut losses = Loss::all(plan);
-    losses.retain(|loss| !loss.is_refetched());
-    (!losses.is_empty()).then(|| format!("DATA LOSS: {}", Loss::total_text(&losses)))
+/// Returns what a plan does, as a command.
+pub(super) fn intent(plan: &RecoveryPlan) -> String {
+    let effect = Effect::of(plan);
+    text::sentence(&format!("{} {}", effect.verb, effect.object))
 }
 
 /// Returns what an apply did that ran to its end.
@@ -80,6 +77,10 @@ impl Effect {
                 let (verb, past, object) = metadata::effect(plan, method);
                 effect(verb, past, object)
             }
+            PlanKind::Mend if plan.accepts_losses() => {
+                let object = "the loss that has already happened".to_owned();
+                effect("accept", "Accepted", object)
+            }
             PlanKind::Mend => {
                 let entries: usize = plan.log_dirs.iter().map(|dir| dir.mends.len()).sum();
                 let files = plural(
@@ -98,8 +99,9 @@ impl Effect {
     }
 }
 
-fn nothing_to_do(plan: &RecoveryPlan) -> String {
-    let mut findings = plan.partitions().flat_map(|log| &log.findings);
+pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
+    let of_dirs = plan.log_dirs.iter().flat_map(|dir| &dir.findings);
+    let mut findings = of_dirs.chain(plan.partitions().flat_map(|log| &log.findings));
     if let Some(finding) = findings.find(|it| it.code == FindingCode::NoEffect) {
         return finding.text.clone();
     }
@@ -138,180 +140,6 @@ pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
         .into_iter()
         .flatten()
         .collect()
-}
-
-/// Names the risk of a plan and explains it. The class is the one in the JSON output and the host's policy.
-pub(crate) fn risk(plan: &RecoveryPlan) -> &'static str {
-    let losses = Loss::all(plan);
-    let keeps_damage = || {
-        PlanSummary::of(plan).cut_bytes == 0
-            && plan
-                .partitions()
-                .any(|log| loss::decision(log) == Some(OnLoss::Leave))
-    };
-    match (plan.class(), plan.act) {
-        _ if plan.undoes.is_some() => {
-            "No data loss (class A on a scale of A to C). The files are restored from the backup."
-        }
-        (None, _) => "No data loss. Only checkpoints and shutdown markers change.",
-        (_, PlanKind::Metadata(method)) => metadata::risk(method),
-        (Some(Class::A), _) if salvaged(plan).next().is_some() => {
-            "No data loss (class A on a scale of A to C). The damaged bytes are repaired, and every record is kept."
-        }
-        (Some(Class::C), PlanKind::Salvage) => {
-            "DATA LOSS (class C on a scale of A to C). The damaged records are dropped. Every valid batch is kept."
-        }
-        (Some(Class::A), PlanKind::Mend) => {
-            "No data loss (class A on a scale of A to C). No record is touched."
-        }
-        (Some(Class::A), PlanKind::CleanUp) if deletes_uploaded(plan) => {
-            "No data loss (class A on a scale of A to C). Kafka has uploaded these segments to tiered storage."
-        }
-        (Some(Class::A), PlanKind::CleanUp) => {
-            "No data loss (class A on a scale of A to C). Kafka would delete these stale files by itself."
-        }
-        (Some(Class::A), _) => {
-            "No data loss (class A on a scale of A to C). Only files that can be rebuilt change, such as indexes."
-        }
-        (Some(Class::B), PlanKind::Move) => {
-            "No data loss (class B on a scale of A to C). The original is removed only once the partition is complete in its new log dir."
-        }
-        (Some(Class::C), PlanKind::Move) => {
-            "HIGH RISK (class C on a scale of A to C). No record is deleted, but no other replica is known to be in sync."
-        }
-        (Some(Class::B), PlanKind::CleanUp) => {
-            "Same as Kafka would delete (class B on a scale of A to C). These segments are past retention."
-        }
-        (Some(Class::B), _) if keeps_damage() => {
-            "No data loss (class B on a scale of A to C), but the damage stays in the partition."
-        }
-        (Some(Class::B), _) if losses.is_empty() => {
-            "Same as Kafka would delete (class B on a scale of A to C). Kafka would remove the same bytes at startup. No valid record was found in them."
-        }
-        (Some(Class::B), _) => {
-            "Same as Kafka would delete (class B on a scale of A to C). Kafka would remove the same bytes at startup."
-        }
-        (Some(Class::C), _) if !losses.is_empty() && losses.iter().all(Loss::is_refetched) => {
-            "HIGH RISK (class C on a scale of A to C). This broker gives up its copy, so the records depend on the other in-sync replicas."
-        }
-        (Some(Class::C), _) => {
-            "DATA LOSS (class C on a scale of A to C). Valid records are deleted from this broker."
-        }
-    }
-}
-
-fn deletes_uploaded(plan: &RecoveryPlan) -> bool {
-    let mut verdicts = plan.partitions().map(|log| &log.verdict);
-    verdicts.any(
-        |it| matches!(it, Verdict::Delete(deletion) if deletion.cost == DeletionCost::Uploaded),
-    )
-}
-
-/// Returns the amounts that a plan removes, frees or moves, as labels and values.
-pub(crate) fn amounts(plan: &RecoveryPlan) -> Vec<(&'static str, String)> {
-    let sum = PlanSummary::of(plan);
-    let losses = Loss::all(plan);
-    let mut rows = Vec::new();
-    match plan.act {
-        _ if plan.undoes.is_some() => {}
-        PlanKind::CleanUp => rows.push(("Frees", bytes(sum.freed_bytes))),
-        PlanKind::Metadata(_) => {
-            if let count @ 1.. = metadata::restored_strays(plan) {
-                rows.push((
-                    "Restores",
-                    plural(count, "stray partition", "stray partitions"),
-                ));
-            }
-        }
-        PlanKind::Move => {
-            let (moved, freed) = (bytes(sum.moved_bytes), bytes(sum.freed_bytes));
-            rows.push((
-                "Moves",
-                match sum.freed_bytes {
-                    0 => moved,
-                    _ => format!("{moved}, which frees {freed} on the old volume"),
-                },
-            ));
-        }
-        _ if sum.cut_bytes > 0 => {
-            let partitions = plural(sum.cut_logs, "partition", "partitions");
-            rows.push((
-                "Removes",
-                format!("{} from the segments of {partitions}", bytes(sum.cut_bytes)),
-            ));
-        }
-        _ => {}
-    }
-    if !losses.is_empty() {
-        rows.push(("Deletes", Loss::total_text(&losses)));
-    }
-    rows.extend(whole_batches(plan).map(|text| ("Log end", text)));
-    if let [only] = losses.as_slice() {
-        rows.push(("Other replicas", only.replicas(plan.now).text().to_owned()));
-    }
-    rows
-}
-
-/// Explains why a truncated log ends before the requested offset, if it does.
-fn whole_batches(plan: &RecoveryPlan) -> Option<String> {
-    plan.partitions().find_map(|log| {
-        let Verdict::Truncate(cut) = &log.verdict else {
-            return None;
-        };
-        let end = log.log_end_offset?;
-        (plan.undoes.is_none() && cut.lost_bytes > 0 && end.0 < cut.offset.0).then(|| {
-            format!(
-                "Offset {} instead of {}, because Kafka keeps only whole batches.",
-                text::offset(end),
-                text::offset(cut.offset)
-            )
-        })
-    })
-}
-
-/// Returns whether and how a plan can be undone, or `None` if it is an undo itself.
-pub(crate) fn backup(plan: &RecoveryPlan) -> Option<String> {
-    let text = match &plan.quarantine {
-        _ if plan.undoes.is_some() => return None,
-        _ if plan.act == PlanKind::Move => {
-            "None. To undo the move, move the partition back.".to_owned()
-        }
-        Some(dir) => format!("In {}, so the plan can be undone.", dir.display()),
-        None => "None. The plan cannot be undone.".to_owned(),
-    };
-    Some(text)
-}
-
-/// Explains what the plan's `--hand-over` mode means for the next startup, or returns `None` if it has no such mode.
-pub(crate) fn next_startup(plan: &RecoveryPlan, verbose: bool) -> Option<Vec<String>> {
-    if plan.undoes.is_some() || !matches!(plan.act, PlanKind::Recover | PlanKind::Truncate) {
-        return None;
-    }
-    let effect = match plan.hand_over {
-        HandOver::None => {
-            "Kafka repeats the whole recovery, because the recovery points stay as they are"
-        }
-        HandOver::Verify => "Kafka rechecks only the last segment of each recovered partition",
-        HandOver::Clean => "Kafka skips recovery, because the shutdown is marked as clean",
-    };
-    // The default mode needs no name. Another mode was chosen with the flag.
-    let mut lines = vec![if verbose || plan.hand_over != HandOver::Verify {
-        format!("{effect} (--hand-over {}).", hand_over_word(plan.hand_over))
-    } else {
-        format!("{effect}.")
-    }];
-    lines.extend(
-        plan.log_dirs
-            .iter()
-            .filter(|dir| misses_clean_marker(plan, dir))
-            .map(|dir| {
-                let dir = dir.path.display();
-                format!(
-                    "{dir} is not marked as clean, because one of its partitions stays unrecovered."
-                )
-            }),
-    );
-    Some(lines)
 }
 
 /// Returns the log end offset of the partition that `plan` truncates, as a sentence.

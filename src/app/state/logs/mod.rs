@@ -12,7 +12,7 @@ use super::boot::BootRow;
 use super::table::natural;
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
-use crate::plan::{HandOver, OnLoss, PartitionPlan, StepAction, StopState, Verdict};
+use crate::plan::{HandOver, OnLoss, StopState, Verdict};
 use crate::present::facts::LogDirFacts;
 
 /// The partition dir of the KRaft metadata log.
@@ -453,16 +453,7 @@ impl Logs {
     }
 }
 
-/// Checks whether a plan truncates or deletes a `.log` file.
-pub fn shortens(plan: &PartitionPlan) -> bool {
-    plan.steps.iter().any(|step| {
-        is_log(&step.file)
-            && matches!(
-                step.action,
-                StepAction::Remove { .. } | StepAction::SetLen { .. }
-            )
-    })
-}
+pub use crate::present::offline::effect::shortens;
 
 /// Checks whether a file name is that of a segment's `.log` file.
 pub fn is_log(file: &str) -> bool {

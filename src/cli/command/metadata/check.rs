@@ -46,7 +46,7 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
         problems
             .iter()
             .try_for_each(|problem| report.problem(problem))?;
-        report.end_with_verdict(exit, None, headline)?;
+        report.end_with_headline(exit, headline)?;
         return Ok(exit);
     }
     let style = match worst_style(&problems) {

@@ -1,17 +1,19 @@
 //! `metadata`: checks, shows, repairs and rebuilds the KRaft metadata log.
 
 mod check;
-mod plan;
+mod nodes;
 mod show;
 
 use std::io::{self, Write};
 
 use serde::Serialize;
 
+pub(super) use self::nodes::write_nodes;
+use super::plan_run::PlanRun;
 use crate::cli::args::{MetadataArgs, MetadataCommand};
-use crate::ops::metadata::{MetadataRequest, export};
+use crate::ops::metadata::{Sources, export};
+use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::metadata::MetadataMethod;
 
 pub(in crate::cli) fn metadata(
     context: &Context,
@@ -19,31 +21,33 @@ pub(in crate::cli) fn metadata(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let json = args.json;
-    match &args.command {
-        MetadataCommand::Check => check::check(context, json, out),
-        MetadataCommand::Show => show::show(context, json, out),
+    let (action, plan) = match &args.command {
+        MetadataCommand::Check => return check::check(context, json, out),
+        MetadataCommand::Show => return show::show(context, json, out),
         MetadataCommand::Export => {
             write_json(out, &export(context)?)?;
-            Ok(Exit::Ok)
+            return Ok(Exit::Ok);
         }
         MetadataCommand::Repair { refetch, plan } => {
-            let make = |request: MetadataRequest<'_>, _: &mut dyn Write| request.repair(*refetch);
-            plan::run(context, plan, json, MetadataMethod::Merge, out, make)
+            (MetadataAction::Repair { refetch: *refetch }, plan)
         }
-        MetadataCommand::Rebuild(plan) => {
-            let make = |request: MetadataRequest<'_>, _: &mut dyn Write| request.rebuild();
-            plan::run(context, plan, json, MetadataMethod::Rebuild, out, make)
-        }
-        MetadataCommand::Quorum(plan) => {
-            let make = |request: MetadataRequest<'_>, out: &mut dyn Write| {
-                request.single_voter(|nodes| Ok(plan::write_nodes(out, nodes, json)?))
-            };
-            plan::run(context, plan, json, MetadataMethod::SingleVoter, out, make)
-        }
-    }
+        MetadataCommand::Rebuild(plan) => (MetadataAction::Rebuild, plan),
+        MetadataCommand::Quorum(plan) => (MetadataAction::SingleVoter, plan),
+    };
+    let sources = Sources {
+        from: plan.from.clone(),
+        facts: plan.facts.clone(),
+        allow_missing: plan.allow_missing,
+    };
+    PlanRun::new(
+        context,
+        Request::Metadata(action, sources),
+        (&plan.answers, json),
+        out,
+    )
+    .run()
 }
 
-/// Prints one JSON line.
 fn write_json(out: &mut dyn Write, line: &impl Serialize) -> io::Result<()> {
     serde_json::to_writer(&mut *out, line)?;
     out.write_all(b"\n")

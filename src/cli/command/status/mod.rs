@@ -8,14 +8,16 @@ use std::io::Write;
 use serde::Serialize;
 
 pub(super) use self::text::write_log_dirs;
+use super::findings::write_next_step;
 use crate::cli::args::StatusArgs;
 use crate::cli::planning::make_plan;
-use crate::cli::report::RunLine;
+use crate::cli::report::{Advice, RunLine};
 use crate::engine::Reading;
 use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates, only_candidate};
 use crate::ops::status::textfile::write_metrics;
 use crate::ops::status::{LogEnds, inspect};
 use crate::ops::{Context, Exit, OpError};
+use crate::present::next_step::NextStep;
 use crate::present::status::Status;
 
 /// The one line of `status --json`.
@@ -26,6 +28,8 @@ struct StatusLine<'a> {
     run: &'a RunLine,
     #[serde(flatten)]
     status: &'a Status,
+    #[serde(flatten)]
+    advice: Advice,
 }
 
 pub(in crate::cli) fn status(
@@ -49,15 +53,23 @@ pub(in crate::cli) fn status(
         write_metrics(context, &inspection, &report.status, path)?;
     }
     let run = inspection.run_line(context, "status", Reading::Structure);
+    // A timer that only writes the metrics must not start a trial plan.
+    let next = if args.prometheus.is_some() && !args.json {
+        NextStep::NOTHING
+    } else {
+        report.next_step(context, &inspection)
+    };
     if args.json {
         let line = StatusLine {
             kind: "status",
             run: &run,
             status: &report.status,
+            advice: Advice::of(&next, Some(&report.loss)),
         };
         write_json_line(out, &line)?;
     } else {
-        text::write_status(out, context, &inspection, &report, &run)?;
+        text::write_status(out, &inspection, &report, &run)?;
+        write_next_step(out, &next)?;
     }
     Ok(report.exit)
 }

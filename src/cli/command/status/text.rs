@@ -3,11 +3,10 @@
 use std::io::{self, Write};
 
 use crate::cli::command::findings::{
-    layout, verdict_style, write_answer, write_findings, write_next, write_provenance,
+    layout, verdict_style, write_account, write_answer, write_findings, write_provenance,
 };
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
-use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::status::StatusReport;
 use crate::present::facts::Presence;
@@ -15,10 +14,9 @@ use crate::present::findings::{Occasion, printable};
 use crate::present::status::{ShutdownState, Status, StatusLogDir};
 use crate::present::text::{bytes, count};
 
-/// Prints the verdict, the broker's state, its log dirs, the problems and the next step.
+/// Prints the verdict, the broker's state, its log dirs, the problems and the known loss.
 pub(super) fn write_status(
     out: &mut dyn Write,
-    context: &Context,
     inspection: &Inspection,
     report: &StatusReport,
     run: &RunLine,
@@ -32,25 +30,16 @@ pub(super) fn write_status(
     }
     write_log_dirs(out, &status.dirs, &inspection.presence.summary())?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
+    if status.verdict.is_some() {
+        write_account(out, &report.loss)?;
+    }
     write_work(out, status)?;
     write_provenance(out, run)?;
     let metadata = status.metadata.iter().flat_map(|it| &it.text);
     for line in metadata.chain(&status.not_seen) {
         output::detail(out, printable(line))?;
     }
-    let (text, command) = if status.boot.is_some() {
-        ("Follow the startup:", "watch")
-    } else if !inspection.presence.is_down() || !status.unreadable.is_empty() {
-        return Ok(());
-    } else if report.needs_repair {
-        ("Repair the damaged partitions first:", "recover")
-    } else {
-        (
-            "status reads no batches. Check them before you start the broker:",
-            "preflight",
-        )
-    };
-    write_next(out, context, text, command)
+    Ok(())
 }
 
 /// Prints the table of log dirs, after an empty line.

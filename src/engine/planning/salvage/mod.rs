@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use self::repaired::{Planner, Repaired};
-use self::spec::SalvageSpec;
+use self::spec::{AcknowledgedCut, SalvageSpec};
 use super::log_damage::ScannedDamage;
 use super::log_driver::LogDriver;
 use super::log_target::LogTarget;
@@ -19,7 +19,7 @@ use crate::engine::EngineError;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::Finding;
-use crate::plan::salvage::{Part, Refusal, append_recovery, steps};
+use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
 use crate::plan::{
     DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict,
 };
@@ -87,6 +87,32 @@ pub(super) fn plan_salvage(
     plan.findings
         .extend(refusals.iter().map(Refusal::finding).chain(notes));
     Ok(plan)
+}
+
+/// Returns a salvage in place of `plan`, if that plan would cut only damaged records below the high watermark and the
+/// salvage keeps them all.
+pub(super) fn keep_acknowledged(
+    driver: &LogDriver<'_>,
+    spec: &SalvageSpec,
+    plan: PartitionPlan,
+    buffer: &mut WindowBuffer,
+) -> Result<PartitionPlan, EngineError> {
+    let cuts_only_damage = matches!(&plan.verdict, Verdict::Ask(ask)
+        if ask.lost_records == Some(0) && ask.lost_segments == 0);
+    let is_undecided = driver.target.inputs.on_loss == OnLoss::Ask;
+    if spec.acknowledged != AcknowledgedCut::SalvageOrAsk || !is_undecided || !cuts_only_damage {
+        return Ok(plan);
+    }
+    let loses_nothing = |salvaged: &PartitionPlan| {
+        let lost = salvaged.verdict.salvage().map(Salvage::lost_records);
+        lost == Some(0) && salvaged.log_end_offset >= salvaged.high_watermark
+    };
+    match salvage(driver, spec, buffer) {
+        Ok(Some(salvaged)) if loses_nothing(&salvaged) => Ok(salvaged),
+        Err(Failure::Read(ReadFailure::Cancelled)) => Err(EngineError::Cancelled),
+        // The repair options show what a salvage would lose, or why it is refused.
+        _ => Ok(plan),
+    }
 }
 
 fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
@@ -209,6 +235,8 @@ fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
         .map(|(name, parts)| (name, parts.iter().map(Part::size).sum()))
         .collect();
     let mut target = target.clone();
+    // Choosing the salvage was the decision, and its loss account lists a tail that stays lost.
+    target.protects_acknowledged = false;
     for (base, len) in &mut target.segments {
         *len = lens
             .get(segment_file_name(*base, FileKind::Log).as_str())

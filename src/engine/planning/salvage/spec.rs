@@ -23,6 +23,7 @@ pub struct SalvageSpec {
     pub accepts_large_correction: bool,
     /// The outcomes of transactions that no file shows, by their first offset.
     pub transactions: BTreeMap<Offset, TransactionOutcome>,
+    pub(crate) acknowledged: AcknowledgedCut,
     pub(crate) other_replicas: Option<OtherReplicas>,
     pub(crate) live_donors: Option<LiveDonors>,
 }
@@ -34,6 +35,18 @@ impl fmt::Debug for SalvageSpec {
             .field("from", &self.from)
             .finish_non_exhaustive()
     }
+}
+
+/// What a recovery does about a corrupt or torn last batch below the high watermark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum AcknowledgedCut {
+    /// It trims the batch, as Kafka does.
+    #[default]
+    Trim,
+    /// It leaves the partition unchanged until the operator decides.
+    Ask,
+    /// It salvages the batch if that loses nothing, and asks otherwise.
+    SalvageOrAsk,
 }
 
 /// Looks up the other brokers that are assigned a partition; `None` if they are unknown.

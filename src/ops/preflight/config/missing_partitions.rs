@@ -11,19 +11,34 @@ use crate::terms::{TopicPartition, Uuid};
 /// How many partitions a message names.
 const MAX_NAMED: usize = 5;
 
-/// Reports the missing partitions that have no other replica in sync. Kafka fetches the others again.
-pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
+/// The missing partitions that have no other replica in sync. Kafka fetches the others again.
+#[derive(Default)]
+struct Missing {
+    /// Their log dir is gone.
+    dropped: Vec<TopicPartition>,
+    /// A checkpoint shows that they had records.
+    removed: Vec<TopicPartition>,
+    unproven: Vec<TopicPartition>,
+}
+
+/// Returns the missing partitions whose records are lost if the broker starts without them.
+pub(crate) fn lost_partitions(facts: &StartupFacts) -> Vec<TopicPartition> {
+    let missing = find_missing(facts);
+    [missing.dropped, missing.removed].concat()
+}
+
+fn find_missing(facts: &StartupFacts) -> Missing {
     // A log dir that is unreadable or not formatted may be their home, and has a finding of its own.
     let meta_of = |dir: &LogDirFacts| {
         let bytes = dir.meta.bytes().filter(|_| dir.state == DirState::Listed)?;
         MetaProperties::parse(bytes).ok()
     };
     let Some(metas) = facts.dirs.iter().map(meta_of).collect::<Option<Vec<_>>>() else {
-        return Vec::new();
+        return Missing::default();
     };
-    let Some(file) = &facts.config.file else {
-        return Vec::new();
-    };
+    if facts.config.file.is_none() {
+        return Missing::default();
+    }
     let configured: Option<BTreeSet<Uuid>> = metas.iter().map(|meta| meta.directory_id).collect();
     let is_dropped = |dir: &Uuid| {
         !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(dir))
@@ -40,6 +55,23 @@ pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
         };
         list.push(partition);
     }
+    Missing {
+        dropped,
+        removed,
+        unproven,
+    }
+}
+
+/// Reports the missing partitions.
+pub(super) fn missing_partitions(facts: &StartupFacts) -> Vec<Problem> {
+    let Some(file) = &facts.config.file else {
+        return Vec::new();
+    };
+    let Missing {
+        dropped,
+        removed,
+        unproven,
+    } = find_missing(facts);
     let dropped = problem(
         &dropped,
         Severity::Loss,

@@ -2,6 +2,7 @@
 
 mod missing_partitions;
 
+pub(crate) use self::missing_partitions::lost_partitions;
 use std::path::{Path, PathBuf};
 
 use crate::format::file_name::META_PROPERTIES;

@@ -16,6 +16,7 @@ use crate::observe::{
 };
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::offline::accept::Acceptances;
 use crate::ops::preflight::Ports;
 use crate::ops::preflight::config::check_config;
 use crate::ops::preflight::facts::metadata::configured_metadata_dir;
@@ -285,6 +286,7 @@ pub fn startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Pr
     problems.extend(zookeeper_problem(inspection));
     check_config(inspection, facts, &mut problems);
     inspection.mark_unknown(&mut problems);
+    Acceptances::settle(facts, &mut problems);
     if let Presence::Running { how, pid, locked } = &inspection.presence
         && (locked.is_empty() || pid.is_none_or(may_be_broker))
     {

@@ -1,17 +1,134 @@
-//! The conditions for applying a plan. A failed check refuses the apply before anything changes.
+//! Every precondition of a job: the broker's state, the Kafka version, the host's policy, permissions and space.
+//!
+//! A job needs a [`Token`], and only [`pass`] makes one. The job itself takes the locks, and checks that no file changed
+//! since the plan was made.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use super::check_version;
 use super::state_space::has_free_space;
 use super::stored::log_dirs_of;
+use super::version::check_version;
 use crate::disk::users_in;
-use crate::engine::audit_refusal;
+use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::metadata::check_still_safe;
 use crate::ops::{Context, ErrorCode, OpError, clock};
-use crate::plan::{PolicyRequest, RecoveryPlan, StepAction};
+use crate::plan::{PolicyRequest, RecoveryPlan};
 use crate::settings::{Source, is_writable};
 use crate::terms::shell;
+
+/// The proof that a plan has passed the gate.
+#[derive(Debug)]
+pub(crate) struct Token {
+    pub(super) plan: String,
+    /// The log dirs that the job locks beside those of the plan.
+    pub(super) also_locked: Vec<PathBuf>,
+    pub(super) undoes: Option<String>,
+    _sealed: (),
+}
+
+/// Why a plan cannot be made or applied.
+#[derive(Debug)]
+pub(crate) struct Refusal {
+    pub(crate) error: OpError,
+    /// Set if more free space would remove the cause.
+    pub(crate) shortage: Option<Shortage>,
+    /// Whether an attempt to apply the plan belongs in the audit log.
+    is_audited: bool,
+}
+
+impl From<OpError> for Refusal {
+    fn from(error: OpError) -> Self {
+        Self {
+            error,
+            shortage: None,
+            is_audited: false,
+        }
+    }
+}
+
+impl From<Obstacle> for Refusal {
+    fn from(obstacle: Obstacle) -> Self {
+        Self {
+            error: OpError::refused(obstacle.text).hint("Nothing was changed."),
+            shortage: obstacle.shortage,
+            is_audited: true,
+        }
+    }
+}
+
+/// Returns the token for applying `plan`, which is stored under `hash`. A refusal by the host's policy or by the state of
+/// the disks is recorded in the audit log.
+pub(crate) fn pass(
+    context: &Context,
+    inspection: &Inspection,
+    (plan, hash): (&RecoveryPlan, &str),
+    yes_to_all: bool,
+) -> Result<Token, Refusal> {
+    if let Err(mut refusal) = check_plan(context, inspection, plan, yes_to_all) {
+        if refusal.is_audited {
+            let what = format!("plan {}", crate::present::command_line::short_hash(hash));
+            refusal.error = audited(context, &what, refusal.error);
+        }
+        return Err(refusal);
+    }
+    // A voter may have stopped since the plan was made.
+    check_still_safe(context, inspection, plan)?;
+    Ok(Token {
+        plan: hash.to_owned(),
+        also_locked: locked_dirs(inspection, plan),
+        undoes: plan.undoes.clone(),
+        _sealed: (),
+    })
+}
+
+/// Returns the refusal that an apply of `plan` would get now. It records nothing.
+pub(crate) fn check_plan(
+    context: &Context,
+    inspection: &Inspection,
+    plan: &RecoveryPlan,
+    yes_to_all: bool,
+) -> Result<(), Refusal> {
+    if plan.beside_broker {
+        check_dirs_offline(inspection, &log_dirs_of(plan))?;
+    } else {
+        check_stopped(inspection)?;
+    }
+    if let Some(cause) = context.forbidden() {
+        return Err(forbidden(context, &cause).into());
+    }
+    check_version(inspection, plan)?;
+    check_state_dir(context)?;
+    let state_dir = &context.state_dir()?.value;
+    let state_dir = &std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone());
+    let request = PolicyRequest {
+        plan,
+        yes_to_all,
+        state_dir,
+    };
+    if let Some(cause) = context.settings.policy.forbids(request) {
+        return Err(Refusal {
+            is_audited: true,
+            ..forbidden(context, &cause)
+                .code(ErrorCode::Precondition)
+                .into()
+        });
+    }
+    Ok(check_obstacles(
+        state_dir,
+        plan,
+        &locked_dirs(inspection, plan),
+    )?)
+}
+
+/// A broker that keeps running holds the locks of its other log dirs.
+fn locked_dirs(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<PathBuf> {
+    if plan.beside_broker {
+        log_dirs_of(plan)
+    } else {
+        inspection.guarded.clone()
+    }
+}
 
 /// Refuses a change that the session or the host's policy forbids, or that has no usable state dir.
 ///
@@ -24,21 +141,32 @@ pub(crate) fn check_may_change(
     let Some(cause) = context.forbidden().or(also) else {
         return check_state_dir(context);
     };
-    let mut error = forbidden(context, &cause);
-    // An operator who passes `--read-only` has not tried to get around anything.
-    if let (Ok(dir), false) = (context.state_dir(), is_read_only_by_flag(context)) {
-        let (who, at) = (context.who(), clock::now());
-        if let Err(failure) = audit_refusal(&dir.value, (&who, at), command, &cause) {
-            let failure = failure.sentence();
-            error = error.hint(format!(
-                "This refusal is missing from the audit log: {failure}"
-            ));
-        }
-    }
-    Err(error)
+    Err(audited(context, command, forbidden(context, &cause)))
 }
 
-fn is_read_only_by_flag(context: &Context) -> bool {
+/// Records the refusal of `what` in the audit log.
+fn audited(context: &Context, what: &str, error: OpError) -> OpError {
+    // An operator who passes `--read-only` has not tried to get around anything.
+    let (Ok(dir), false) = (context.state_dir(), is_read_only_by_flag(context)) else {
+        return error;
+    };
+    match audit_refusal(
+        &dir.value,
+        (&context.who(), clock::now()),
+        what,
+        &error.message,
+    ) {
+        Ok(()) => error,
+        Err(failure) => {
+            let failure = failure.sentence();
+            error.hint(format!(
+                "This refusal is missing from the audit log: {failure}"
+            ))
+        }
+    }
+}
+
+pub(crate) fn is_read_only_by_flag(context: &Context) -> bool {
     matches!(context.settings.read_only.source, Source::Flag { .. })
 }
 
@@ -72,64 +200,6 @@ fn check_state_dir(context: &Context) -> Result<(), OpError> {
         .hint("Choose a state dir on another volume with --state-dir DIR."));
     }
     Ok(())
-}
-
-/// Returns the error that an apply of `plan` would be refused with now, without starting a job or recording anything.
-///
-/// The job can still refuse for a reason that only shows later, such as a file that changed in the meantime.
-pub(crate) fn check_applicable(
-    context: &Context,
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-) -> Result<(), OpError> {
-    check_broker(inspection, plan)?;
-    if let Some(cause) = context.forbidden() {
-        return Err(forbidden(context, &cause));
-    }
-    check_state_dir(context)?;
-    let state_dir = &context.state_dir()?.value;
-    let request = PolicyRequest {
-        plan,
-        yes_to_all: false,
-        state_dir: &std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.clone()),
-    };
-    if let Some(cause) = context.settings.policy.forbids(request) {
-        return Err(forbidden(context, &cause));
-    }
-    check_version(inspection, plan)?;
-    check_writable(plan)
-}
-
-fn check_writable(plan: &RecoveryPlan) -> Result<(), OpError> {
-    let mut changed = plan.log_dirs.iter().flat_map(|dir| {
-        let applied = dir.partitions.iter().filter(|log| log.verdict.is_applied());
-        // Changing an owner needs no write permission on the directory.
-        applied
-            .filter(|log| {
-                log.steps
-                    .iter()
-                    .any(|step| !matches!(step.action, StepAction::SetOwner { .. }))
-            })
-            .map(|log| dir.path.join(&log.dir_name))
-    });
-    changed
-        .find(|dir| !is_writable(dir))
-        .map_or(Ok(()), |dir| Err(not_writable(&dir)))
-}
-
-fn not_writable(dir: &Path) -> OpError {
-    OpError::refused(format!("this user cannot write to {}", dir.display())).code(ErrorCode::FileUnwritable).hint(
-        "Run the command as root or as the broker's user, on a volume that is mounted read-write.",
-    )
-}
-
-/// Refuses `plan` while a broker uses the log dirs that it changes.
-pub(crate) fn check_broker(inspection: &Inspection, plan: &RecoveryPlan) -> Result<(), OpError> {
-    if plan.beside_broker {
-        check_dirs_offline(inspection, &log_dirs_of(plan))
-    } else {
-        check_stopped(inspection)
-    }
 }
 
 /// Refuses unless the broker is known to be stopped.

@@ -1,0 +1,64 @@
+//! The checks of a job that need no lock, so that a plan can be refused before anybody confirms it.
+
+use std::path::{Path, PathBuf};
+
+use super::checks::{Devices, check_places, check_volume};
+use super::permission::{check_dir_permissions, check_log_permissions};
+use super::space::check_space;
+use super::stamps::check_partition;
+use crate::disk::{RealStorage, Storage as _, Volume};
+use crate::plan::{RecoveryPlan, Step};
+
+/// A reason why a job would refuse a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Obstacle {
+    /// The cause and its remedy, in lower case and without a final period.
+    pub(crate) text: String,
+    pub(crate) shortage: Option<Shortage>,
+}
+
+/// The space that a volume lacks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Shortage {
+    /// A path on the volume.
+    pub(crate) path: PathBuf,
+    pub(crate) bytes: u64,
+}
+
+impl From<String> for Obstacle {
+    fn from(text: String) -> Self {
+        Self {
+            text,
+            shortage: None,
+        }
+    }
+}
+
+/// Checks the locations, the mounts, the permissions and the space that `plan` needs. It changes nothing.
+pub(crate) fn check_obstacles(
+    state_dir: &Path,
+    plan: &RecoveryPlan,
+    also_locked: &[PathBuf],
+) -> Result<(), Obstacle> {
+    let (_, quarantine) = check_places(state_dir, plan, also_locked)?;
+    let mut devices = Devices::new();
+    for dir in &plan.log_dirs {
+        check_volume(dir, Volume::of(&dir.path).ok().as_ref(), &mut Vec::new())?;
+        check_dir_permissions(dir)?;
+        let logs = dir.partitions.iter();
+        for log in logs.filter(|log| log.verdict.is_applied() && !log.steps.is_empty()) {
+            let path = dir.path.join(&log.dir_name);
+            let Ok(stat) = RealStorage.stat(&path) else {
+                continue;
+            };
+            devices.insert((dir.path.as_path(), log.dir_name.as_str()), stat.device);
+            let steps: Vec<&Step> = log.steps.iter().collect();
+            let permitted = check_log_permissions(&RealStorage, &dir.path, &log.dir_name, &steps);
+            // Only the job can tell a partition that changed from one that an interrupted run has partly applied.
+            if permitted.is_err() && check_partition(&RealStorage, &path, &log.stamps).is_ok() {
+                permitted?;
+            }
+        }
+    }
+    check_space(&RealStorage, plan, quarantine.as_deref(), &devices)
+}

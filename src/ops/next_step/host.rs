@@ -1,0 +1,285 @@
+//! The next step for a whole broker. The order is that in which the steps depend on each other.
+
+use std::path::Path;
+
+use super::remedy::Remedy;
+use super::repair::RepairStep;
+use super::{Advisor, Proposal, Step};
+use crate::disk::{RealStorage, Volume};
+use crate::engine::CleanupDraft;
+use crate::format::file_name::DirName;
+use crate::log::{FindingCode, Severity};
+use crate::ops::broker::Presence;
+use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::offline::accept::can_accept;
+use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
+use crate::ops::offline::repeated_options;
+use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::loss::{Cause, LossAccount, RecordState};
+use crate::plan::preflight::{Problem, StartupFacts, startup_bytes};
+use crate::present::account::outlook;
+use crate::present::findings::code_name;
+use crate::present::next_step::{NextStep, StepKind};
+use crate::present::start_verdict::{BATCHES_UNREAD, Impact};
+use crate::present::text::with_period;
+
+/// The blocks that a volume gets beyond the estimate for startup, for the checkpoints and the metadata log.
+const SPARE_BLOCKS: u64 = 16;
+
+/// What a check found on a broker.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Situation<'a> {
+    pub(crate) facts: &'a StartupFacts,
+    pub(crate) problems: &'a [Problem],
+    /// The account of a start now.
+    pub(crate) loss: &'a LossAccount,
+}
+
+/// A step that may settle some problems.
+enum Candidate {
+    /// The step, what it does, and the code of the problem.
+    Try(Box<Step>, String, FindingCode),
+    Decided(Proposal),
+}
+
+impl Situation<'_> {
+    fn serious(&self) -> impl Iterator<Item = &Problem> + Clone {
+        self.problems
+            .iter()
+            .filter(|it| it.finding.severity > Severity::Routine)
+    }
+
+    fn has_unread_batches(&self) -> bool {
+        self.problems.iter().any(|it| it.rule == BATCHES_UNREAD)
+    }
+
+    /// Returns the problems that forbid the start, worst first.
+    fn blocking(&self) -> impl Iterator<Item = &Problem> {
+        let with = |impact| {
+            self.problems
+                .iter()
+                .filter(move |it| Impact::of(it) == impact)
+        };
+        with(Impact::Fatal).chain(with(Impact::DataLoss))
+    }
+}
+
+fn remedy(problem: &Problem) -> Remedy {
+    match Remedy::of(problem.finding.code) {
+        _ if !problem.fixes.is_empty() => Remedy::FixOrOutside,
+        _ if can_accept(problem) => Remedy::Accept,
+        remedy => remedy,
+    }
+}
+
+impl Advisor<'_> {
+    /// Returns the step that brings the broker closest to a safe start, and loses the least.
+    pub(crate) fn for_broker(&mut self, found: Situation<'_>) -> Proposal {
+        if let Presence::Running { .. } = self.inspection.presence {
+            return self.while_running(found);
+        }
+        if let Err(error) = check_stopped(self.inspection) {
+            return Proposal::outside(&error);
+        }
+        if let Some(problem) = found.blocking().find(|it| remedy(it) == Remedy::Host) {
+            return outside(problem);
+        }
+        let sources = [Self::fix, Self::metadata, Self::recovery];
+        let mut refused = None;
+        if let Some(full) = found.blocking().find(|it| remedy(it) == Remedy::FreeSpace) {
+            // One cleanup makes room for the startup and for every repair before it.
+            let candidates: Vec<_> = sources.iter().filter_map(|it| it(self, found)).collect();
+            let dir = full.dir.as_deref().unwrap_or(Path::new(""));
+            let needed = startup_shortage(found.facts, dir) + self.shortage_of(candidates, dir);
+            return self
+                .free_space(dir, needed)
+                .unwrap_or_else(|| outside(full));
+        }
+        for source in sources {
+            let proposal = match source(self, found) {
+                Some(Candidate::Try(step, action, code)) => {
+                    self.propose_step(*step, &action, Some(code_name(code)))
+                }
+                Some(Candidate::Decided(proposal)) => Some(proposal),
+                None => None,
+            };
+            match proposal {
+                Some(proposal) if proposal.step.is_some() => return proposal,
+                // What Kafka makes of the partitions depends on the small files and on the metadata log.
+                Some(proposal) if found.blocking().next().is_some() => return proposal,
+                other => refused = refused.or(other),
+            }
+        }
+        if let Some(problem) = found.blocking().find(|it| remedy(it) != Remedy::Accept) {
+            return outside(problem);
+        }
+        if let Some(problem) = found.blocking().next() {
+            return self.acceptance(found, problem);
+        }
+        let has_damage = found.serious().any(|it| Impact::of(it) == Impact::Damage);
+        refused
+            .filter(|_| has_damage)
+            .unwrap_or_else(|| self.start(found))
+    }
+
+    /// Only a log dir that the broker has taken offline can be changed. Kafka runs no retention in such a dir.
+    fn while_running(&mut self, found: Situation<'_>) -> Proposal {
+        let full = found.serious().find(|it| remedy(it) == Remedy::FreeSpace);
+        let Some(dir) = full.and_then(|it| it.dir.clone()) else {
+            return NextStep::NOTHING.into();
+        };
+        let code = code_name(FindingCode::NoSpace);
+        let is_served = matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir));
+        if is_served {
+            let text = format!(
+                "Enlarge the volume of {}, or lower the retention of its largest topics with krescue retention.",
+                dir.display()
+            );
+            return NextStep::outside(Some(&code), text).into();
+        }
+        if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
+            return Proposal::outside(&error);
+        }
+        let freed = self.free_space(&dir, startup_shortage(found.facts, &dir));
+        freed.unwrap_or_else(|| NextStep::NOTHING.into())
+    }
+
+    fn fix(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let problem = found.serious().find(|it| !it.fixes.is_empty())?;
+        let action = "fix the problems that disturb startup".to_owned();
+        Some(Candidate::Try(
+            Box::new(self.step(Request::Fix)),
+            action,
+            problem.finding.code,
+        ))
+    }
+
+    fn metadata(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let problem = found.blocking().find(|it| remedy(it) == Remedy::Metadata)?;
+        Some(match recommended_action(&self.context, self.inspection) {
+            Ok(action) => {
+                let step = self.step(Request::Metadata(action, Sources::default()));
+                let action = "repair the metadata log".to_owned();
+                Candidate::Try(Box::new(step), action, problem.finding.code)
+            }
+            Err(error) => Candidate::Decided(Proposal::outside(&error)),
+        })
+    }
+
+    fn recovery(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let problems = found.serious().filter(|it| remedy(it) == Remedy::Recover);
+        let code = problems
+            .clone()
+            .max_by_key(|it| it.finding.severity)?
+            .finding
+            .code;
+        let mut base = Recovery::default();
+        if self.scan.is_none() {
+            // Without a scan, only the partitions that are known to be damaged are read.
+            let damaged = problems.filter(|it| it.finding.severity >= Severity::Loss);
+            let names = damaged.filter_map(|it| it.partition.as_deref());
+            base.partitions = names
+                .filter_map(|it| DirName::parse(it).partition().cloned())
+                .collect();
+            base.partitions.sort();
+            base.partitions.dedup();
+            base.partitions.first()?;
+        }
+        match self.repair_step(base) {
+            Ok(RepairStep::Recover(step, action)) => Some(Candidate::Try(step, action, code)),
+            Ok(RepairStep::Wait(proposal)) => Some(Candidate::Decided(proposal)),
+            Ok(RepairStep::Nothing) => None,
+            Err(error) => Some(Candidate::Decided(Proposal::outside(&error))),
+        }
+    }
+
+    fn acceptance(&mut self, found: Situation<'_>, problem: &Problem) -> Proposal {
+        if found.has_unread_batches() {
+            return self.check_batches();
+        }
+        let mut open = found.loss.clone();
+        open.entries.retain(|it| {
+            it.cause == Cause::AlreadyLost
+                && it.state == RecordState::Missing
+                && !it.accepted
+                && it.is_data_loss()
+        });
+        if let Some(wait) = self.wait_for_others(open.entries.iter(), "accept-loss") {
+            return wait;
+        }
+        let what = outlook(&open).into_iter().next();
+        let action = what.map_or_else(
+            || "accept the loss".to_owned(),
+            |it| format!("accept that {it}"),
+        );
+        let code = Some(code_name(problem.finding.code));
+        self.propose(Request::AcceptLoss, &action, code)
+            .unwrap_or_else(|| outside(problem))
+    }
+
+    /// Returns the bytes that `candidates` lack on the volume of `dir`, even without a backup.
+    fn shortage_of(&mut self, candidates: Vec<Candidate>, dir: &Path) -> u64 {
+        let device = |path: &Path| Volume::of(path).ok().map(|it| it.device);
+        let shortages = candidates.into_iter().filter_map(|candidate| {
+            let Candidate::Try(step, ..) = candidate else {
+                return None;
+            };
+            let lean = step
+                .without_backup()
+                .and_then(|it| self.trial(&it).err()?.shortage);
+            let shortage = lean.or_else(|| self.trial(&step).err()?.shortage)?;
+            (device(&shortage.path) == device(dir)).then_some(shortage.bytes)
+        });
+        shortages.sum()
+    }
+
+    fn start(&self, found: Situation<'_>) -> Proposal {
+        if found.has_unread_batches() {
+            return self.check_batches();
+        }
+        let kind = StepKind::Start(self.inspection.candidate.unit.clone());
+        NextStep { kind, code: None }.into()
+    }
+
+    fn check_batches(&self) -> Proposal {
+        let options = repeated_options(&self.context);
+        let text =
+            format!("Check the batches before you start the broker: krescue{options} preflight");
+        NextStep::outside(Some(&code_name(FindingCode::NotLookedAt)), text).into()
+    }
+}
+
+/// Returns the bytes that startup lacks on the volume of `dir`.
+fn startup_shortage(facts: &StartupFacts, dir: &Path) -> u64 {
+    let volume_of = |path: &Path| {
+        facts
+            .dirs
+            .iter()
+            .find(|it| it.path == path)?
+            .volume
+            .as_ref()
+    };
+    let Some(volume) = volume_of(dir) else {
+        return 0;
+    };
+    let on_it = facts.dirs.iter().filter(|it| {
+        it.volume
+            .as_ref()
+            .is_some_and(|it| it.device == volume.device)
+    });
+    let needed = on_it.filter_map(|it| CleanupDraft::startup_bytes(&RealStorage, &it.path).ok());
+    let needed = needed.sum::<u64>().max(startup_bytes(facts, volume.device));
+    needed.saturating_sub(volume.available) + SPARE_BLOCKS * volume.block
+}
+
+/// Returns the step that a finding names itself.
+fn outside(problem: &Problem) -> Proposal {
+    let finding = &problem.finding;
+    let text = match (finding.next.as_str(), &problem.partition) {
+        ("", Some(name)) => format!("Fix this in {name}, then check again: {}", finding.text),
+        ("", None) => format!("Fix this, then check again: {}", finding.text),
+        (next, Some(name)) => format!("For {name}: {next}"),
+        (next, None) => next.to_owned(),
+    };
+    NextStep::outside(Some(&code_name(finding.code)), with_period(&text)).into()
+}

@@ -1,0 +1,180 @@
+//! Chooses the next step from the facts. A step in krescue is a request whose trial plan has passed the gate.
+
+mod host;
+mod refusal;
+mod remedy;
+mod repair;
+mod space;
+
+use std::sync::Arc;
+
+pub(crate) use self::host::Situation;
+use super::broker::Inspection;
+use super::offline::gate::{self, Refusal};
+use super::offline::prepare::{Observer, Planner, Purpose};
+use super::offline::request::Request;
+use super::{Context, OpError};
+use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
+use crate::plan::RecoveryPlan;
+use crate::present::next_step::{NextStep, StepKind};
+use crate::present::offline::has_work;
+use crate::present::offline::options::PartitionRepairs;
+use crate::present::text::sentence;
+use crate::settings::{Quarantine, Source, Sourced};
+
+/// A next step, and what a front end needs to open it.
+#[derive(Debug, Clone)]
+pub(crate) struct Proposal {
+    pub(crate) shown: NextStep,
+    /// Set if the step is a plan.
+    pub(crate) step: Option<Step>,
+}
+
+/// A request, with the options that it needs.
+#[derive(Debug, Clone)]
+pub(crate) struct Step {
+    pub(crate) context: Context,
+    pub(crate) request: Request,
+}
+
+impl From<NextStep> for Proposal {
+    fn from(shown: NextStep) -> Self {
+        Self { shown, step: None }
+    }
+}
+
+impl Proposal {
+    /// Returns the step that an error names, which is outside krescue.
+    fn outside(error: &OpError) -> Self {
+        let mut sentences = vec![sentence(&error.to_string())];
+        sentences.extend(error.hints.iter().cloned());
+        NextStep::outside(Some(error.code.name()), sentences.join(" ")).into()
+    }
+}
+
+impl Step {
+    /// Returns the same step without a backup, unless it has none.
+    fn without_backup(&self) -> Option<Self> {
+        let current = self.context.settings.quarantine.as_ref();
+        if !self.request.keeps_backup() || current.is_some_and(|it| it.value == Quarantine::None) {
+            return None;
+        }
+        let mut step = self.clone();
+        let source = Source::Flag {
+            name: "--quarantine",
+        };
+        step.context.settings.quarantine = Some(Sourced::new(Quarantine::None, source));
+        Some(step)
+    }
+
+    fn propose(self, action: &str, code: Option<String>) -> Proposal {
+        let quarantine = self.context.settings.quarantine.as_ref();
+        let has_no_backup = self.request.keeps_backup()
+            && quarantine.is_some_and(|it| it.value == Quarantine::None);
+        let kind = StepKind::Plan {
+            action: format!(
+                "{action}{}",
+                if has_no_backup {
+                    ", without a backup"
+                } else {
+                    ""
+                }
+            ),
+            arguments: self.request.arguments(&self.context),
+        };
+        Proposal {
+            shown: NextStep { kind, code },
+            step: Some(self),
+        }
+    }
+}
+
+/// Tries requests on one broker.
+pub(crate) struct Advisor<'a> {
+    context: Context,
+    inspection: &'a Inspection,
+    /// The newest scan of the broker. Trial plans read again only what it does not cover.
+    scan: Option<Arc<RecoveryPlan>>,
+    observer: ScansOnly<'a>,
+    /// The options that the last search for a repair compared.
+    pub(crate) repairs: Vec<PartitionRepairs>,
+}
+
+/// Shows the progress of a trial, and nothing else of it.
+struct ScansOnly<'a>(&'a mut dyn Observer);
+
+impl Observer for ScansOnly<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.0.follow(handle)
+    }
+}
+
+impl<'a> Advisor<'a> {
+    pub(crate) fn new(
+        context: &Context,
+        inspection: &'a Inspection,
+        scan: Option<Arc<RecoveryPlan>>,
+        observer: &'a mut dyn Observer,
+    ) -> Self {
+        let mut context = context.clone();
+        // The step is another command, which does not inherit `--read-only`.
+        if gate::is_read_only_by_flag(&context) {
+            context.settings.policy.read_only = None;
+        }
+        Self {
+            context,
+            inspection,
+            scan,
+            observer: ScansOnly(observer),
+            repairs: Vec::new(),
+        }
+    }
+
+    fn step(&self, request: Request) -> Step {
+        Step {
+            context: self.context.clone(),
+            request,
+        }
+    }
+
+    /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
+    fn trial(&mut self, step: &Step) -> Result<Option<RecoveryPlan>, Refusal> {
+        let earlier = self
+            .scan
+            .clone()
+            .map(|plan| EarlierScan { plan, stored: None });
+        let mut planner = Planner {
+            context: &step.context,
+            inspection: self.inspection,
+            purpose: Purpose::Trial,
+            earlier,
+            observer: &mut self.observer,
+        };
+        let Some(draft) = planner
+            .plan(&step.request)?
+            .filter(|it| has_work(&it.made.plan))
+        else {
+            return Ok(None);
+        };
+        gate::check_plan(&step.context, self.inspection, &draft.made.plan, false)?;
+        Ok(Some(draft.made.plan))
+    }
+
+    /// Proposes `request` if it works, and else the step that removes its obstacle. Returns `None` if it does nothing.
+    pub(crate) fn propose(
+        &mut self,
+        request: Request,
+        action: &str,
+        code: Option<String>,
+    ) -> Option<Proposal> {
+        let step = self.step(request);
+        self.propose_step(step, action, code)
+    }
+
+    fn propose_step(&mut self, step: Step, action: &str, code: Option<String>) -> Option<Proposal> {
+        match self.trial(&step) {
+            Ok(plan) => plan.map(|_| step.propose(action, code)),
+            Err(refusal) => Some(self.around(&step, action, &refusal)),
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! The next step after a refusal.
+
+use super::{Advisor, Proposal, Step};
+use crate::ops::ErrorCode;
+use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::offline::gate::Refusal;
+use crate::ops::offline::request::{Recovery, Request};
+
+impl Advisor<'_> {
+    /// Returns the step that leads on from the refusal of `request`.
+    pub(crate) fn after_refusal(&mut self, request: &Request, refusal: &Refusal) -> Proposal {
+        let found = match request {
+            // Nothing that krescue can do overrides the operator or the host's policy.
+            _ if matches!(
+                refusal.error.code,
+                ErrorCode::NotConfirmed | ErrorCode::NoTerminal | ErrorCode::ReadOnly
+            ) =>
+            {
+                None
+            }
+            Request::Salvage(partition, _) if refusal.shortage.is_none() => {
+                let recovery = Recovery {
+                    partitions: vec![partition.clone()],
+                    ..Recovery::default()
+                };
+                self.repair(recovery).filter(|it| it.step.is_some())
+            }
+            Request::Metadata(action, sources) if *sources == Sources::default() => {
+                let better = recommended_action(&self.context, self.inspection).ok();
+                let better = better.filter(|it| it != action);
+                let request = better.map(|it| Request::Metadata(it, Sources::default()));
+                let found =
+                    request.and_then(|it| self.propose(it, "repair the metadata log", None));
+                found.filter(|it| it.step.is_some())
+            }
+            _ => Some(self.around(&self.step(request.clone()), "apply the same plan", refusal)),
+        };
+        found.unwrap_or_else(|| Proposal::outside(&refusal.error))
+    }
+
+    /// Returns another way to do what `step` was refused, or the step that makes room for it.
+    pub(super) fn around(&mut self, step: &Step, action: &str, refusal: &Refusal) -> Proposal {
+        let code = Some(refusal.error.code.name().to_owned());
+        let mut ways = Vec::new();
+        if let Request::Cleanup { request, .. } = &step.request {
+            let offline = request.on.is_some() && self.inspection.presence.is_running();
+            let beside = Step {
+                request: Request::Cleanup {
+                    request: request.clone(),
+                    beside_broker: offline,
+                },
+                ..step.clone()
+            };
+            ways.extend(offline.then(|| beside.clone()));
+            ways.extend(beside.without_backup());
+        } else if refusal.shortage.is_some() {
+            // Giving up the undo loses no record. Freeing space for the backup may.
+            ways.extend(step.without_backup());
+        }
+        let mut shortage = refusal.shortage.clone();
+        for way in ways {
+            match self.trial(&way) {
+                Ok(Some(plan)) if self.follows_decisions(&way, &plan) => {
+                    return way.propose(action, code);
+                }
+                Err(Refusal {
+                    shortage: Some(less),
+                    ..
+                }) => shortage = Some(less),
+                _ => {}
+            }
+        }
+        let freed = shortage.and_then(|it| self.free_space(&it.path, it.bytes));
+        freed.unwrap_or_else(|| Proposal::outside(&refusal.error))
+    }
+}

@@ -1,0 +1,223 @@
+//! The next step for damaged partitions: the recovery that loses the least, unless other brokers can prevent the loss.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Advisor, Proposal, Step};
+use crate::format::file_name::DirName;
+use crate::log::FindingCode;
+use crate::ops::OpError;
+use crate::ops::cluster::running::peers;
+use crate::ops::offline::options::repair_options;
+use crate::ops::offline::prepare::{Planner, Purpose};
+use crate::ops::offline::repeated_options;
+use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::loss::{Copies, LossEntry, RecordState};
+use crate::plan::{EvidenceSource, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
+use crate::present::findings::code_name;
+use crate::present::loss::{decision, names_text};
+use crate::present::next_step::NextStep;
+use crate::present::offline::has_steps;
+use crate::present::offline::options::PartitionRepairs;
+
+/// What the trials of a recovery lead to.
+pub(super) enum RepairStep {
+    /// The step, and what it does.
+    Recover(Box<Step>, String),
+    /// Other brokers may have the records that the best option would lose.
+    Wait(Proposal),
+    Nothing,
+}
+
+impl Advisor<'_> {
+    /// Returns the step that repairs the partitions of `base`, or `None` if a recovery would change no partition.
+    pub(crate) fn repair(&mut self, base: Recovery) -> Option<Proposal> {
+        match self.repair_step(base) {
+            Ok(RepairStep::Recover(step, action)) => self.propose_step(*step, &action, None),
+            Ok(RepairStep::Wait(proposal)) => Some(proposal),
+            Ok(RepairStep::Nothing) => None,
+            Err(error) => Some(Proposal::outside(&error)),
+        }
+    }
+
+    pub(super) fn repair_step(&mut self, mut base: Recovery) -> Result<RepairStep, OpError> {
+        let mut scan = self.scan_for(&base)?;
+        if !base.distrusts_marker && hides_zeros(&scan) {
+            base.distrusts_marker = true;
+            self.scan = None;
+            scan = self.scan_for(&base)?;
+        }
+        let is_open = |log: &PartitionPlan| {
+            let partition = log.topic_partition.as_ref();
+            !base.decisions.iter().any(|(it, _)| Some(it) == partition)
+        };
+        let mut step = self.step(Request::Fix);
+        let sources = (&step.context, self.inspection);
+        let mut repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
+        if repairs.iter().any(|it| lost_by(it).next().is_some())
+            && let Some(donors) = self.donors()
+        {
+            step.context.bootstrap = Some(donors);
+            let sources = (&step.context, self.inspection);
+            repairs = repair_options(sources, (&scan, &base), is_open, &mut self.observer)?;
+        }
+        self.repairs.clone_from(&repairs);
+        if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), "recover") {
+            return Ok(RepairStep::Wait(wait));
+        }
+        let chosen = repairs
+            .iter()
+            .filter_map(|it| Some((it, it.best()?.decision)));
+        let chosen: Vec<_> = chosen.collect();
+        if chosen.is_empty() && !has_steps(&scan) {
+            return Ok(RepairStep::Nothing);
+        }
+        let action = action(&base, &chosen);
+        base.decisions.extend(
+            chosen
+                .iter()
+                .map(|(it, choice)| (it.partition.clone(), *choice)),
+        );
+        step.request = Request::Recover(base);
+        Ok(RepairStep::Recover(Box::new(step), action))
+    }
+
+    fn scan_for(&mut self, base: &Recovery) -> Result<Arc<RecoveryPlan>, OpError> {
+        if let Some(scan) = &self.scan {
+            return Ok(Arc::clone(scan));
+        }
+        crate::ops::offline::gate::check_stopped(self.inspection)?;
+        let mut planner = Planner {
+            context: &self.context,
+            inspection: self.inspection,
+            purpose: Purpose::Trial,
+            earlier: None,
+            observer: &mut self.observer,
+        };
+        let scan = Arc::new(planner.recovery(base)?.plan);
+        Ok(Arc::clone(self.scan.insert(scan)))
+    }
+
+    /// Checks that a plan follows every decision of its step. Some options need a backup.
+    pub(super) fn follows_decisions(&self, step: &Step, plan: &RecoveryPlan) -> bool {
+        let Request::Recover(recovery) = &step.request else {
+            return true;
+        };
+        let mut decided = plan.partitions().filter_map(|log| {
+            let mut decisions = recovery.decisions.iter();
+            let (_, choice) = decisions.find(|(it, _)| Some(it) == log.topic_partition.as_ref())?;
+            Some((log, *choice))
+        });
+        decided.all(|(log, choice)| decision(log) == Some(choice))
+    }
+
+    /// Returns the other brokers as a value of `--bootstrap`, if they have answered although none was named.
+    fn donors(&self) -> Option<String> {
+        let inspection = self.inspection;
+        if self.context.bootstrap.is_some() || !inspection.has_cluster_answer() {
+            return None;
+        }
+        let peers = peers(
+            &self.context,
+            inspection.topics.image.as_ref()?,
+            inspection.node_id()?,
+        );
+        let peers: Vec<String> = peers.iter().map(ToString::to_string).collect();
+        Some(peers.join(",")).filter(|it| !it.is_empty())
+    }
+
+    /// Returns the step that comes before giving up `entries`, if another broker may still have some of them.
+    ///
+    /// `command` gives the records up, for the case that those brokers never come back.
+    pub(super) fn wait_for_others<'e>(
+        &self,
+        entries: impl Iterator<Item = &'e LossEntry>,
+        command: &str,
+    ) -> Option<Proposal> {
+        let holders = self.inspection.holders();
+        let (mut silent, mut ahead, mut names) =
+            (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+        for entry in entries.filter(|it| it.other_copies == Copies::Unknown) {
+            let name = DirName::parse(&entry.partition);
+            let Some(known) = name.partition().map(&holders) else {
+                continue;
+            };
+            let answer = known
+                .evidence
+                .filter(|it| it.source == EvidenceSource::Cluster);
+            let ends = answer.as_ref().map_or(&[][..], |it| &it.ends);
+            for broker in known.others.into_iter().flatten() {
+                let list = match ends.iter().find(|(id, _)| *id == broker) {
+                    None => &mut silent,
+                    Some((_, end)) if Some(*end) > entry.first_offset && is_at_end(entry) => {
+                        &mut ahead
+                    }
+                    Some(_) => continue,
+                };
+                list.insert(broker);
+                names.insert(entry.partition.as_str());
+            }
+        }
+        let names = names_text(&Vec::from_iter(names));
+        let options = repeated_options(&self.context);
+        let brokers = |ids: BTreeSet<i32>| crate::plan::salvage::brokers_text(&Vec::from_iter(ids));
+        let text = if !silent.is_empty() {
+            format!(
+                "Start {} first, then check again: they may have the records that {names} would lose. If they are \
+                 gone for good, run: krescue{options} {command}",
+                brokers(silent)
+            )
+        } else if !ahead.is_empty() {
+            format!(
+                "Wait until {} leads {names} without this broker in the ISR, then check again: it has records that \
+                 this replica would lose. To give them up, run: krescue{options} {command}",
+                brokers(ahead)
+            )
+        } else {
+            return None;
+        };
+        Some(NextStep::outside(Some(&code_name(FindingCode::OtherReplicas)), text).into())
+    }
+}
+
+/// Checks whether an entry is the end of a log, which a follower fetches again. It never fills a gap.
+fn is_at_end(entry: &LossEntry) -> bool {
+    entry.last_offset.is_none() || entry.state != RecordState::Missing
+}
+
+/// Returns what the best option of a partition loses.
+fn lost_by(repairs: &PartitionRepairs) -> impl Iterator<Item = &LossEntry> {
+    let entries = repairs.best().into_iter().flat_map(|it| &it.loss.entries);
+    entries.filter(|it| it.is_data_loss() && it.state != RecordState::Replica)
+}
+
+/// Checks whether a clean shutdown marker keeps Kafka from trimming zeros that make its startup fail.
+fn hides_zeros(scan: &RecoveryPlan) -> bool {
+    let clean = scan
+        .log_dirs
+        .iter()
+        .filter(|dir| dir.stop == StopState::Clean);
+    clean.flat_map(|dir| &dir.partitions).any(|log| {
+        matches!(log.verdict, Verdict::Refused { .. })
+            && log
+                .findings
+                .iter()
+                .any(|it| it.code == FindingCode::ZeroTail)
+    })
+}
+
+fn action(base: &Recovery, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {
+    let names: Vec<&str> = chosen.iter().map(|(it, _)| it.dir_name.as_str()).collect();
+    let all = |wanted| chosen.iter().all(|(_, choice)| *choice == wanted);
+    let verb = match () {
+        () if all(OnLoss::Salvage) => "salvage",
+        () if all(OnLoss::SetAside) => "refetch",
+        () => "repair",
+    };
+    match (names.is_empty(), base.partitions.is_empty()) {
+        (true, true) => "recover the broker".to_owned(),
+        (true, false) => "recover the damaged partitions".to_owned(),
+        (false, true) => format!("{verb} {} and recover the broker", names_text(&names)),
+        (false, false) => format!("{verb} {}", names_text(&names)),
+    }
+}

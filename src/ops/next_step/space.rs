@@ -1,0 +1,100 @@
+//! The next step on a volume that lacks space: the way to free it that loses the least.
+
+use std::path::{Path, PathBuf};
+
+use super::{Advisor, Proposal, Step};
+use crate::disk::{Volume, reclaimable_files};
+use crate::log::FindingCode;
+use crate::ops::cleanup::{CleanupInspection, lossless_moves};
+use crate::ops::offline::request::Request;
+use crate::plan::loss::{LossAccount, Outlook};
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::present::findings::code_name;
+use crate::present::next_step::NextStep;
+use crate::present::text::bytes;
+use crate::terms::shell;
+
+impl Advisor<'_> {
+    /// Returns the step that frees `needed` bytes on the volume of `path`, or `None` if no log dir is on it.
+    pub(super) fn free_space(&mut self, path: &Path, needed: u64) -> Option<Proposal> {
+        let volume = Volume::of(path).ok()?;
+        let is_on_it = |dir: &&PathBuf| Volume::of(dir).is_ok_and(|it| it.device == volume.device);
+        let dir = self.inspection.log_dirs.iter().find(is_on_it)?.clone();
+        let code = code_name(FindingCode::NoSpace);
+        let request = CleanupRequest {
+            ask: CleanupAsk::Free(needed),
+            on: Some(dir.clone()),
+            copies: Copies::Kept,
+        };
+        let (size, place) = (bytes(needed), dir.display());
+        let cleanup = self.cleanup(&request);
+        if let Ok((step, false)) = &cleanup {
+            let action = format!("free {size} in {place} of data that Kafka no longer needs");
+            return Some(step.clone().propose(&action, Some(code)));
+        }
+        if let Some(found) = self.move_away(&request, needed) {
+            return Some(found);
+        }
+        let others = reclaimable_files(&volume.mount_point, &dir);
+        if let Some((largest, _)) = others
+            .first()
+            .filter(|_| others.iter().map(|it| it.1).sum::<u64>() >= needed)
+        {
+            let text = format!(
+                "Free {size} on the volume of {place} without deleting a record: move or delete files that are not \
+                 Kafka's, beginning with {}.",
+                shell::quote(largest)
+            );
+            return Some(NextStep::outside(Some(&code), text).into());
+        }
+        Some(match cleanup {
+            Ok((step, _)) => {
+                let action = format!("free {size} in {place} by deleting the oldest records");
+                step.propose(&action, Some(code))
+            }
+            Err(why) => {
+                let text = format!(
+                    "Enlarge the volume of {place} by at least {size}. krescue cannot free that much: {why}"
+                );
+                NextStep::outside(Some(&code), text).into()
+            }
+        })
+    }
+
+    /// Returns the cleanup that works, and whether it loses valid records. The error says why none does.
+    fn cleanup(&mut self, request: &CleanupRequest) -> Result<(Step, bool), String> {
+        let step = self.step(Request::Cleanup {
+            request: request.clone(),
+            beside_broker: self.inspection.presence.is_running(),
+        });
+        let mut why = "there is nothing to delete.".to_owned();
+        for step in [Some(step.clone()), step.without_backup()]
+            .into_iter()
+            .flatten()
+        {
+            match self.trial(&step) {
+                Ok(Some(plan)) => {
+                    let loss =
+                        LossAccount::of_plan(&plan, Outlook::AfterPlan, &self.inspection.holders());
+                    return Ok((step, loss.deleted_by_plan().next().is_some()));
+                }
+                Ok(None) => {}
+                Err(refusal) => why = crate::present::text::with_period(&refusal.error.to_string()),
+            }
+        }
+        Err(why)
+    }
+
+    /// Returns the first move to another volume that frees enough and passes the gate.
+    fn move_away(&mut self, request: &CleanupRequest, needed: u64) -> Option<Proposal> {
+        let read = CleanupInspection::read(&self.context, self.inspection, request, false).ok()?;
+        let moves = lossless_moves(self.inspection, &read, needed);
+        moves.into_iter().find_map(|(partition, to)| {
+            let action = format!("free space by moving {partition} to {}", to.display());
+            let to = to.display().to_string();
+            let step = self.step(Request::Move { partition, to });
+            self.trial(&step).ok()??;
+            Some(step.propose(&action, Some(code_name(FindingCode::NoSpace))))
+        })
+    }
+}

@@ -1,0 +1,179 @@
+//! Accepts losses that have already happened, so that the verdict allows the start.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::account::{Books, Effort};
+use super::spec::plan_preflight_fixes;
+use crate::disk::RealStorage;
+use crate::engine::{DraftPlan, read_accepted_losses};
+use crate::format::file_name::{
+    FileKind, HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES, PartitionFile, segment_file_name,
+};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::broker::Inspection;
+use crate::ops::preflight::config::lost_partitions;
+use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::{Context, OpError};
+use crate::plan::loss::{
+    ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook,
+    has_lost_tail,
+};
+use crate::plan::preflight::{Fix, LogDirFacts, Problem, StartupEffect, StartupFacts};
+use crate::plan::{RecoveryPlan, Repair};
+use crate::terms::Offset;
+
+/// Checks whether a problem is a loss that has happened and that only an acceptance settles.
+pub(crate) fn can_accept(problem: &Problem) -> bool {
+    let finding = &problem.finding;
+    finding.severity == Severity::Loss
+        && (has_lost_tail(finding)
+            || matches!(
+                finding.code,
+                FindingCode::SegmentEmptied | FindingCode::LogDir
+            ))
+}
+
+/// The acceptances of lost segments and partitions that still hold. The engine applies those of lost tails.
+pub(crate) struct Acceptances(BTreeSet<(AcceptedKind, String, Offset)>);
+
+impl Acceptances {
+    pub(crate) fn read(facts: &StartupFacts) -> Self {
+        let dirs = facts
+            .dirs
+            .iter()
+            .filter(|dir| dir.entry(ACCEPTED_LOSSES).is_some());
+        let valid = dirs.flat_map(|dir| {
+            let stored = read_accepted_losses(&RealStorage, &dir.path);
+            let current = lost_files(facts, dir).into_iter();
+            current.filter(move |it| stored.0.contains(it))
+        });
+        Self(valid.map(|it| (it.kind, it.partition, it.offset)).collect())
+    }
+
+    pub(crate) fn covers(&self, kind: AcceptedKind, partition: &str, offset: Offset) -> bool {
+        self.0.contains(&(kind, partition.to_owned(), offset))
+    }
+
+    /// Turns the problems of the preflight rules that are accepted into notes.
+    pub(crate) fn settle(facts: &StartupFacts, problems: &mut [Problem]) {
+        if !problems.iter().any(can_accept) {
+            return;
+        }
+        let accepted = Self::read(facts);
+        let mut lost = lost_partitions(facts).into_iter();
+        let has_all =
+            lost.all(|it| accepted.covers(AcceptedKind::Partition, &it.to_string(), Offset::ZERO));
+        for problem in problems.iter_mut().filter(|it| can_accept(it)) {
+            let file = PartitionFile::parse(problem.finding.file.as_deref().unwrap_or_default());
+            let is_accepted = match (&problem.partition, file) {
+                (Some(name), PartitionFile::Segment { offset, .. }) => {
+                    accepted.covers(AcceptedKind::Segment, name, offset)
+                }
+                (partition, _) => partition.is_none() && has_all,
+            };
+            if is_accepted {
+                problem.finding.accept();
+            }
+        }
+    }
+}
+
+/// Returns the lost segments of `dir`. The first log dir also records the lost partitions of the whole broker.
+fn lost_files(facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
+    let mut lost = Vec::new();
+    for log in dir.logs() {
+        lost.extend(
+            log.emptied_segments()
+                .into_iter()
+                .filter_map(|(offset, _)| {
+                    let name = segment_file_name(offset, FileKind::Log);
+                    Some(AcceptedLoss {
+                        kind: AcceptedKind::Segment,
+                        partition: log.dir_name.clone(),
+                        offset,
+                        stamp: log.entries.iter().find(|it| it.name == name)?.mtime_ns,
+                    })
+                }),
+        );
+    }
+    if facts
+        .dirs
+        .iter()
+        .find(|it| it.has_logs)
+        .is_some_and(|it| it.path == dir.path)
+    {
+        let files = facts.dirs.iter().flat_map(|dir| {
+            [HIGH_WATERMARK_CHECKPOINT, META_PROPERTIES].map(|name| dir.entry(name))
+        });
+        let stamp = files.flatten().map(|it| it.mtime_ns).max().unwrap_or(0);
+        lost.extend(lost_partitions(facts).iter().map(|partition| AcceptedLoss {
+            kind: AcceptedKind::Partition,
+            partition: partition.to_string(),
+            offset: Offset::ZERO,
+            stamp,
+        }));
+    }
+    lost
+}
+
+/// Returns the tails of `dir` that are not on disk. One that startup would cut needs a decision instead.
+fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
+    let scanned = scan.log_dirs.iter().filter(|it| it.path == dir.path);
+    let logs = scanned.flat_map(|it| &it.partitions);
+    let logs =
+        logs.filter(|log| log.verdict.reaches_end() && log.findings.iter().any(has_lost_tail));
+    logs.filter_map(|log| {
+        Some(AcceptedLoss {
+            kind: AcceptedKind::Tail,
+            partition: log.dir_name.clone(),
+            offset: log.log_end_offset?,
+            stamp: dir.entry(HIGH_WATERMARK_CHECKPOINT)?.mtime_ns,
+        })
+    })
+    .collect()
+}
+
+/// Plans the acceptance of every loss that has happened, and returns the plan with its account.
+pub(super) fn plan_acceptance(
+    context: &Context,
+    inspection: &Inspection,
+    scan: &RecoveryPlan,
+) -> Result<(DraftPlan, LossAccount), OpError> {
+    let facts = startup_facts(context, inspection, Ports::Leave);
+    let writes = facts.dirs.iter().filter_map(|dir| {
+        let current = lost_tails(scan, dir)
+            .into_iter()
+            .chain(lost_files(&facts, dir));
+        let current = AcceptedLosses(current.collect());
+        let stored = read_accepted_losses(&RealStorage, &dir.path);
+        let write = Repair::Write {
+            file: ACCEPTED_LOSSES.to_owned(),
+            text: current.encode(),
+            replaces: dir.entry(ACCEPTED_LOSSES).map(|it| it.len),
+            reason: "lists the accepted losses; Kafka ignores it".to_owned(),
+        };
+        (!current.0.is_subset(&stored.0)).then(|| fix_of(&dir.path, write))
+    });
+    let writes: Vec<Problem> = writes.collect();
+    let mut made = plan_preflight_fixes(context, inspection, &facts, &writes)?;
+    if let Some(dir) = made.plan.log_dirs.first_mut().filter(|_| writes.is_empty()) {
+        let text = "There is no loss to accept.";
+        dir.findings
+            .push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
+    }
+    let books = Books {
+        context,
+        inspection,
+        facts: &facts,
+    };
+    Ok((
+        made,
+        books.account(Some(scan), Outlook::StartNow, Effort::Full),
+    ))
+}
+
+fn fix_of(dir: &Path, write: Repair) -> Problem {
+    let problem = Problem::new(FindingCode::DecisionTaken, StartupEffect::Nothing, "");
+    problem.dir(dir).fix([Fix::Dir(write)])
+}

@@ -1,0 +1,189 @@
+//! Draws up the loss account of a stopped broker: for a start now, or for a start after a plan.
+
+use std::collections::HashMap;
+
+use crate::format::file_name::DirName;
+use crate::mirror::GROUPS_TOPIC;
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::ops::cleanup::group_reader;
+use crate::ops::preflight::config::lost_partitions;
+use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::retention::{Unsure, read_host_logs};
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::{
+    AcceptedKind, Cause, Copies, Holders, LossAccount, LossEntry, Outlook, RecordState, Unchecked,
+};
+use crate::plan::preflight::{LogDirFacts, StartupFacts};
+use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::terms::{Offset, TopicPartition};
+
+use super::accept::Acceptances;
+
+/// How much an account may read beyond the plan and the facts that it is given.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Effort {
+    /// It reads nothing, so retention and consumer groups stay unknown.
+    Given,
+    /// It also reads the ends of the indexes and the commits of consumer groups.
+    Full,
+}
+
+/// Returns the account that holds once `plan` is applied and the broker has started.
+pub(crate) fn account_after(
+    context: &Context,
+    inspection: &Inspection,
+    plan: &RecoveryPlan,
+) -> LossAccount {
+    let facts = startup_facts(context, inspection, Ports::Leave);
+    let books = Books {
+        context,
+        inspection,
+        facts: &facts,
+    };
+    books.account(Some(plan), Outlook::AfterPlan, Effort::Full)
+}
+
+/// The sources of an account.
+pub(crate) struct Books<'a> {
+    pub(crate) context: &'a Context,
+    pub(crate) inspection: &'a Inspection,
+    pub(crate) facts: &'a StartupFacts,
+}
+
+impl Books<'_> {
+    /// Returns the account. Without `plan`, no log dir could be read.
+    pub(crate) fn account(
+        &self,
+        plan: Option<&RecoveryPlan>,
+        outlook: Outlook,
+        effort: Effort,
+    ) -> LossAccount {
+        let holders = self.inspection.holders();
+        let mut account = plan.map_or_else(LossAccount::default, |plan| {
+            LossAccount::of_plan(plan, outlook, &holders)
+        });
+        if plan.is_none() || !self.inspection.broken.is_empty() {
+            account.unchecked.insert(Unchecked::Batches);
+        }
+        account.merge(self.missing_files(&holders));
+        let logs = || self.facts.dirs.iter().flat_map(LogDirFacts::logs);
+        let mut partitions = logs().filter_map(|log| log.parsed.partition());
+        if partitions.any(|it| !holders(it).is_sole_replica()) {
+            account.unchecked.insert(Unchecked::Leader);
+        }
+        if effort == Effort::Given {
+            account.unchecked.insert(Unchecked::Retention);
+            return account;
+        }
+        // Reading the commits is too slow to do it for retention alone, which is due at most startups.
+        let needs_groups = !account.entries.is_empty();
+        self.add_retention(&mut account, plan);
+        if needs_groups {
+            self.name_groups(&mut account, plan);
+        }
+        account
+    }
+
+    /// Returns the segments and the partitions that are not on disk.
+    fn missing_files(&self, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
+        let accepted = Acceptances::read(self.facts);
+        let missing = |name: &str, partition, range| LossEntry {
+            other_copies: holders(partition).copies_of_range(),
+            ..LossEntry::new(name, range, Cause::AlreadyLost, RecordState::Missing)
+        };
+        let mut entries = Vec::new();
+        for log in self.facts.dirs.iter().flat_map(LogDirFacts::logs) {
+            let DirName::Normal(partition) = &log.parsed else {
+                continue;
+            };
+            let name = &log.dir_name;
+            entries.extend(
+                log.emptied_segments()
+                    .into_iter()
+                    .map(|(base, end)| LossEntry {
+                        accepted: accepted.covers(AcceptedKind::Segment, name, base),
+                        ..missing(name, partition, (Some(base), Some(end)))
+                    }),
+            );
+            let gaps = log.gaps.gaps.iter();
+            entries
+                .extend(gaps.map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
+        }
+        // An emptied segment is also a gap.
+        entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
+        let lost = lost_partitions(self.facts);
+        entries.extend(lost.iter().map(|partition| {
+            let name = partition.to_string();
+            LossEntry {
+                accepted: accepted.covers(AcceptedKind::Partition, &name, Offset::ZERO),
+                ..missing(&name, partition, (Some(Offset::ZERO), None))
+            }
+        }));
+        entries
+    }
+
+    fn add_retention(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
+        let Ok(read) = read_host_logs(self.context, self.inspection, None, &|| true) else {
+            account.unchecked.insert(Unchecked::Retention);
+            return;
+        };
+        if read.unsure.values().any(|it| *it == Unsure::Unknown) {
+            account.unchecked.insert(Unchecked::Retention);
+        }
+        let starts = offsets_of(plan, |log| log.log_start_offset);
+        let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
+        let expired = read
+            .host
+            .logs
+            .iter()
+            .zip(judged)
+            .filter_map(|(log, judged)| {
+                let (name, segments) = (&log.facts.dir_name, &log.facts.segments);
+                let planned = starts.get(name.as_str()).copied().unwrap_or_default();
+                let (first, end) = (
+                    log.facts.log_start_offset.max(planned),
+                    judged.log_start_offset,
+                );
+                let inside = segments
+                    .iter()
+                    .filter(|it| (planned..end).contains(&it.base_offset));
+                let range = (Some(first), Some(end));
+                (first < end).then(|| LossEntry {
+                    bytes: inside.map(|it| it.bytes).sum(),
+                    other_copies: Copies::None,
+                    ..LossEntry::new(name, range, Cause::StartupRetention, RecordState::Expired)
+                })
+            });
+        account.merge(expired);
+    }
+
+    fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
+        let inspection = self.inspection;
+        let commits = group_reader(self.context, inspection, inspection.presence.is_down())();
+        let image = inspection.topics.image.as_ref();
+        let image = image.filter(|_| inspection.topics.damage.is_none());
+        // Another broker can have newer commits than this host's replicas, or all of them.
+        let is_alone =
+            image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
+        let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
+        let is_damaged = |it: &LossEntry| {
+            let name = DirName::parse(&it.partition);
+            it.is_data_loss() && name.partition().is_some_and(|it| it.topic == GROUPS_TOPIC)
+        };
+        let is_complete = is_alone
+            && (has_no_groups || commits.gaps().is_none())
+            && !account.entries.iter().any(is_damaged);
+        let ends = offsets_of(plan, |log| log.log_end_offset);
+        account.name_groups(&commits, is_complete, |name| ends.get(name).copied());
+    }
+}
+
+fn offsets_of(
+    plan: Option<&RecoveryPlan>,
+    offset: fn(&crate::plan::PartitionPlan) -> Option<Offset>,
+) -> HashMap<&str, Offset> {
+    let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
+    logs.filter_map(|log| Some((log.dir_name.as_str(), offset(log)?)))
+        .collect()
+}

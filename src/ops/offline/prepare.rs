@@ -1,0 +1,401 @@
+//! Turns a request into a stored plan with its loss account: inspect, plan, account, store.
+
+use std::path::Path;
+
+use super::accept::plan_acceptance;
+use super::account::account_after;
+use super::balance::plan_balance;
+use super::gate::{check_dirs_offline, check_stopped};
+use super::relocation::{check_movable, destination, plan_move};
+use super::request::{MetadataAction, Recovery, Request, SalvageChoices};
+use super::salvage::{check_salvageable, check_salvaged, donor_dir};
+use super::spec::{
+    PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes,
+    plan_spec, truncation_hand_over,
+};
+use super::store::{PreparedPlan, store_plan, writable_state_dir};
+use super::stored::dir_of_another_broker;
+use super::version::check_version_before_planning;
+use crate::engine::{
+    AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec,
+    PlanStore, TruncationSpec, plan_undo, start_plan_reusing,
+};
+use crate::ops::broker::inspection::check_selection;
+use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
+use crate::ops::cleanup::{
+    CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text,
+};
+use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
+use crate::ops::preflight::{Ports, startup_facts, startup_problems};
+use crate::ops::verify::plan_index_repair;
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::loss::LossAccount;
+use crate::plan::metadata::NodeFacts;
+use crate::plan::{HandOver, OnLoss, RecoveryPlan};
+use crate::present::balance::BalanceReport;
+use crate::present::cleanup::request::CleanupRequest;
+use crate::terms::TopicPartition;
+
+/// Why a plan is made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// The operator reviews the plan, and may apply it later.
+    Review,
+    /// The plan is applied next, so anything that is known to prevent that refuses it before the scan.
+    Apply,
+    /// krescue only wants to know whether the plan would work. Nothing is written, not even to the state dir.
+    Trial,
+}
+
+/// Follows the making of a plan. A front end shows what it needs of that.
+pub(crate) trait Observer {
+    /// Waits for a scan.
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        handle.events().iter().for_each(drop);
+        Ok(handle.join()?)
+    }
+
+    /// Takes the result of a scan, before it is checked against the request.
+    fn on_scanned(&mut self, _plan: &RecoveryPlan) -> Result<(), OpError> {
+        Ok(())
+    }
+
+    /// Takes what a cleanup could delete, and what it chose.
+    fn on_cleanup(
+        &mut self,
+        _read: &CleanupInspection,
+        _made: &CleanupDraft,
+    ) -> Result<(), OpError> {
+        Ok(())
+    }
+
+    fn on_balance(&mut self, _report: &BalanceReport) -> Result<(), OpError> {
+        Ok(())
+    }
+
+    /// Takes the nodes of a quorum, the one with the newest log first.
+    fn on_nodes(&mut self, _nodes: &[&NodeFacts]) -> Result<(), OpError> {
+        Ok(())
+    }
+}
+
+/// An observer that shows nothing.
+pub(crate) struct Unobserved;
+
+impl Observer for Unobserved {}
+
+/// A plan that is ready for review.
+pub(crate) struct Prepared {
+    pub(crate) kept: PreparedPlan,
+    pub(crate) loss: LossAccount,
+}
+
+/// Refuses a request that is wrong on any broker.
+pub(crate) fn check_request(
+    context: &Context,
+    request: &Request,
+    purpose: Purpose,
+) -> Result<(), OpError> {
+    match request {
+        Request::Recover(recovery)
+            if recovery.hand_over == Some(HandOver::Clean) && !recovery.partitions.is_empty() =>
+        {
+            Err(OpError::usage("--hand-over clean cannot be combined with --partition").hint(
+                "A clean shutdown marker covers a whole log dir. Leave out one of the two options.",
+            ))
+        }
+        Request::Truncate { partition, .. } => check_truncatable(partition),
+        Request::Salvage(partition, _) => check_salvageable(partition),
+        Request::Move { partition, .. } => check_movable(partition),
+        Request::Cleanup { .. } if purpose != Purpose::Review => check_real_clock(context),
+        _ => Ok(()),
+    }
+}
+
+/// Finds the broker that `request` is for.
+pub(crate) fn inspect(context: &Context, request: &Request) -> Result<Inspection, OpError> {
+    let beside = ReadWhileRunning::StructureOnly;
+    match request {
+        Request::Metadata(..) => inspect_for_plan(context),
+        Request::Fix | Request::AcceptLoss => {
+            let candidate = only_candidate(SearchResult::to_check(context)?)?;
+            Inspection::of_any_state(context, candidate, beside)
+        }
+        _ => Inspection::open(context, beside),
+    }
+}
+
+/// Refuses `request` if the broker's state rules it out, and gathers the facts about the other replicas.
+pub(crate) fn complete(
+    context: &Context,
+    inspection: &mut Inspection,
+    request: &Request,
+    purpose: Purpose,
+) -> Result<(), OpError> {
+    if matches!(request, Request::Cleanup { .. }) {
+        inspection.read_metadata(context)?;
+    }
+    check_before_planning(inspection, request, purpose)?;
+    if !matches!(request, Request::Metadata(..) | Request::Undo(_)) {
+        inspection.ask_cluster(context);
+    }
+    Ok(())
+}
+
+fn check_before_planning(
+    inspection: &Inspection,
+    request: &Request,
+    purpose: Purpose,
+) -> Result<(), OpError> {
+    match request {
+        Request::Cleanup {
+            request,
+            beside_broker: true,
+        } => check_dirs_offline(
+            inspection,
+            &dirs_of_volume(inspection, request.on.as_deref())?,
+        )?,
+        // A cleanup can be reviewed while the broker is running, and a metadata repair words its own refusal.
+        Request::Cleanup { .. } if purpose == Purpose::Review => {}
+        Request::Metadata(..) => {}
+        _ => check_stopped(inspection)?,
+    }
+    match request.kind().filter(|_| purpose != Purpose::Review) {
+        Some(kind) => check_version_before_planning(inspection, kind),
+        None => Ok(()),
+    }
+}
+
+/// Makes the plans of one broker.
+pub(crate) struct Planner<'a> {
+    pub(crate) context: &'a Context,
+    pub(crate) inspection: &'a Inspection,
+    pub(crate) purpose: Purpose,
+    /// A scan whose results are taken for the partitions that have not changed since.
+    pub(crate) earlier: Option<EarlierScan>,
+    pub(crate) observer: &'a mut dyn Observer,
+}
+
+/// A plan that is not stored yet.
+pub(crate) struct Draft {
+    pub(crate) made: DraftPlan,
+    /// Whether the plan must not be stored, because it could be applied later in a state that it was not made for.
+    pub(crate) is_preview: bool,
+    /// The loss account, if planning has made it already.
+    loss: Option<LossAccount>,
+}
+
+impl From<DraftPlan> for Draft {
+    fn from(made: DraftPlan) -> Self {
+        Self {
+            made,
+            is_preview: false,
+            loss: None,
+        }
+    }
+}
+
+impl Draft {
+    /// Draws up the loss account and stores both. A plan that cannot be stored is returned for display.
+    pub(crate) fn store(
+        self,
+        context: &Context,
+        inspection: &Inspection,
+    ) -> Result<Prepared, OpError> {
+        let loss =
+            (self.loss).unwrap_or_else(|| account_after(context, inspection, &self.made.plan));
+        let kept = if self.is_preview {
+            PreparedPlan::shown(self.made)
+        } else {
+            store_plan(context, self.made)?
+        };
+        if let (PreparedPlan::Stored(stored), Some(dir)) = (&kept, writable_state_dir(context)) {
+            PlanStore::new(&dir).save_loss(&stored.hash, &loss)?;
+        }
+        Ok(Prepared { kept, loss })
+    }
+}
+
+impl Planner<'_> {
+    /// Plans `request`, and stores the plan with its loss account. Returns `None` for a balance that needs no move.
+    pub(crate) fn prepare(&mut self, request: &Request) -> Result<Option<Prepared>, OpError> {
+        let draft = self.plan(request)?;
+        draft
+            .map(|it| it.store(self.context, self.inspection))
+            .transpose()
+    }
+
+    /// Plans `request`. Returns `None` for a balance that needs no move.
+    pub(crate) fn plan(&mut self, request: &Request) -> Result<Option<Draft>, OpError> {
+        let (context, inspection) = (self.context, self.inspection);
+        check_request(context, request, self.purpose)?;
+        check_before_planning(inspection, request, self.purpose)?;
+        let made = match request {
+            Request::Recover(recovery) => {
+                let made = self.recovery(recovery)?;
+                check_selection(&recovery.partitions, &made.plan)?;
+                check_decisions(&recovery.decisions, &made.plan)?;
+                made
+            }
+            Request::Truncate {
+                partition,
+                target,
+                hand_over,
+            } => {
+                let options = PlanOptions {
+                    hand_over: truncation_hand_over(inspection, partition, *hand_over)?,
+                    truncation: Some(TruncationSpec {
+                        targets: [(partition.clone(), *target)].into(),
+                    }),
+                    ..PlanOptions::default()
+                };
+                let made = self.scan(plan_spec(context, inspection, options)?)?;
+                check_selection(std::slice::from_ref(partition), &made.plan)?;
+                check_not_refused(&made.plan, "truncate", partition)?;
+                made
+            }
+            Request::Salvage(partition, choices) => self.salvage(partition, choices)?,
+            Request::Fix => {
+                let facts = startup_facts(context, inspection, Ports::Leave);
+                let problems = startup_problems(inspection, &facts);
+                plan_preflight_fixes(context, inspection, &facts, &problems)?
+            }
+            Request::RebuildIndexes(_, wrong) => plan_index_repair(context, inspection, wrong)?,
+            Request::AcceptLoss => {
+                let scan = self.scan(plan_spec(context, inspection, PlanOptions::default())?)?;
+                let (made, loss) = plan_acceptance(context, inspection, &scan.plan)?;
+                return Ok(Some(Draft {
+                    loss: Some(loss),
+                    ..made.into()
+                }));
+            }
+            Request::Cleanup {
+                request,
+                beside_broker,
+            } => return self.cleanup(request, *beside_broker).map(Some),
+            Request::Move { partition, to } => {
+                plan_move(context, inspection, partition, destination(inspection, to)?)?
+            }
+            Request::Balance { tolerance } => {
+                let (report, made) = plan_balance(context, inspection, *tolerance)?;
+                self.observer.on_balance(&report)?;
+                return Ok(made.map(Draft::from));
+            }
+            Request::Metadata(action, sources) => {
+                let node = MetadataRequest::open(context, inspection, sources)?;
+                match action {
+                    MetadataAction::Repair { refetch } => node.repair(*refetch)?,
+                    MetadataAction::Rebuild => node.rebuild()?,
+                    MetadataAction::SingleVoter => {
+                        node.single_voter(|nodes| self.observer.on_nodes(nodes))?
+                    }
+                }
+            }
+            Request::Undo(plan) => {
+                let made = plan_undo(&context.state_dir()?.value, plan, context.now)?;
+                match dir_of_another_broker(&made.plan, &inspection.log_dirs) {
+                    Some(dir) => return Err(of_another_broker(plan, dir)),
+                    None => made,
+                }
+            }
+        };
+        Ok(Some(made.into()))
+    }
+
+    /// Plans a recovery, even if it cannot follow some of its decisions.
+    pub(crate) fn recovery(&mut self, recovery: &Recovery) -> Result<DraftPlan, OpError> {
+        let selected = recovery.partitions.iter().cloned();
+        let options = PlanOptions {
+            hand_over: recovery.hand_over.unwrap_or_default(),
+            selection: (!recovery.partitions.is_empty()).then(|| selected.collect()),
+            decisions: Decisions {
+                others: if recovery.like_kafka {
+                    OnLoss::LikeKafka
+                } else {
+                    OnLoss::Ask
+                },
+                by_partition: recovery.decisions.iter().cloned().collect(),
+                ..Decisions::default()
+            },
+            distrusts_marker: recovery.distrusts_marker,
+            truncation: None,
+        };
+        let mut spec = plan_spec(self.context, self.inspection, options)?;
+        spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
+        self.scan(spec)
+    }
+
+    fn salvage(
+        &mut self,
+        partition: &TopicPartition,
+        choices: &SalvageChoices,
+    ) -> Result<DraftPlan, OpError> {
+        let from = choices.from.as_deref();
+        let from = from.map(|it| donor_dir(it, partition, self.inspection));
+        let options = PlanOptions {
+            hand_over: HandOver::None,
+            selection: Some([partition.clone()].into()),
+            decisions: Decisions {
+                others: OnLoss::Salvage,
+                ..Decisions::default()
+            },
+            ..PlanOptions::default()
+        };
+        let mut spec = plan_spec(self.context, self.inspection, options)?;
+        spec.salvage.is_standalone = true;
+        spec.salvage.from = from.transpose()?;
+        spec.salvage.no_other_copy = choices.no_other_copy;
+        spec.salvage.accepts_large_correction = choices.accepts_large_correction;
+        spec.salvage.transactions = choices.transactions.clone();
+        let made = self.scan(spec)?;
+        check_selection(std::slice::from_ref(partition), &made.plan)?;
+        self.observer.on_scanned(&made.plan)?;
+        check_salvaged(&made.plan, partition)?;
+        check_not_refused(&made.plan, "salvage", partition)?;
+        Ok(made)
+    }
+
+    fn cleanup(&mut self, request: &CleanupRequest, beside_broker: bool) -> Result<Draft, OpError> {
+        let (context, inspection) = (self.context, self.inspection);
+        let mut read = CleanupInspection::read(context, inspection, request, beside_broker)?;
+        let made = read.plan(context)?;
+        self.observer.on_cleanup(&read, &made)?;
+        if let Some(shortfall) = shortfall_text(&made).filter(|_| self.purpose != Purpose::Review) {
+            return Err(shortfall_refusal(&shortfall, made.chosen.freed));
+        }
+        let is_in_use = !inspection.presence.is_down() && !beside_broker;
+        Ok(Draft {
+            is_preview: is_in_use || depends_on_given_time(context, &made),
+            ..made.made.into()
+        })
+    }
+
+    /// Reads the batches that `spec` asks for.
+    pub(crate) fn scan(&mut self, mut spec: PlanSpec) -> Result<DraftPlan, OpError> {
+        spec.state_dir =
+            writable_state_dir(self.context).filter(|_| self.purpose != Purpose::Trial);
+        spec.records_damage &= self.purpose != Purpose::Trial;
+        self.observer
+            .follow(start_plan_reusing(spec, self.earlier.take())?)
+    }
+}
+
+fn of_another_broker(plan: &str, dir: &Path) -> OpError {
+    let dir = dir.display();
+    OpError::refused(format!(
+        "plan {plan} changed {dir}, which is not a log dir of this broker"
+    ))
+    .code(ErrorCode::PlanMismatch)
+}
+
+fn shortfall_refusal(shortfall: &str, freed: u64) -> OpError {
+    let next = if freed > 0 {
+        format!("To delete what can be freed, run the command again with --free {freed}.")
+    } else {
+        "Enlarge the volume, or move a partition to another one with krescue move.".to_owned()
+    };
+    OpError::refused(format!("nothing was deleted. {shortfall}"))
+        .code(ErrorCode::NotEnoughSpace)
+        .hint("krescue never deletes from compacted or internal topics, active segments, or records above the high watermark.")
+        .hint(next)
+}

@@ -1,0 +1,274 @@
+//! The offline operations, and the command line of each.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use super::commands::{flag, global_arguments};
+use crate::engine::WrongIndex;
+use crate::ops::Context;
+use crate::ops::metadata::Sources;
+use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::metadata::MetadataMethod;
+use crate::plan::salvage::TransactionOutcome;
+use crate::plan::{HandOver, OnLoss, PlanKind, TruncationTarget};
+use crate::present::cleanup::command_arguments;
+use crate::present::cleanup::request::{CleanupRequest, Copies};
+use crate::present::command_line::{hand_over_word, short_hash, truncation_option};
+use crate::present::offline::decision::option_name;
+use crate::settings::Quarantine;
+use crate::terms::{Offset, TopicPartition};
+
+/// An operation on the log dirs of a broker. The backup and the sources of facts come from the [`Context`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Request {
+    Recover(Recovery),
+    Truncate {
+        partition: TopicPartition,
+        target: TruncationTarget,
+        hand_over: Option<HandOver>,
+    },
+    Salvage(TopicPartition, SalvageChoices),
+    /// Repairs the problems that the preflight rules find.
+    Fix,
+    /// Rebuilds the indexes that a verification of these partitions found wrong. No partitions means all.
+    RebuildIndexes(Vec<TopicPartition>, BTreeSet<WrongIndex>),
+    /// Accepts the losses that have already happened.
+    AcceptLoss,
+    Cleanup {
+        request: CleanupRequest,
+        /// Whether a running broker has taken the log dir offline.
+        beside_broker: bool,
+    },
+    Move {
+        partition: TopicPartition,
+        to: String,
+    },
+    Balance {
+        tolerance: u8,
+    },
+    Metadata(MetadataAction, Sources),
+    /// Undoes the applied plan whose hash starts with these digits.
+    Undo(String),
+}
+
+/// The operator's choices for a recovery.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Recovery {
+    pub(crate) hand_over: Option<HandOver>,
+    /// No partitions means all.
+    pub(crate) partitions: Vec<TopicPartition>,
+    pub(crate) decisions: Vec<(TopicPartition, OnLoss)>,
+    /// Whether the partitions without a decision get Kafka's result.
+    pub(crate) like_kafka: bool,
+    /// Whether to recover as after a crash, even where a clean shutdown marker exists.
+    pub(crate) distrusts_marker: bool,
+}
+
+/// The operator's choices for a salvage.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct SalvageChoices {
+    pub(crate) from: Option<PathBuf>,
+    pub(crate) no_other_copy: bool,
+    pub(crate) accepts_large_correction: bool,
+    pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MetadataAction {
+    /// The repair that fits the node's role. With `refetch`, even an undamaged log is replaced.
+    Repair {
+        refetch: bool,
+    },
+    Rebuild,
+    SingleVoter,
+}
+
+impl MetadataAction {
+    /// Returns one of the methods that the action can choose. They all have the same command.
+    fn method(self) -> MetadataMethod {
+        match self {
+            Self::Repair { .. } => MetadataMethod::Merge,
+            Self::Rebuild => MetadataMethod::Rebuild,
+            Self::SingleVoter => MetadataMethod::SingleVoter,
+        }
+    }
+}
+
+impl Request {
+    /// Returns the name of the command.
+    pub(crate) fn command(&self) -> &'static str {
+        match self {
+            Self::Recover(_) => "recover",
+            Self::Truncate { .. } => "truncate",
+            Self::Salvage(..) => "salvage",
+            Self::Fix => "preflight",
+            Self::RebuildIndexes(..) => "verify",
+            Self::AcceptLoss => "accept-loss",
+            Self::Cleanup { .. } => "cleanup",
+            Self::Move { .. } => "move",
+            Self::Balance { .. } => "balance",
+            Self::Metadata(action, _) => action.method().command(),
+            Self::Undo(_) => "undo",
+        }
+    }
+
+    /// Returns the kind of plan that answers the request; `None` for an undo, which has the kind of the undone plan.
+    pub(crate) fn kind(&self) -> Option<PlanKind> {
+        Some(match self {
+            Self::Recover(_) => PlanKind::Recover,
+            Self::Truncate { .. } => PlanKind::Truncate,
+            Self::Salvage(..) => PlanKind::Salvage,
+            Self::Fix | Self::RebuildIndexes(..) | Self::AcceptLoss => PlanKind::Mend,
+            Self::Cleanup { .. } => PlanKind::CleanUp,
+            Self::Move { .. } | Self::Balance { .. } => PlanKind::Move,
+            Self::Metadata(action, _) => PlanKind::Metadata(action.method()),
+            Self::Undo(_) => return None,
+        })
+    }
+
+    /// Checks whether the command takes `--quarantine`.
+    pub(crate) fn keeps_backup(&self) -> bool {
+        !matches!(
+            self,
+            Self::Move { .. } | Self::Balance { .. } | Self::Undo(_)
+        )
+    }
+
+    /// Returns the arguments after `krescue` that make the same plan again, without `--apply`.
+    pub(crate) fn arguments(&self, context: &Context) -> Vec<String> {
+        let mut words = global_arguments(context);
+        words.extend(self.subcommand());
+        words.extend(self.choices());
+        let is_said =
+            matches!(self, Self::Cleanup { request, .. } if request.copies == Copies::None);
+        let quarantine = flag(context.settings.quarantine.as_ref());
+        match quarantine.filter(|_| self.keeps_backup() && !is_said) {
+            Some(Quarantine::Dir(dir)) => words.extend(option("--quarantine", dir.display())),
+            Some(Quarantine::None) => words.extend(option("--quarantine", "none")),
+            None => {}
+        }
+        words
+    }
+
+    /// Returns the subcommand with the arguments that say what it works on. With these, it accepts the hash of its plan.
+    pub(crate) fn subcommand(&self) -> Vec<String> {
+        let mut words: Vec<String> = self.command().split(' ').map(str::to_owned).collect();
+        match self {
+            Self::Recover(recovery) => {
+                words.extend(switch("--distrust-marker", recovery.distrusts_marker));
+                words.extend(selection(&recovery.partitions));
+            }
+            Self::Truncate {
+                partition, target, ..
+            } => {
+                words.push(partition.to_string());
+                words.extend(truncation_option(*target).split(' ').map(str::to_owned));
+            }
+            Self::Salvage(partition, _) => words.push(partition.to_string()),
+            Self::Fix | Self::RebuildIndexes(..) => words.push("--fix".to_owned()),
+            Self::Cleanup {
+                request,
+                beside_broker,
+            } => {
+                words = command_arguments(request, 0);
+                words.extend(switch("--beside-broker", *beside_broker));
+            }
+            Self::Move { partition, to } => {
+                words.push(partition.to_string());
+                words.extend(option("--to", to));
+            }
+            Self::Undo(plan) => words.push(short_hash(plan).to_owned()),
+            Self::AcceptLoss | Self::Balance { .. } | Self::Metadata(..) => {}
+        }
+        words
+    }
+
+    /// Returns the arguments that only planning needs.
+    fn choices(&self) -> Vec<String> {
+        let hand_over = |mode: Option<HandOver>| {
+            let mode = mode.into_iter();
+            mode.flat_map(|it| option("--hand-over", hand_over_word(it)))
+        };
+        let mut words = Vec::new();
+        match self {
+            Self::Recover(recovery) => {
+                words.extend(hand_over(recovery.hand_over));
+                words.extend(switch("--like-kafka", recovery.like_kafka));
+                for (partition, choice) in &recovery.decisions {
+                    words.extend(option(
+                        "--decide",
+                        format!("{partition}={}", option_name(*choice)),
+                    ));
+                }
+            }
+            Self::Truncate {
+                hand_over: mode, ..
+            } => words.extend(hand_over(*mode)),
+            Self::Salvage(_, choices) => {
+                words.extend(
+                    choices
+                        .from
+                        .iter()
+                        .flat_map(|it| option("--from", it.display())),
+                );
+                words.extend(switch("--no-other-copy", choices.no_other_copy));
+                words.extend(switch(
+                    "--accept-large-correction",
+                    choices.accepts_large_correction,
+                ));
+                for (first, outcome) in &choices.transactions {
+                    let outcome = match outcome {
+                        TransactionOutcome::Commit => "commit",
+                        TransactionOutcome::Abort => "abort",
+                    };
+                    words.extend(option("--transaction", format!("{first}={outcome}")));
+                }
+            }
+            Self::RebuildIndexes(partitions, _) => words.extend(selection(partitions)),
+            Self::Balance { tolerance } if *tolerance != DEFAULT_TOLERANCE => {
+                words.extend(option("--tolerance", tolerance));
+            }
+            Self::Metadata(action, sources) => {
+                words.extend(switch(
+                    "--refetch",
+                    *action == MetadataAction::Repair { refetch: true },
+                ));
+                words.extend(
+                    sources
+                        .from
+                        .iter()
+                        .flat_map(|it| option("--from", it.display())),
+                );
+                words.extend(
+                    sources
+                        .facts
+                        .iter()
+                        .flat_map(|it| option("--facts", it.display())),
+                );
+                words.extend(switch("--allow-missing", sources.allow_missing));
+            }
+            _ => {}
+        }
+        words
+    }
+}
+
+fn switch(name: &str, is_on: bool) -> Option<String> {
+    is_on.then(|| name.to_owned())
+}
+
+/// Returns an option and its value. A value that looks like an option is joined to its name.
+pub(super) fn option(name: &str, value: impl ToString) -> Vec<String> {
+    match value.to_string() {
+        value if value.starts_with('-') => vec![format!("{name}={value}")],
+        value => vec![name.to_owned(), value],
+    }
+}
+
+fn selection(partitions: &[TopicPartition]) -> Vec<String> {
+    if partitions.is_empty() {
+        return Vec::new();
+    }
+    let names: Vec<String> = partitions.iter().map(ToString::to_string).collect();
+    option("--partition", names.join(","))
+}

@@ -1,0 +1,150 @@
+//! The losses that an operator has accepted, as a file at the top of a log dir. Kafka ignores such a file.
+//!
+//! ```text
+//! 1                                     the format version
+//! tail orders-0 300 1796033700000000000 KIND PARTITION OFFSET STAMP
+//! ```
+//!
+//! The stamp is the modification time, in ns, of a file that changes before the same loss can happen again. An
+//! acceptance therefore ends by itself, and a new loss needs a new one.
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+
+use crate::log::{Finding, Severity};
+use crate::plan::{RecoveryPlan, Repair};
+use crate::terms::Offset;
+
+/// The name of the file in a log dir.
+pub(crate) const ACCEPTED_LOSSES: &str = ".krescue-accepted-losses";
+const VERSION: &str = "1";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum AcceptedKind {
+    /// The log ends at the offset, below its high watermark. The stamp is that of the high watermark checkpoint, which a
+    /// running broker rewrites every few seconds.
+    Tail,
+    /// The segment with this base offset was emptied. The stamp is the segment's.
+    Segment,
+    /// The partition's directory is gone. The stamp is the newest of all high watermark checkpoints and `meta.properties`.
+    Partition,
+}
+
+impl AcceptedKind {
+    const NAMES: [(Self, &str); 3] = [
+        (Self::Tail, "tail"),
+        (Self::Segment, "segment"),
+        (Self::Partition, "partition"),
+    ];
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct AcceptedLoss {
+    pub(crate) kind: AcceptedKind,
+    pub(crate) partition: String,
+    pub(crate) offset: Offset,
+    pub(crate) stamp: i64,
+}
+
+impl AcceptedLoss {
+    fn parse(line: &str) -> Option<Self> {
+        let fields: Vec<&str> = line.split(' ').collect();
+        let [kind, partition, offset, stamp] = fields[..] else {
+            return None;
+        };
+        let mut kinds = AcceptedKind::NAMES.into_iter();
+        Some(Self {
+            kind: kinds.find(|(_, name)| *name == kind)?.0,
+            partition: partition.to_owned(),
+            offset: Offset(offset.parse().ok()?),
+            stamp: stamp.parse().ok()?,
+        })
+    }
+}
+
+/// The accepted losses of one log dir.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct AcceptedLosses(pub(crate) BTreeSet<AcceptedLoss>);
+
+impl AcceptedLosses {
+    /// The largest file that is read.
+    pub(crate) const MAX_BYTES: u64 = 64 << 20;
+
+    /// Reads the file. A line that cannot be read accepts nothing, so the operator is asked again.
+    pub(crate) fn parse(bytes: &[u8]) -> Self {
+        let text = String::from_utf8_lossy(bytes);
+        let mut lines = text.lines();
+        if lines.next() != Some(VERSION) {
+            return Self::default();
+        }
+        Self(lines.filter_map(AcceptedLoss::parse).collect())
+    }
+
+    pub(crate) fn encode(&self) -> String {
+        let mut text = format!("{VERSION}\n");
+        for loss in &self.0 {
+            let mut kinds = AcceptedKind::NAMES.into_iter();
+            let name = kinds.find(|(kind, _)| *kind == loss.kind);
+            let (name, partition) = (name.map_or("", |(_, name)| name), &loss.partition);
+            let _ = writeln!(text, "{name} {partition} {} {}", loss.offset, loss.stamp);
+        }
+        text
+    }
+
+    /// Returns the lowest log end offset that was accepted for a partition under the checkpoint with this stamp.
+    pub(crate) fn end_of(&self, partition: &str, stamp: i64) -> Option<Offset> {
+        let at = |offset| AcceptedLoss {
+            kind: AcceptedKind::Tail,
+            partition: partition.to_owned(),
+            offset: Offset(offset),
+            stamp: i64::MIN,
+        };
+        let mut tails = self.0.range(at(i64::MIN)..at(i64::MAX));
+        tails.find(|it| it.stamp == stamp).map(|it| it.offset)
+    }
+}
+
+impl Finding {
+    /// Turns the finding of a loss into a note, which no longer forbids the start.
+    pub(crate) fn accept(&mut self) {
+        self.severity = Severity::Routine;
+        self.text = format!("{} An operator has accepted this loss.", self.text);
+        self.next.clear();
+    }
+}
+
+impl RecoveryPlan {
+    /// Checks whether this plan records that losses are accepted.
+    pub(crate) fn accepts_losses(&self) -> bool {
+        let mut repairs = self.log_dirs.iter().flat_map(|dir| &dir.mends);
+        self.undoes.is_none()
+            && repairs.any(|it| matches!(it, Repair::Write { file, .. } if file == ACCEPTED_LOSSES))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_is_read_as_it_was_written() {
+        let text = "1\ntail orders-0 300 17\nsegment orders-0 100 4\npartition audit-2 0 9\n";
+        let accepted = AcceptedLosses::parse(text.as_bytes());
+        assert_eq!(accepted.0.len(), 3);
+        assert_eq!(accepted.encode(), text);
+        assert_eq!(accepted.end_of("orders-0", 17), Some(Offset(300)));
+        assert_eq!(accepted.end_of("orders-0", 18), None);
+        assert_eq!(accepted.end_of("orders-1", 17), None);
+    }
+
+    #[test]
+    fn a_damaged_or_newer_file_accepts_nothing() {
+        for text in [
+            "",
+            "2\ntail orders-0 300 17\n",
+            "1\ntail orders-0 300\n\0\0",
+        ] {
+            assert!(AcceptedLosses::parse(text.as_bytes()).0.is_empty());
+        }
+    }
+}

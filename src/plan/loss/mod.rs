@@ -1,0 +1,416 @@
+//! The loss account: the records that are gone or will go.
+//!
+//! Verdicts, plans, confirmations, results and audit entries are all written from it. The JSON names are stable, and
+//! the account is stored beside its plan.
+
+mod accepted;
+mod of_plan;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses};
+pub(crate) use self::of_plan::{Holders, Outlook, has_lost_tail};
+use super::cleanup::GroupCommits;
+use crate::format::file_name::DirName;
+use crate::terms::Offset;
+
+/// The records that are gone or will go, and what could not be checked.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(crate) struct LossAccount {
+    pub(crate) entries: Vec<LossEntry>,
+    /// The kinds of loss that the entries may lack.
+    pub(crate) unchecked: BTreeSet<Unchecked>,
+}
+
+/// A range of one partition that is lost for one cause.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct LossEntry {
+    /// The name of the partition's directory.
+    pub(crate) partition: String,
+    /// `None` if the offsets are unknown.
+    pub(crate) first_offset: Option<Offset>,
+    /// Inclusive. `None` if the range reaches the end of the log, wherever that was.
+    pub(crate) last_offset: Option<Offset>,
+    /// A transaction marker counts as a record.
+    #[serde(flatten)]
+    pub(crate) count: Count,
+    pub(crate) cause: Cause,
+    pub(crate) state: RecordState,
+    /// How many of the records are intact on disk, if they were counted.
+    pub(crate) valid_records: Option<u64>,
+    /// The size of the range on one broker; 0 if it is not on disk.
+    pub(crate) bytes: u64,
+    pub(crate) other_copies: Copies,
+    pub(crate) groups: Vec<AffectedGroup>,
+    /// Whether the commits of all consumer groups are known, so that `groups` names every affected one.
+    pub(crate) groups_complete: bool,
+    /// Whether an operator has accepted this loss.
+    pub(crate) accepted: bool,
+}
+
+/// A number of records, and how certain it is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "CountFields", from = "CountFields")]
+pub(crate) enum Count {
+    Exact(u64),
+    AtLeast(u64),
+    AtMost(u64),
+    Unknown,
+}
+
+#[derive(Serialize, Deserialize)]
+struct CountFields {
+    records: Option<u64>,
+    count: Certainty,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Certainty {
+    Exact,
+    AtLeast,
+    AtMost,
+    Unknown,
+}
+
+impl From<Count> for CountFields {
+    fn from(count: Count) -> Self {
+        let certainty = match count {
+            Count::Exact(_) => Certainty::Exact,
+            Count::AtLeast(_) => Certainty::AtLeast,
+            Count::AtMost(_) => Certainty::AtMost,
+            Count::Unknown => Certainty::Unknown,
+        };
+        Self {
+            records: count.number(),
+            count: certainty,
+        }
+    }
+}
+
+impl From<CountFields> for Count {
+    fn from(fields: CountFields) -> Self {
+        match (fields.count, fields.records) {
+            (Certainty::Exact, Some(records)) => Self::Exact(records),
+            (Certainty::AtLeast, Some(records)) => Self::AtLeast(records),
+            (Certainty::AtMost, Some(records)) => Self::AtMost(records),
+            (Certainty::Unknown, _) | (_, None) => Self::Unknown,
+        }
+    }
+}
+
+impl Count {
+    /// Returns the number or its bound.
+    pub(crate) fn number(self) -> Option<u64> {
+        match self {
+            Self::Exact(records) | Self::AtLeast(records) | Self::AtMost(records) => Some(records),
+            Self::Unknown => None,
+        }
+    }
+
+    /// Returns a lower bound. One of 0 says nothing.
+    fn at_least(records: u64) -> Self {
+        match records {
+            0 => Self::Unknown,
+            _ => Self::AtLeast(records),
+        }
+    }
+
+    /// Adds up the entries.
+    pub(crate) fn total<'a>(entries: impl IntoIterator<Item = &'a LossEntry>) -> Self {
+        let (mut least, mut most) = (0_u64, Some(0_u64));
+        for entry in entries {
+            let (low, high) = match entry.count {
+                Self::Exact(records) => (records, Some(records)),
+                Self::AtLeast(records) => (records, None),
+                Self::AtMost(records) => (0, Some(records)),
+                Self::Unknown => (0, None),
+            };
+            least = least.saturating_add(low);
+            most = most.zip(high).map(|(sum, more)| sum.saturating_add(more));
+        }
+        match most {
+            Some(most) if most == least => Self::Exact(most),
+            Some(most) => Self::AtMost(most),
+            None => Self::at_least(least),
+        }
+    }
+}
+
+/// Why records are lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Cause {
+    /// The plan deletes them.
+    Plan,
+    /// Kafka deletes them while it loads the partition at its next startup.
+    StartupRecovery,
+    /// They were lost before krescue ran.
+    AlreadyLost,
+    /// The replica truncates to its leader after the next startup.
+    StartupTruncation,
+    /// Other brokers delete them as a result of the plan. The entry repeats the offsets of a [`Self::Plan`] entry.
+    OtherBrokers,
+    /// The first retention pass after the next startup deletes them.
+    StartupRetention,
+}
+
+/// The condition of the records before they are lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum RecordState {
+    /// Some or all of them are intact.
+    Valid,
+    /// Their bytes are corrupt.
+    Damaged,
+    /// Their batch was not written to its end.
+    Incomplete,
+    /// Their bytes are not on disk.
+    Missing,
+    /// They are past retention.
+    Expired,
+    /// They are this broker's whole copy of a partition.
+    Replica,
+}
+
+/// Whether another broker keeps the records. A replica that will delete them too is not a copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Copies {
+    Proved,
+    None,
+    Unknown,
+}
+
+/// A consumer group that notices a loss.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct AffectedGroup {
+    pub(crate) group: String,
+    /// The next offset that the group reads.
+    pub(crate) committed: Offset,
+    pub(crate) effect: GroupEffect,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum GroupEffect {
+    /// The group had not read all of the records.
+    Unread,
+    /// The group's commit is after the new log end offset, so it can skip new records.
+    BeyondEnd,
+}
+
+/// A kind of loss that an account could not check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Unchecked {
+    /// Some batches that startup reads were not read.
+    Batches,
+    /// The host lost writes, so any partition can lack its newest records without a trace in its files.
+    LostWrites,
+    /// The leaders could not be asked where this broker's replicas will truncate.
+    Leader,
+    /// The retention of some partitions is unknown.
+    Retention,
+}
+
+impl LossEntry {
+    /// Returns an entry for `first..end` of which nothing else is known yet.
+    pub(crate) fn new(
+        partition: &str,
+        (first, end): (Option<Offset>, Option<Offset>),
+        cause: Cause,
+        state: RecordState,
+    ) -> Self {
+        let offsets = first.zip(end).map(|(first, end)| span(first, end));
+        Self {
+            partition: partition.to_owned(),
+            first_offset: first,
+            last_offset: end.map(|end| end.plus(-1)),
+            // Compaction makes the records fewer than the offsets.
+            count: offsets.map_or(Count::Unknown, Count::AtMost),
+            cause,
+            state,
+            valid_records: None,
+            bytes: 0,
+            other_copies: Copies::Unknown,
+            groups: Vec::new(),
+            groups_complete: false,
+            accepted: false,
+        }
+    }
+
+    /// Checks whether the cluster may lose records that Kafka was meant to keep.
+    pub(crate) fn is_data_loss(&self) -> bool {
+        self.state != RecordState::Expired
+            && self.other_copies != Copies::Proved
+            && self.cause != Cause::OtherBrokers
+    }
+
+    /// Names the groups of `commits` that notice this loss. `new_end` is the log end offset after the loss, if it is lower.
+    fn name_groups(&mut self, commits: &GroupCommits, new_end: Option<Offset>) {
+        let partition = DirName::parse(&self.partition).partition().cloned();
+        let committed = partition.and_then(|it| commits.committed.get(&it));
+        let affected = committed.into_iter().flatten().filter_map(|(group, at)| {
+            let effect = match (new_end, self.last_offset) {
+                (Some(end), _) if *at > end => GroupEffect::BeyondEnd,
+                (_, Some(last)) if *at > last => return None,
+                _ => GroupEffect::Unread,
+            };
+            Some(AffectedGroup {
+                group: group.clone(),
+                committed: *at,
+                effect,
+            })
+        });
+        self.groups = affected.collect();
+    }
+}
+
+impl LossAccount {
+    /// Checks whether nothing is lost and everything was checked. Only then is it true that no record is lost.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.entries.is_empty() && self.unchecked.is_empty()
+    }
+
+    pub(crate) fn of_cause(&self, cause: Cause) -> impl Iterator<Item = &LossEntry> + Clone {
+        self.entries.iter().filter(move |it| it.cause == cause)
+    }
+
+    /// Returns the entries by which the plan itself loses data.
+    pub(crate) fn deleted_by_plan(&self) -> impl Iterator<Item = &LossEntry> + Clone {
+        self.of_cause(Cause::Plan).filter(|it| it.is_data_loss())
+    }
+
+    /// Adds the entries that do not begin inside a range that is listed already, and sorts the account.
+    pub(crate) fn merge(&mut self, more: impl IntoIterator<Item = LossEntry>) {
+        self.entries.sort_by(|a, b| a.partition.cmp(&b.partition));
+        let is_listed = |new: &LossEntry| {
+            let from = (self.entries).partition_point(|it| it.partition < new.partition);
+            let same = self.entries.iter().skip(from);
+            same.take_while(|it| it.partition == new.partition)
+                .any(|it| {
+                    it.first_offset.is_some()
+                        && it.first_offset <= new.first_offset
+                        && it.last_offset.is_none_or(|last| {
+                            new.last_offset.is_some_and(|new_last| new_last <= last)
+                        })
+                })
+        };
+        let more: Vec<_> = more.into_iter().filter(|it| !is_listed(it)).collect();
+        self.entries.extend(more);
+        self.entries.sort_by(|a, b| {
+            (a.cause, &a.partition, a.first_offset).cmp(&(b.cause, &b.partition, b.first_offset))
+        });
+    }
+
+    /// Names the affected groups in every entry. `end_of` returns the log end offset that a partition will have.
+    pub(crate) fn name_groups(
+        &mut self,
+        commits: &GroupCommits,
+        is_complete: bool,
+        end_of: impl Fn(&str) -> Option<Offset>,
+    ) {
+        for entry in &mut self.entries {
+            entry.groups_complete = is_complete || entry.other_copies == Copies::Proved;
+            if entry.other_copies == Copies::Proved {
+                continue;
+            }
+            let is_tail = entry.last_offset.is_none()
+                || entry.cause == Cause::StartupTruncation
+                || end_of(&entry.partition).is_some_and(|end| Some(end) <= entry.first_offset);
+            let new_end = entry.first_offset.filter(|_| is_tail);
+            entry.name_groups(commits, new_end);
+        }
+    }
+}
+
+/// Returns the number of offsets in `first..end`.
+fn span(first: Offset, end: Offset) -> u64 {
+    u64::try_from(end.0.saturating_sub(first.0)).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+    use crate::terms::TopicPartition;
+
+    fn entry(first: i64, end: Option<i64>, count: Count) -> LossEntry {
+        let range = (Some(Offset(first)), end.map(Offset));
+        LossEntry {
+            count,
+            ..LossEntry::new("orders-0", range, Cause::Plan, RecordState::Valid)
+        }
+    }
+
+    #[test]
+    fn a_total_is_only_as_certain_as_its_parts() {
+        use Count::{AtLeast, AtMost, Exact, Unknown};
+        for (parts, total) in [
+            (vec![], Exact(0)),
+            (vec![Exact(2), Exact(3)], Exact(5)),
+            (vec![Exact(2), AtMost(3)], AtMost(5)),
+            (vec![Exact(2), AtLeast(3)], AtLeast(5)),
+            (vec![AtLeast(2), AtMost(3)], AtLeast(2)),
+            (vec![Exact(2), Unknown], AtLeast(2)),
+            (vec![AtMost(2), Unknown], Unknown),
+        ] {
+            let entries: Vec<_> = parts.iter().map(|it| entry(0, None, *it)).collect();
+            assert_eq!(Count::total(&entries), total, "{parts:?}");
+        }
+    }
+
+    #[test]
+    fn a_group_is_affected_if_it_had_not_read_the_records_or_is_past_the_new_end() {
+        let groups = [("early", 5), ("inside", 15), ("late", 20)];
+        let groups = groups.map(|(name, at)| (name.to_owned(), Offset(at)));
+        let commits = GroupCommits {
+            committed: [(TopicPartition::new("orders", 0), BTreeMap::from(groups))].into(),
+            ..GroupCommits::default()
+        };
+        let effects = |log_end| {
+            let mut account = LossAccount::default();
+            account.merge([entry(10, Some(20), Count::Exact(10))]);
+            account.name_groups(&commits, true, |_| Some(Offset(log_end)));
+            let groups = account.entries[0].groups.iter();
+            groups.map(|it| it.effect).collect::<Vec<_>>()
+        };
+        use GroupEffect::{BeyondEnd, Unread};
+        assert_eq!(effects(30), [Unread, Unread]);
+        assert_eq!(effects(10), [Unread, BeyondEnd, BeyondEnd]);
+    }
+
+    #[test]
+    fn a_range_inside_a_listed_one_is_not_counted_twice() {
+        let mut account = LossAccount::default();
+        account.merge([entry(10, None, Count::Unknown)]);
+        account.merge([
+            entry(20, Some(30), Count::AtMost(10)),
+            entry(0, Some(5), Count::AtMost(5)),
+        ]);
+        let firsts: Vec<_> = account.entries.iter().map(|it| it.first_offset).collect();
+        assert_eq!(firsts, [Some(Offset(0)), Some(Offset(10))]);
+    }
+
+    #[test]
+    fn an_account_is_stored_whole() {
+        let mut account = LossAccount::default();
+        account.merge([
+            entry(0, Some(5), Count::Exact(5)),
+            entry(9, None, Count::Unknown),
+        ]);
+        account.unchecked.insert(Unchecked::LostWrites);
+        let json = serde_json::to_value(&account).unwrap();
+        assert_eq!(json["entries"][0]["count"], "exact");
+        assert_eq!(json["entries"][0]["records"], 5);
+        assert!(json["entries"][1]["records"].is_null());
+        assert_eq!(
+            serde_json::from_value::<LossAccount>(json).unwrap(),
+            account
+        );
+    }
+}

@@ -1,0 +1,483 @@
+//! Derives the entries of a loss account from the partitions of an offline plan.
+
+use super::{Cause, Copies, Count, LossAccount, LossEntry, RecordState, Unchecked, span};
+use crate::format::file_name::DirName;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::cleanup::{Deletion, DeletionCost};
+use crate::plan::{
+    EvidenceSource, LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, ReplicaEvidence,
+    StopState, Truncation, Verdict,
+};
+use crate::terms::{Offset, TopicPartition};
+
+/// The future that an account describes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outlook {
+    /// The plan is only a scan, and Kafka starts on the files as they are.
+    StartNow,
+    /// The plan is applied, and then Kafka starts.
+    AfterPlan,
+}
+
+/// What is known about the other replicas of a partition.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Holders {
+    /// The other brokers that the partition is assigned to; `None` if they are unknown.
+    pub(crate) others: Option<Vec<i32>>,
+    pub(crate) evidence: Option<ReplicaEvidence>,
+}
+
+impl Holders {
+    pub(crate) fn is_sole_replica(&self) -> bool {
+        self.others.as_ref().is_some_and(Vec::is_empty)
+    }
+
+    /// Returns whether other brokers keep the offsets `first..end` at the end of this replica.
+    fn copies_of_tail(&self, first: Offset, end: Offset) -> Copies {
+        let evidence = self.evidence.as_ref();
+        if evidence.is_some_and(|it| it.leader_to_refetch_from(end).is_some()) {
+            return Copies::Proved;
+        }
+        let answered = evidence.filter(|it| it.source == EvidenceSource::Cluster);
+        let ends = answered.map_or(&[][..], |it| &it.ends);
+        let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
+        match &self.others {
+            Some(others) if others.iter().all(lacks) => Copies::None,
+            _ => Copies::Unknown,
+        }
+    }
+
+    /// Returns whether other brokers keep a range that no log end offset can prove.
+    pub(crate) fn copies_of_range(&self) -> Copies {
+        if self.is_sole_replica() {
+            Copies::None
+        } else {
+            Copies::Unknown
+        }
+    }
+}
+
+impl LossAccount {
+    /// Returns what the partitions of `plan` show. It names no consumer groups, and knows nothing about retention.
+    pub(crate) fn of_plan(
+        plan: &RecoveryPlan,
+        outlook: Outlook,
+        holders: &dyn Fn(&TopicPartition) -> Holders,
+    ) -> Self {
+        let mut account = Self::default();
+        if !plan.act.always_needs_kafka_version() || plan.undoes.is_some() {
+            account.unchecked.insert(Unchecked::Batches);
+        }
+        let mut gaps = Vec::new();
+        for dir in &plan.log_dirs {
+            for log in &dir.partitions {
+                let losses = LogLosses::of(log, outlook, holders);
+                let lost_writes = losses.iter().any(LogLosses::has_lost_writes);
+                if lost_writes && dir.stop == StopState::Unclean {
+                    account.unchecked.insert(Unchecked::LostWrites);
+                }
+                if is_unread(log) {
+                    account.unchecked.insert(Unchecked::Batches);
+                }
+                gaps.extend(losses.iter().flat_map(LogLosses::gaps));
+                account
+                    .entries
+                    .extend(losses.iter().flat_map(LogLosses::entries));
+            }
+        }
+        account.merge(gaps);
+        account
+    }
+
+    /// Returns what one partition loses.
+    pub(crate) fn of_log(
+        log: &PartitionPlan,
+        holders: &dyn Fn(&TopicPartition) -> Holders,
+    ) -> Self {
+        let losses = LogLosses::of(log, Outlook::AfterPlan, holders);
+        Self {
+            entries: losses.iter().flat_map(LogLosses::entries).collect(),
+            ..Self::default()
+        }
+    }
+}
+
+/// Checks whether startup reads batches of a partition that the plan did not read.
+fn is_unread(log: &PartitionPlan) -> bool {
+    let was_read = !matches!(
+        log.verdict,
+        Verdict::Refused { .. } | Verdict::Unreadable { .. } | Verdict::Skipped { .. }
+    );
+    let name = || DirName::parse(&log.dir_name);
+    !was_read && matches!(name(), DirName::Normal(_)) && !name().is_cluster_metadata()
+}
+
+/// Checks whether a finding says that the log ends below its high watermark, and no leader is proved to have the rest.
+pub(crate) fn has_lost_tail(finding: &Finding) -> bool {
+    finding.code == FindingCode::EndBelowHighWatermark && finding.lost_records.is_none()
+}
+
+/// Checks whether Kafka's recovery removes the bytes of a finding.
+fn is_cut(finding: &Finding) -> bool {
+    use FindingCode as Code;
+    let removes = matches!(
+        finding.code,
+        Code::TornTail
+            | Code::ZeroTail
+            | Code::CrcMismatch
+            | Code::LengthTooSmall
+            | Code::LengthPastEnd
+            | Code::ControlRecordInvalid
+            | Code::OffsetsGoBack
+            | Code::OffsetOverflow
+            | Code::SegmentDropped
+            | Code::LogStartBeyondEnd
+            | Code::SwapIncomplete
+    );
+    removes && finding.lost_bytes > 0 && !finding.survives_startup()
+}
+
+/// One partition that may lose records.
+struct LogLosses<'a> {
+    log: &'a PartitionPlan,
+    outlook: Outlook,
+    holders: Holders,
+}
+
+impl<'a> LogLosses<'a> {
+    /// Returns `None` for a partition that cannot have an entry, so that its replicas need not be looked up.
+    fn of(
+        log: &'a PartitionPlan,
+        outlook: Outlook,
+        holders: &dyn Fn(&TopicPartition) -> Holders,
+    ) -> Option<Self> {
+        let is_ordinary = match log.verdict {
+            Verdict::Delete(_) => false,
+            _ if !matches!(DirName::parse(&log.dir_name), DirName::Normal(_)) => return None,
+            Verdict::Ask(_) | Verdict::Truncate(_) | Verdict::Salvage(_) => false,
+            _ => true,
+        };
+        let is_quiet = |it: &Finding| it.severity == Severity::Routine && it.offset.is_none();
+        if is_ordinary && log.findings.iter().all(is_quiet) {
+            return None;
+        }
+        let mut holders = holders(log.topic_partition.as_ref()?);
+        if let (None, Verdict::Ask(ask)) = (&holders.evidence, &log.verdict) {
+            holders.evidence = ask.replicas.as_deref().cloned();
+        }
+        Some(Self {
+            log,
+            outlook,
+            holders,
+        })
+    }
+
+    fn entries(&self) -> Vec<LossEntry> {
+        let mut entries = match &self.log.verdict {
+            Verdict::Ask(ask) => match ask.decided {
+                OnLoss::SetAside => return vec![self.whole_replica(ask)],
+                OnLoss::Leave => return self.damaged(|_| true).collect(),
+                OnLoss::CutHere => self.segment_cuts(),
+                OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => {
+                    self.tail(Some(ask)).into_iter().collect()
+                }
+            },
+            Verdict::Truncate(cut) => self.truncation(cut).into_iter().collect(),
+            Verdict::Delete(deletion) => self.deletion(deletion).into_iter().collect(),
+            Verdict::Salvage(salvage) => {
+                let dropped = salvage.lost_offsets().into_iter().map(|[first, last]| {
+                    let entry = self.range(first, last.plus(1), Cause::Plan, RecordState::Damaged);
+                    let ranges = salvage.ranges.iter();
+                    let mut ranges =
+                        ranges.filter(|it| it.offsets.is_some_and(|[at, _]| at == first));
+                    LossEntry {
+                        bytes: ranges.next().map_or(0, |it| it.len),
+                        ..exact_if(salvage.is_exact, entry)
+                    }
+                });
+                dropped.chain(self.tail(None)).collect()
+            }
+            Verdict::Nothing | Verdict::Recover => self.tail(None).into_iter().collect(),
+            _ => Vec::new(),
+        };
+        // Without a scan, only the damage that earlier scans recorded is known, and not what startup cuts with it.
+        let is_unread = entries.is_empty() && self.log.log_end_offset.is_none();
+        entries.extend(self.damaged(|it| it.survives_startup() || is_unread));
+        let spread: Vec<_> = entries.iter().filter_map(|it| self.spread(it)).collect();
+        entries.extend(spread);
+        entries
+    }
+
+    fn range(&self, first: Offset, end: Offset, cause: Cause, state: RecordState) -> LossEntry {
+        let range = (Some(first), Some(end));
+        LossEntry {
+            other_copies: self.holders.copies_of_range(),
+            ..LossEntry::new(&self.log.dir_name, range, cause, state)
+        }
+    }
+
+    /// Checks whether every offset of the log holds a record, as far as the settings and the scanned segments show.
+    fn is_dense(&self) -> bool {
+        let mut segments = self.log.segments.iter();
+        !self.log.config.compact
+            && segments.all(|it| {
+                it.next_offset
+                    .is_none_or(|end| span(it.base_offset, end) == it.records)
+            })
+    }
+
+    fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
+        self.log.findings.iter().filter(|it| is_cut(it))
+    }
+
+    /// Checks for the signs of a power cut: bytes that Kafka wrote are not on disk.
+    fn has_lost_writes(&self) -> bool {
+        let is_short = self.log.findings.iter().any(|it| {
+            it.code == FindingCode::EndBelowHighWatermark
+                && self.cuts().all(|cut| cut.severity < Severity::Loss)
+                && !matches!(self.log.verdict, Verdict::Truncate(_))
+        });
+        is_short || self.cuts().any(|it| it.code == FindingCode::ZeroTail)
+    }
+
+    /// Returns the offsets after the log end offset: those that recovery removes, and those that are not on disk.
+    fn tail(&self, ask: Option<&LossDecision>) -> Option<LossEntry> {
+        let log = self.log;
+        let first = match ask.map(|it| it.reason) {
+            Some(LossReason::LogStartBeyondEnd) => log.segments.first().map(|it| it.base_offset),
+            Some(LossReason::SwapIncomplete | LossReason::SegmentReplaced) => None,
+            _ => (log.log_end_offset).or_else(|| self.cuts().filter_map(|it| it.offset).min()),
+        };
+        let is_short = first.is_some() && first < log.high_watermark;
+        if ask.is_none() && !is_short && self.cuts().next().is_none() {
+            return None;
+        }
+        let valid = ask.map_or(Some(0), |it| it.lost_records);
+        let mut entry = self.cut_from(first, valid, self.cuts());
+        entry.bytes = entry.bytes.max(ask.map_or(0, |it| it.lost_bytes));
+        Some(entry)
+    }
+
+    /// Returns the entry for everything from `first` on. `cuts` are its findings, and `valid` its intact records.
+    fn cut_from<'f>(
+        &self,
+        first: Option<Offset>,
+        valid: Option<u64>,
+        cuts: impl Iterator<Item = &'f Finding> + Clone,
+    ) -> LossEntry {
+        let log = self.log;
+        let state = match valid {
+            None | Some(1..) => RecordState::Valid,
+            _ if cuts.clone().any(|it| it.severity >= Severity::Loss) => RecordState::Damaged,
+            _ if cuts.clone().any(|it| it.code == FindingCode::TornTail) => RecordState::Incomplete,
+            Some(0) => RecordState::Missing,
+        };
+        let cause = match state {
+            RecordState::Incomplete | RecordState::Missing => Cause::AlreadyLost,
+            _ if self.outlook == Outlook::AfterPlan && log.verdict.is_applied() => Cause::Plan,
+            _ => Cause::StartupRecovery,
+        };
+        let entry = LossEntry {
+            valid_records: valid,
+            bytes: cuts.map(|it| it.lost_bytes).sum(),
+            count: Count::at_least(valid.unwrap_or(0)),
+            other_copies: self.holders.copies_of_range(),
+            accepted: (log.findings.iter())
+                .any(|it| has_lost_tail(it) && it.severity == Severity::Routine),
+            ..LossEntry::new(&log.dir_name, (first, None), cause, state)
+        };
+        let Some(first) = first else { return entry };
+        // The checkpoint is some seconds old, so the log reached at least this far.
+        let acknowledged = log.high_watermark.unwrap_or(first).max(first);
+        let on_disk = self.end_on_disk(first, valid);
+        let known_end = on_disk.filter(|end| *end >= acknowledged);
+        let reached = on_disk.unwrap_or(first).max(acknowledged);
+        let count = match known_end {
+            Some(end) if self.is_dense() => Count::Exact(span(first, end)),
+            _ if self.is_dense() => Count::at_least(span(first, reached).max(valid.unwrap_or(0))),
+            _ => Count::at_least(valid.unwrap_or(0).max(u64::from(reached > first))),
+        };
+        LossEntry {
+            last_offset: known_end.map(|end| end.plus(-1)),
+            count,
+            // A leader has every acknowledged record. Whatever this replica has beyond them, it would truncate anyway.
+            other_copies: self.holders.copies_of_tail(first, acknowledged),
+            ..entry
+        }
+    }
+
+    /// Returns the offset after the last batch that is on disk, valid or not, if the scan shows it.
+    fn end_on_disk(&self, first: Offset, valid: Option<u64>) -> Option<Offset> {
+        let last = self.log.segments.last()?;
+        if last.valid_bytes == Some(last.bytes) {
+            return last.next_offset.filter(|end| *end > first);
+        }
+        let is_torn = |it: &Finding| it.damage.is_none() && it.position.is_some();
+        if !self.is_dense() || self.cuts().any(is_torn) {
+            return None;
+        }
+        let places = self.log.findings.iter().filter_map(|it| it.damage);
+        let mut records = valid?;
+        for place in places.filter(|it| it.first_offset >= first) {
+            records += span(place.first_offset, place.last_offset?.plus(1));
+        }
+        Some(first.plus(i64::try_from(records).ok()?))
+            .filter(|end| *end > last.base_offset.max(first))
+    }
+
+    /// Returns the ends of the segments that [`OnLoss::CutHere`] truncates.
+    fn segment_cuts(&self) -> Vec<LossEntry> {
+        let log = self.log;
+        let next_base = |at| {
+            log.segments
+                .iter()
+                .map(|it| it.base_offset)
+                .find(|base| *base > at)
+        };
+        let cuts = self.cuts().filter_map(|cut| Some((cut.offset?, cut)));
+        let (inner, last): (Vec<_>, Vec<_>) = cuts.partition(|(at, _)| next_base(*at).is_some());
+        let inner = inner.into_iter().filter_map(|(first, cut)| {
+            let state = match cut.lost_records {
+                Some(1..) => RecordState::Valid,
+                _ => RecordState::Damaged,
+            };
+            let entry = self.range(first, next_base(first)?, Cause::Plan, state);
+            Some(LossEntry {
+                valid_records: cut.lost_records,
+                bytes: cut.lost_bytes,
+                ..exact_if(self.is_dense(), entry)
+            })
+        });
+        let is_short = log.log_end_offset.is_some() && log.log_end_offset < log.high_watermark;
+        let last = last.into_iter().map(|(_, cut)| cut);
+        let valid = last.clone().filter_map(|it| it.lost_records).sum();
+        let tail = (is_short || last.len() > 0)
+            .then(|| self.cut_from(log.log_end_offset, Some(valid), last));
+        inner.chain(tail).collect()
+    }
+
+    fn whole_replica(&self, ask: &LossDecision) -> LossEntry {
+        let log = self.log;
+        let first = log.segments.first().map(|it| it.base_offset);
+        let acknowledged = log.high_watermark.unwrap_or_default();
+        let entry = LossEntry::new(
+            &log.dir_name,
+            (first, None),
+            Cause::Plan,
+            RecordState::Replica,
+        );
+        LossEntry {
+            bytes: ask.lost_bytes,
+            other_copies: (self.holders).copies_of_tail(first.unwrap_or_default(), acknowledged),
+            ..entry
+        }
+    }
+
+    fn truncation(&self, cut: &Truncation) -> Option<LossEntry> {
+        let log = self.log;
+        let first = log.log_end_offset.unwrap_or(cut.offset);
+        let acknowledged = log.high_watermark.unwrap_or_default();
+        let entry = LossEntry {
+            valid_records: cut.lost_records,
+            bytes: cut.lost_bytes,
+            other_copies: (self.holders).copies_of_tail(first, cut.end_before.max(acknowledged)),
+            ..self.range(first, cut.end_before, Cause::Plan, RecordState::Valid)
+        };
+        // Records after a corrupt batch, or in a lost tail, are beyond `end_before`.
+        let entry = if self.cuts().next().is_some() || acknowledged > cut.end_before {
+            let reached = acknowledged.max(cut.end_before);
+            let offsets = if self.is_dense() {
+                span(first, reached)
+            } else {
+                0
+            };
+            LossEntry {
+                last_offset: None,
+                count: Count::at_least(offsets.max(cut.lost_records.unwrap_or(0))),
+                ..entry
+            }
+        } else {
+            let count = cut.lost_records.map_or(entry.count, Count::Exact);
+            LossEntry { count, ..entry }
+        };
+        Some(entry).filter(|it| it.bytes > 0 || it.last_offset.is_none())
+    }
+
+    fn deletion(&self, deletion: &Deletion) -> Option<LossEntry> {
+        let state = match deletion.cost {
+            DeletionCost::Leftover(_) | DeletionCost::Uploaded => return None,
+            DeletionCost::Stray => RecordState::Replica,
+            DeletionCost::PastRetention => RecordState::Expired,
+            DeletionCost::Records => RecordState::Valid,
+        };
+        let range = (deletion.log_start_before).zip(self.log.log_start_offset);
+        let range = range.filter(|(first, end)| first < end).unzip();
+        let (bytes, other_copies) = match state {
+            RecordState::Replica => (deletion.lost_bytes, Copies::Unknown),
+            RecordState::Expired => (deletion.freed, Copies::None),
+            // The other replicas adopt the new log start offset.
+            _ => (deletion.lost_bytes, Copies::None),
+        };
+        Some(LossEntry {
+            bytes,
+            other_copies,
+            ..LossEntry::new(&self.log.dir_name, range, Cause::Plan, state)
+        })
+    }
+
+    /// Returns the entry for the other replicas, if they follow the plan's change once this broker leads.
+    fn spread(&self, entry: &LossEntry) -> Option<LossEntry> {
+        let moves_an_end = matches!(self.log.verdict, Verdict::Delete(_))
+            || entry.first_offset >= self.log.log_end_offset && self.log.log_end_offset.is_some();
+        let spreads = entry.cause == Cause::Plan
+            && matches!(entry.state, RecordState::Valid | RecordState::Damaged)
+            && entry.other_copies != Copies::Proved
+            && !self.holders.is_sole_replica();
+        (moves_an_end && spreads).then(|| LossEntry {
+            cause: Cause::OtherBrokers,
+            ..entry.clone()
+        })
+    }
+
+    /// Returns the corrupt ranges that stay in the log. Consumers cannot read them, unless a salvage repairs them.
+    fn damaged(&self, stays: impl Fn(&Finding) -> bool) -> impl Iterator<Item = LossEntry> {
+        let findings = self.log.findings.iter().filter(move |it| stays(it));
+        findings.filter_map(|finding| {
+            let damage = finding.damage?;
+            let end = damage.last_offset.map(|last| last.plus(1));
+            let range = (Some(damage.first_offset), end.or(damage.resume_offset));
+            Some(LossEntry {
+                bytes: finding.lost_bytes,
+                other_copies: self.holders.copies_of_range(),
+                ..LossEntry::new(
+                    &self.log.dir_name,
+                    range,
+                    Cause::AlreadyLost,
+                    RecordState::Damaged,
+                )
+            })
+        })
+    }
+
+    /// Returns the offsets that are in no segment.
+    fn gaps(&self) -> impl Iterator<Item = LossEntry> {
+        let findings = self.log.findings.iter();
+        let gaps = findings.filter(|it| it.code == FindingCode::SegmentMissing);
+        gaps.filter_map(|gap| {
+            let first = gap.offset?;
+            let mut bases = self.log.segments.iter().map(|it| it.base_offset);
+            let end = bases.find(|base| *base > first)?;
+            Some(self.range(first, end, Cause::AlreadyLost, RecordState::Missing))
+        })
+    }
+}
+
+fn exact_if(is_exact: bool, entry: LossEntry) -> LossEntry {
+    match entry.count {
+        Count::AtMost(records) if is_exact => LossEntry {
+            count: Count::Exact(records),
+            ..entry
+        },
+        _ => entry,
+    }
+}

@@ -1,0 +1,312 @@
+//! The text of a loss account. Every statement about lost records comes from here.
+
+use std::collections::BTreeSet;
+
+use super::loss::{MAX_NAMES, names_text};
+use super::plan_line::{PlanLine, Tone, line};
+use super::text::{self, capitalized, plural};
+use crate::plan::loss::{
+    Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked,
+};
+
+/// Returns a number of records with its certainty: `at least 100 records`.
+pub(crate) fn count_text(count: Count) -> String {
+    let records = |count| plural(count, "record", "records");
+    match count {
+        Count::Exact(count) => records(count),
+        Count::AtLeast(count) => format!("at least {}", records(count)),
+        Count::AtMost(count) => format!("up to {}", records(count)),
+        Count::Unknown => "an unknown number of records".to_owned(),
+    }
+}
+
+/// Describes one entry: `207 records of payments-1 (offsets 333 to 539, 205 valid, 96.0 KiB)`.
+pub(crate) fn entry_text(entry: &LossEntry) -> String {
+    let offsets = match (entry.first_offset, entry.last_offset) {
+        _ if entry.state == RecordState::Replica => None,
+        (Some(first), Some(last)) if first == last => {
+            Some(format!("offset {}", text::offset(first)))
+        }
+        (Some(first), Some(last)) => Some(format!(
+            "offsets {} to {}",
+            text::offset(first),
+            text::offset(last)
+        )),
+        (Some(first), None) => Some(format!("from offset {}", text::offset(first))),
+        (None, _) => None,
+    };
+    let state = match (entry.state, entry.valid_records) {
+        (RecordState::Valid, Some(valid)) if entry.count.number() != Some(valid) => {
+            Some(format!("{} valid", text::count(valid)))
+        }
+        (RecordState::Damaged, _) => Some("corrupt".to_owned()),
+        (RecordState::Expired, _) => Some("expired".to_owned()),
+        _ => None,
+    };
+    let size = (entry.bytes > 0).then(|| text::bytes(entry.bytes));
+    let accepted = entry.accepted.then(|| "accepted".to_owned());
+    let details: Vec<_> = [offsets, state, size, accepted]
+        .into_iter()
+        .flatten()
+        .collect();
+    let name = &entry.partition;
+    let what = match (entry.state, entry.count) {
+        (RecordState::Replica, _) => format!("this broker's replica of {name}"),
+        (RecordState::Incomplete, Count::Unknown) => format!("the incomplete last batch of {name}"),
+        (_, count) => format!("{} of {name}", count_text(count)),
+    };
+    if details.is_empty() {
+        return what;
+    }
+    format!("{what} ({})", details.join(", "))
+}
+
+/// Describes a few entries one by one, or the sum of many.
+fn entries_text(entries: &[&LossEntry]) -> String {
+    if entries.len() < MAX_NAMES {
+        let each: Vec<_> = entries.iter().map(|it| entry_text(it)).collect();
+        return each.join(" and ");
+    }
+    let total = count_text(Count::total(entries.iter().copied()));
+    let size = match entries.iter().map(|it| it.bytes).sum() {
+        0 => String::new(),
+        bytes => format!(" ({})", text::bytes(bytes)),
+    };
+    format!("{total} of {}{size}", partitions_of(entries))
+}
+
+fn partitions_of(entries: &[&LossEntry]) -> String {
+    let names: BTreeSet<&str> = entries.iter().map(|it| it.partition.as_str()).collect();
+    names_text(&Vec::from_iter(names))
+}
+
+fn label(cause: Cause) -> &'static str {
+    match cause {
+        Cause::Plan => "Deletes",
+        Cause::StartupRecovery => "Kafka cuts",
+        Cause::AlreadyLost => "Lost before",
+        Cause::StartupTruncation => "Leader cuts",
+        Cause::OtherBrokers => "Replicas",
+        Cause::StartupRetention => "Retention",
+    }
+}
+
+fn tone(entries: &[&LossEntry]) -> Tone {
+    let is_routine = |it: &&LossEntry| it.cause == Cause::StartupRetention;
+    let is_loss = |it: &&LossEntry| it.is_data_loss() && it.state != RecordState::Incomplete;
+    match entries {
+        _ if entries.iter().any(is_loss) => Tone::Danger,
+        _ if entries.iter().all(is_routine) => Tone::Plain,
+        _ => Tone::Warn,
+    }
+}
+
+/// Returns the account in a few lines: one for each cause, then the other copies and the consumer groups.
+pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
+    let mut lines = Vec::new();
+    for of_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
+        let entries: Vec<_> = of_cause.iter().collect();
+        let Some(cause) = of_cause.first().map(|it| it.cause) else {
+            continue;
+        };
+        let what = capitalized(&entries_text(&entries));
+        let text = match cause {
+            Cause::OtherBrokers => continue,
+            Cause::Plan | Cause::AlreadyLost => format!("{what}."),
+            Cause::StartupRecovery => format!("{what}, at the next startup."),
+            Cause::StartupTruncation => format!("{what}, which the leader does not have."),
+            Cause::StartupRetention => format!("{what}, soon after the next startup."),
+        };
+        lines.push(line(label(cause), tone(&entries), text));
+    }
+    lines.extend(copies_line(account));
+    lines.extend(groups_line(account));
+    if account.unchecked.contains(&Unchecked::LostWrites) {
+        let text = "The host lost writes, so other partitions can lack their newest records too.";
+        lines.push(line("Unknown", Tone::Warn, text));
+    }
+    lines
+}
+
+/// Returns one line for each entry, and one for each kind of loss that was not checked.
+pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
+    let entries = account.entries.iter().map(|entry| {
+        let copies = match entry.other_copies {
+            _ if entry.cause == Cause::OtherBrokers => "The other replicas can delete them too.",
+            Copies::Proved => "The leader has them.",
+            Copies::None => "No other copy remains.",
+            Copies::Unknown => "Other copies are unknown.",
+        };
+        let groups = groups_text(&[entry]).map_or_else(String::new, |it| format!(" {it}"));
+        let text = format!("{}. {copies}{groups}", capitalized(&entry_text(entry)));
+        line(label(entry.cause), tone(&[entry]), text)
+    });
+    let unchecked = account.unchecked.iter().map(|unchecked| {
+        let text = match unchecked {
+            Unchecked::Batches => "What startup cuts from partitions that were not read.",
+            Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
+            Unchecked::Leader => "Where replicas will truncate to their leaders.",
+            Unchecked::Retention => "What retention deletes from topics with unknown settings.",
+        };
+        line("Unknown", Tone::Plain, text)
+    });
+    entries.chain(unchecked).collect()
+}
+
+/// Returns the entries that an operator must weigh: all but expired records and repeats.
+fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
+    let entries = account.entries.iter();
+    entries.filter(|it| it.state != RecordState::Expired && it.cause != Cause::OtherBrokers)
+}
+
+fn copies_line(account: &LossAccount) -> Option<PlanLine> {
+    let spread: Vec<_> = account.of_cause(Cause::OtherBrokers).collect();
+    let spreading: BTreeSet<&str> = spread.iter().map(|it| it.partition.as_str()).collect();
+    let with = |copies: Copies| -> Vec<&LossEntry> {
+        let matching = weighed(account).filter(|it| it.other_copies == copies);
+        let is_said =
+            |it: &&LossEntry| copies == Copies::None && spreading.contains(&*it.partition);
+        matching.filter(|it| !is_said(it)).collect()
+    };
+    let (none, unknown, proved) = (
+        with(Copies::None),
+        with(Copies::Unknown),
+        with(Copies::Proved),
+    );
+    let tone = if none.is_empty() && unknown.is_empty() && spread.is_empty() {
+        Tone::Good
+    } else {
+        Tone::Danger
+    };
+    let sentence = |entries: &[&LossEntry], text: fn(String) -> String| {
+        (!entries.is_empty()).then(|| text(partitions_of(entries)))
+    };
+    let sentences = [
+        sentence(&none, |of| {
+            format!("No other copy of {of} has these records.")
+        }),
+        sentence(&unknown, |of| {
+            format!("It is unknown whether another replica of {of} has them.")
+        }),
+        sentence(&spread, |of| {
+            format!(
+                "Once this broker becomes leader, other replicas of {of} delete the same records."
+            )
+        }),
+        sentence(&proved, |of| {
+            format!("Kafka fetches the records of {of} again from the leader.")
+        }),
+    ];
+    let sentences: Vec<_> = sentences.into_iter().flatten().collect();
+    (!sentences.is_empty()).then(|| line("Replicas", tone, sentences.join(" ")))
+}
+
+fn groups_line(account: &LossAccount) -> Option<PlanLine> {
+    let entries: Vec<_> = weighed(account)
+        .filter(|it| it.other_copies != Copies::Proved)
+        .collect();
+    entries.first()?;
+    let is_complete = entries.iter().all(|it| it.groups_complete);
+    let (tone, text) = match (groups_text(&entries), is_complete) {
+        (Some(text), true) => (Tone::Warn, text),
+        (Some(text), false) => (Tone::Warn, format!("{text} Other groups are unknown.")),
+        (None, true) => (Tone::Plain, "No consumer group is affected.".to_owned()),
+        (None, false) => (
+            Tone::Plain,
+            "It is unknown which groups are affected.".to_owned(),
+        ),
+    };
+    Some(line("Groups", tone, text))
+}
+
+fn groups_text(entries: &[&LossEntry]) -> Option<String> {
+    let names = |effect| {
+        let groups = entries.iter().flat_map(|it| &it.groups);
+        let groups = groups.filter(move |it| it.effect == effect);
+        let names = Vec::from_iter(BTreeSet::from_iter(groups.map(|it| it.group.as_str())));
+        let shown = names.get(..MAX_NAMES).unwrap_or(&names).join(", ");
+        match names.len() {
+            0 => None,
+            1..=MAX_NAMES => Some(shown),
+            all => Some(format!("{shown} and {} more", all - MAX_NAMES)),
+        }
+    };
+    let unread = names(GroupEffect::Unread).map(|it| format!("Not read yet by {it}."));
+    let beyond = names(GroupEffect::BeyondEnd)
+        .map(|it| format!("Committed beyond the new end, and can skip new records: {it}."));
+    let sentences: Vec<_> = [unread, beyond].into_iter().flatten().collect();
+    (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// Returns the warning that comes before a plan which loses data itself.
+pub(crate) fn plan_warning(account: &LossAccount) -> Option<String> {
+    let entries: Vec<_> = account.deleted_by_plan().collect();
+    (!entries.is_empty()).then(|| format!("DATA LOSS: {}.", capitalized(&entries_text(&entries))))
+}
+
+/// Returns what has been lost once a plan is applied, in full sentences.
+pub(crate) fn result_text(account: &LossAccount) -> String {
+    if account.is_empty() {
+        return "No record is lost.".to_owned();
+    }
+    let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
+    let by_plan = match deleted.as_slice() {
+        [] => "This plan deleted no record.".to_owned(),
+        entries => format!("This plan deleted {}.", entries_text(entries)),
+    };
+    let others = outlook(account).into_iter().map(|it| text::sentence(&it));
+    Vec::from_iter(std::iter::once(by_plan).chain(others)).join(" ")
+}
+
+/// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
+pub(crate) fn outlook(account: &LossAccount) -> Vec<String> {
+    let statement = |cause, is_proved: bool, text: fn(String) -> String| {
+        let entries = account.of_cause(cause);
+        let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
+        let entries: Vec<_> = entries.collect();
+        (!entries.is_empty()).then(|| text(brief(&entries)))
+    };
+    let statements = [
+        statement(Cause::StartupRecovery, false, |it| {
+            format!("Kafka would delete {it}")
+        }),
+        statement(Cause::AlreadyLost, false, |it| {
+            format!("this broker has lost {it}")
+        }),
+        statement(Cause::StartupTruncation, false, |it| {
+            format!("Kafka will truncate {it} to follow the leader")
+        }),
+        statement(Cause::StartupRecovery, true, |it| {
+            format!("Kafka will delete {it} and fetch them again")
+        }),
+        statement(Cause::AlreadyLost, true, |it| {
+            format!("Kafka will fetch {it} again")
+        }),
+        statement(Cause::StartupRetention, false, |it| {
+            format!("retention will delete {it}")
+        }),
+    ];
+    statements.into_iter().flatten().collect()
+}
+
+/// Sums up entries without their offsets.
+fn brief(entries: &[&LossEntry]) -> String {
+    let partitions = partitions_of(entries);
+    let total = Count::total(entries.iter().copied());
+    let valid: u64 = entries.iter().filter_map(|it| it.valid_records).sum();
+    let all = |state| entries.iter().all(|it| it.state == state);
+    let amount = count_text(total);
+    match total {
+        _ if all(RecordState::Expired) => {
+            let size = text::bytes(entries.iter().map(|it| it.bytes).sum());
+            format!("{size} of {partitions}")
+        }
+        Count::Unknown if all(RecordState::Incomplete) => {
+            format!("the incomplete last batch of {partitions}")
+        }
+        _ if valid > 0 && total.number() != Some(valid) => {
+            format!("{amount} ({} valid) of {partitions}", text::count(valid))
+        }
+        _ => format!("{amount} of {partitions}"),
+    }
+}

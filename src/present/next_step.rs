@@ -1,0 +1,92 @@
+//! The next step, as both front ends show it.
+
+use serde::Serialize;
+
+use super::text::sentence;
+use crate::terms::shell;
+
+/// What the operator does next.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NextStep {
+    pub(crate) kind: StepKind,
+    /// The code of the finding or the error that the step is about.
+    pub(crate) code: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum StepKind {
+    /// A request that has passed the gate.
+    Plan {
+        /// What it does, as a command in lower case: `recover the broker`.
+        action: String,
+        /// The arguments after `krescue`, without `--apply`.
+        arguments: Vec<String>,
+    },
+    /// Something that krescue cannot do, in full sentences.
+    Outside(String),
+    /// Nothing is left but to start the broker, through this systemd unit if it has one.
+    Start(Option<String>),
+    /// There is nothing to do.
+    Nothing,
+}
+
+/// The fields of a next step in a JSON summary.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
+#[expect(
+    clippy::struct_field_names,
+    reason = "they are flattened into a summary"
+)]
+pub(crate) struct NextFields {
+    next_command: Option<Vec<String>>,
+    next_text: Option<String>,
+    next_code: Option<String>,
+}
+
+impl NextStep {
+    pub(crate) const NOTHING: Self = Self {
+        kind: StepKind::Nothing,
+        code: None,
+    };
+
+    pub(crate) fn outside(code: Option<&str>, text: impl Into<String>) -> Self {
+        Self {
+            kind: StepKind::Outside(text.into()),
+            code: code.map(str::to_owned),
+        }
+    }
+
+    /// Returns the step in full sentences.
+    pub(crate) fn text(&self) -> Option<String> {
+        match &self.kind {
+            StepKind::Plan { action, .. } => Some(sentence(action)),
+            StepKind::Outside(text) => Some(text.clone()),
+            StepKind::Start(None) => Some("Start the broker.".to_owned()),
+            StepKind::Start(Some(unit)) => Some(format!(
+                "Start the broker: systemctl start {}",
+                shell::quote(unit)
+            )),
+            StepKind::Nothing => None,
+        }
+    }
+
+    /// Returns the arguments of the step's command, if it is a plan.
+    pub(crate) fn arguments(&self) -> Option<&[String]> {
+        match &self.kind {
+            StepKind::Plan { arguments, .. } => Some(arguments),
+            _ => None,
+        }
+    }
+
+    /// Returns the step's command for a shell, if it is a plan.
+    pub(crate) fn command(&self) -> Option<String> {
+        Some(format!("krescue {}", shell::join(self.arguments()?)))
+    }
+
+    pub(crate) fn fields(&self) -> NextFields {
+        NextFields {
+            next_command: self.arguments().map(<[String]>::to_vec),
+            next_text: self.text(),
+            next_code: self.code.clone(),
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! What an offline plan changes apart from its loss account, in a few labelled lines.
+
+use std::path::Path;
+
+use super::salvage::{repairs_text, salvaged};
+use super::{has_work, is_changed, metadata, misses_clean_marker, summary};
+use crate::format::file_name::PartitionFile;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
+use crate::present::balance::move_text;
+use crate::present::confirm::PlanSummary;
+use crate::present::loss::{MAX_NAMES, names_text};
+use crate::present::plan_line::{PlanLine, Tone, first_few, line};
+use crate::present::recovery;
+use crate::present::text::{self, plural, with_period};
+
+pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    let plain = |label, text: String| vec![line(label, Tone::Plain, text)];
+    match plan.act {
+        _ if !has_work(plan) => plain("Changes", summary::nothing_to_do(plan)),
+        _ if plan.undoes.is_some() => undo(plan),
+        PlanKind::CleanUp => {
+            let names = names_where(plan, |log| matches!(log.verdict, Verdict::Delete(_)));
+            let freed = text::bytes(PlanSummary::of(plan).freed_bytes);
+            vec![line(
+                "Frees",
+                Tone::Good,
+                format!("{freed} in {}.", names_text(&names)),
+            )]
+        }
+        PlanKind::Mend if plan.accepts_losses() => plain(
+            "Changes",
+            "Records your decision, so that the verdict allows the start.".to_owned(),
+        ),
+        PlanKind::Mend => plain("Fixes", fixes(plan)),
+        PlanKind::Metadata(_) => metadata_repair(plan),
+        PlanKind::Move => plain("Moves", moves(plan)),
+        PlanKind::Recover | PlanKind::Truncate | PlanKind::Salvage => {
+            let roundings = plan.partitions().filter_map(rounding);
+            let roundings = roundings.map(|text| line("Log end", Tone::Warn, text));
+            roundings.chain(repairs(plan)).collect()
+        }
+    }
+}
+
+fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    let mut lines = vec![line("Repairs", Tone::Plain, summary::intent(plan))];
+    if let count @ 1.. = metadata::restored_strays(plan) {
+        let strays = plural(count, "stray partition", "stray partitions");
+        lines.push(line("Restores", Tone::Good, with_period(&strays)));
+    }
+    lines
+}
+
+/// Returns what a repair of the metadata log cannot restore, and what the operator must do about it.
+pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    let mut lines = Vec::new();
+    let is_repair = matches!(plan.act, PlanKind::Metadata(_)) && plan.undoes.is_none();
+    let findings = plan
+        .partitions()
+        .filter(|_| is_repair)
+        .flat_map(|log| &log.findings);
+    for finding in findings.filter(|it| it.severity > Severity::Routine) {
+        let (label, tone) = match finding.code {
+            FindingCode::MetadataLost => ("Loses", Tone::Danger),
+            FindingCode::RetentionSuspended => ("Retention", Tone::Warn),
+            _ => ("Note", Tone::Warn),
+        };
+        let text = format!("{} {}", finding.text, finding.next);
+        lines.push(line(label, tone, text.trim_end()));
+    }
+    lines
+}
+
+fn undo(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    let restores = match names_where(plan, is_changed).as_slice() {
+        [] => "The log dirs' own files, as they were before that plan.".to_owned(),
+        names => format!(
+            "The files of {} and the checkpoints, as they were before that plan.",
+            names_text(names)
+        ),
+    };
+    let then =
+        "Problems that the plan repaired come back. Check the verdict before you start the broker.";
+    vec![
+        line("Restores", Tone::Plain, restores),
+        line("Then", Tone::Warn, then),
+    ]
+}
+
+/// Explains why a truncation deletes more than was asked for.
+pub(crate) fn rounding(log: &PartitionPlan) -> Option<String> {
+    let Verdict::Truncate(cut) = &log.verdict else {
+        return None;
+    };
+    let is_rounding = |it: &&Finding| it.code == FindingCode::WholeBatchCut;
+    Some(format!(
+        "Offset {} is inside a batch, and Kafka deletes whole batches, so the deletion starts at offset {}.",
+        text::offset(cut.offset),
+        text::offset(log.findings.iter().find(is_rounding)?.offset?)
+    ))
+}
+
+/// Checks whether a plan truncates or deletes a segment of a partition.
+pub fn shortens(plan: &PartitionPlan) -> bool {
+    plan.steps.iter().any(|step| {
+        matches!(
+            step.action,
+            StepAction::Remove { .. } | StepAction::SetLen { .. }
+        ) && PartitionFile::parse(&step.file).is_log()
+    })
+}
+
+fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let is_recovered = |log: &PartitionPlan| log.verdict == Verdict::Recover;
+    let trimmed = names_where(plan, |log| is_recovered(log) && shortens(log));
+    let rebuilt = names_where(plan, |log| is_recovered(log) && !shortens(log));
+    let salvages: Vec<_> = salvaged(plan)
+        .map(|(log, salvage)| format!("{}: {}", log.dir_name, repairs_text(salvage)))
+        .collect();
+    let mut sentences = Vec::new();
+    if !salvages.is_empty() {
+        sentences.push(first_few(&salvages, MAX_NAMES));
+    }
+    if !trimmed.is_empty() {
+        let names = names_text(&trimmed);
+        sentences.push(format!("Trims the invalid end of {names}, as Kafka would."));
+    }
+    if !rebuilt.is_empty() {
+        let names = names_text(&rebuilt);
+        sentences.push(format!("Updates the indexes and snapshots of {names}."));
+    }
+    (!sentences.is_empty()).then(|| line("Repairs", Tone::Plain, sentences.join(" ")))
+}
+
+/// Returns the last part of a log dir's path, unless another log dir of the plan has the same.
+pub(crate) fn dir_label(plan: &RecoveryPlan, path: &Path) -> String {
+    let same = plan
+        .log_dirs
+        .iter()
+        .filter(|it| it.path.file_name() == path.file_name());
+    let name = path.file_name().filter(|_| same.count() == 1);
+    name.map_or(path, Path::new).display().to_string()
+}
+
+fn moves(plan: &RecoveryPlan) -> String {
+    let mut sentences = Vec::new();
+    for dir in &plan.log_dirs {
+        for log in &dir.partitions {
+            if let Verdict::Move(it) = &log.verdict {
+                let (from, to) = (dir_label(plan, &dir.path), dir_label(plan, &it.to));
+                sentences.push(with_period(&move_text(&log.dir_name, it.bytes, from, to)));
+            }
+        }
+    }
+    let freed = match PlanSummary::of(plan).freed_bytes {
+        0 => String::new(),
+        bytes => format!(" That frees {} on the old volume.", text::bytes(bytes)),
+    };
+    first_few(&sentences, 4) + &freed
+}
+
+fn fixes(plan: &RecoveryPlan) -> String {
+    let of_dirs = plan.log_dirs.iter().flat_map(|dir| {
+        let label = dir_label(plan, &dir.path);
+        let fixes = dir.mends.iter();
+        fixes.map(move |fix| format!("{label}: {} ({}).", recovery::mend(fix), fix.reason()))
+    });
+    let of_partitions = plan
+        .partitions()
+        .filter(|log| is_changed(log))
+        .flat_map(|log| {
+            let (name, steps) = (&log.dir_name, log.steps.iter());
+            steps.map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
+        });
+    first_few(&Vec::from_iter(of_dirs.chain(of_partitions)), MAX_NAMES)
+}
+
+pub(super) fn remains(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let mut problems: Vec<_> = plan.partitions().filter_map(remaining_problem).collect();
+    problems.sort_by_key(|problem| problem.tone != Tone::Danger);
+    let tone = problems.first()?.tone;
+    let sentences: Vec<_> = problems.into_iter().map(|problem| problem.text).collect();
+    Some(line("Remains", tone, first_few(&sentences, 2)))
+}
+
+/// Describes why a partition stays unchanged. The loss account has the records that this costs.
+pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
+    let name = &log.dir_name;
+    let blocker = match &log.verdict {
+        Verdict::Ask(ask) if !ask.accepted => Some(format!("{name} needs a decision.")),
+        Verdict::Refused { cause } => Some(with_period(&format!("{name} is not changed: {cause}"))),
+        Verdict::Unreadable { cause } => {
+            Some(with_period(&format!("{name} cannot be read: {cause}")))
+        }
+        _ => None,
+    };
+    let tone = blocker.as_ref().map_or(Tone::Warn, |_| Tone::Danger);
+    let refusals = log.findings.iter();
+    let refusals = refusals.filter(|finding| finding.code == FindingCode::DecisionRefused);
+    let all = Vec::from_iter(
+        blocker
+            .into_iter()
+            .chain(refusals.map(|it| it.text.clone())),
+    );
+    (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
+}
+
+/// Explains what the plan's `--hand-over` mode means for the next startup, if it has such a mode.
+pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    if plan.undoes.is_some() || !plan.act.always_needs_kafka_version() {
+        return Vec::new();
+    }
+    let unmarked = plan
+        .log_dirs
+        .iter()
+        .filter(|dir| misses_clean_marker(plan, dir));
+    let unmarked = unmarked.map(|dir| {
+        let dir = dir_label(plan, &dir.path);
+        let text = format!(
+            "{dir} is not marked as clean, because one of its partitions stays unrecovered."
+        );
+        line("", Tone::Warn, text)
+    });
+    let effect = line("Next startup", Tone::Plain, startup_text(plan.hand_over));
+    std::iter::once(effect).chain(unmarked).collect()
+}
+
+/// Describes how much Kafka reads at the next startup.
+pub(crate) fn startup_text(hand_over: HandOver) -> &'static str {
+    match hand_over {
+        HandOver::None => {
+            "Kafka repeats the whole recovery, because the recovery points stay as they are."
+        }
+        HandOver::Verify => "Kafka rechecks only the last segment of each recovered partition.",
+        HandOver::Clean => "Kafka skips recovery, because the shutdown is marked as clean.",
+    }
+}
+
+/// Returns the names of the changed partitions that match.
+fn names_where(plan: &RecoveryPlan, matches: impl Fn(&PartitionPlan) -> bool) -> Vec<&str> {
+    let logs = plan.partitions();
+    let logs = logs.filter(|log| !log.steps.is_empty() && matches(log));
+    logs.map(|log| log.dir_name.as_str()).collect()
+}

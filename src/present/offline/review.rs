@@ -1,0 +1,212 @@
+//! The title, risk, loss, effect and backup of an offline plan, for both front ends.
+
+use super::effect::{caveats, effect, next_startup, remains};
+use super::{has_work, metadata};
+use crate::plan::cleanup::DeletionCost;
+use crate::plan::loss::{Cause, LossAccount, RecordState};
+use crate::plan::{
+    Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict,
+};
+use crate::present::command_line::short_hash;
+use crate::present::confirm::{PlanSummary, class_word};
+use crate::present::loss::{decision, partitions};
+use crate::present::plan_line::{PlanLine, Tone, line};
+use crate::present::{account, text};
+
+/// What an operator agrees to by applying a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PlanReview {
+    pub(crate) title: String,
+    pub(crate) risk: Risk,
+    /// The loss account. It comes first, so that it is visible on a small screen.
+    pub(crate) loss: Vec<PlanLine>,
+    /// What else changes.
+    pub(crate) effect: Vec<PlanLine>,
+    /// What is still wrong afterwards. The command line prints the findings behind these lines instead.
+    pub(crate) remains: Vec<PlanLine>,
+    /// Whether the plan can be undone; `None` for an undo.
+    pub(crate) backup: Option<PlanLine>,
+    /// How much Kafka reads at the next startup.
+    pub(crate) next_startup: Vec<PlanLine>,
+}
+
+/// The risk of a plan.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Risk {
+    pub(crate) label: &'static str,
+    pub(crate) tone: Tone,
+    /// The class in the JSON output and in the host's policy.
+    class: Option<Class>,
+    explanation: &'static str,
+}
+
+impl PlanReview {
+    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
+        let mut lines = account::lines(loss);
+        let deletes_nothing = loss.of_cause(Cause::Plan).next().is_none();
+        if deletes_nothing && has_work(plan) && plan.undoes.is_none() && !plan.accepts_losses() {
+            lines.insert(0, line("Deletes", Tone::Good, "No record."));
+        }
+        Self {
+            title: title(plan),
+            risk: Risk::of(plan, loss),
+            loss: lines,
+            effect: effect(plan),
+            remains: caveats(plan).into_iter().chain(remains(plan)).collect(),
+            backup: backup(plan),
+            next_startup: next_startup(plan),
+        }
+    }
+}
+
+/// Returns what a plan does, as a title.
+pub(crate) fn title(plan: &RecoveryPlan) -> String {
+    if let Some(undone) = &plan.undoes {
+        return format!("Undo plan {}", short_hash(undone));
+    }
+    let is_skipped = |log: &&PartitionPlan| matches!(log.verdict, Verdict::Skipped { .. });
+    let selected: Vec<_> = plan.partitions().filter(|log| !is_skipped(log)).collect();
+    let object = match selected.as_slice() {
+        [one] => one.dir_name.clone(),
+        all => partitions(all.len()),
+    };
+    match (plan.act, selected.as_slice()) {
+        (PlanKind::Recover, _) => {
+            let mut skipped = plan.partitions().filter(is_skipped);
+            if skipped.all(|log| log.dir_name == "__cluster_metadata-0") {
+                "Recover the broker".to_owned()
+            } else {
+                format!("Recover {object}")
+            }
+        }
+        (PlanKind::Truncate, [one]) if let Verdict::Truncate(cut) = &one.verdict => {
+            match cut.asked {
+                TruncationTarget::Offset(offset) => {
+                    format!("Truncate {object} at offset {}", text::offset(offset))
+                }
+                other => format!("Truncate {object} at {}", other.label()),
+            }
+        }
+        (PlanKind::Salvage, _) => format!("Salvage {object}"),
+        (PlanKind::Truncate, _) => format!("Truncate {object}"),
+        (PlanKind::CleanUp, _) => {
+            let freed = PlanSummary::of(plan).freed_bytes;
+            format!("Free {} of disk space", text::bytes(freed))
+        }
+        (PlanKind::Mend, _) if plan.accepts_losses() => "Accept the loss".to_owned(),
+        (PlanKind::Mend, _) => "Fix startup problems".to_owned(),
+        (PlanKind::Metadata(_), _) => "Repair the metadata log".to_owned(),
+        (PlanKind::Move, _) => format!("Move {object}"),
+    }
+}
+
+impl Risk {
+    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
+        let class = plan.class();
+        let any = |matches: fn(&PartitionPlan) -> bool| plan.partitions().any(matches);
+        let deleted = || loss.of_cause(Cause::Plan);
+        let (safe, like_kafka) = (class_word(Some(Class::A)), class_word(Some(Class::B)));
+        let good = |explanation| (safe, Tone::Good, explanation);
+        let data_loss = |explanation| (class_word(Some(Class::C)), Tone::Danger, explanation);
+        let (label, tone, explanation) = match (class, plan.act) {
+            _ if !has_work(plan) => ("No changes", Tone::Good, "The plan changes nothing."),
+            _ if plan.undoes.is_some() => (
+                "Restores files",
+                Tone::Warn,
+                "The files come from the backup.",
+            ),
+            _ if plan.accepts_losses() => {
+                data_loss("The records are gone already. Starting the broker makes that final.")
+            }
+            (None, _) => good("Only checkpoints and shutdown markers change."),
+            (_, PlanKind::Metadata(method)) => metadata::risk(method),
+            (Some(Class::C), PlanKind::Move) => (
+                "Moves the only copy",
+                Tone::Warn,
+                "No record is deleted, but no other replica is known to be in sync.",
+            ),
+            (_, PlanKind::Move) => good(
+                "The original is removed only once the partition is complete in its new log dir.",
+            ),
+            (Some(Class::A), _) if any(|log| log.verdict.salvage().is_some()) => {
+                good("The damaged bytes are repaired.")
+            }
+            (Some(Class::A), PlanKind::Mend) => good("No record is touched."),
+            (Some(Class::A), PlanKind::CleanUp) if any(deletes_uploaded) => {
+                good("Kafka has uploaded these segments to tiered storage.")
+            }
+            (Some(Class::A), PlanKind::CleanUp) => {
+                good("Kafka would delete these stale files by itself.")
+            }
+            (Some(Class::A), _) => good("Only files that can be rebuilt change, such as indexes."),
+            (Some(Class::B), PlanKind::CleanUp) => {
+                (like_kafka, Tone::Warn, "These segments are past retention.")
+            }
+            (Some(Class::B), _) if any(|log| decision(log) == Some(OnLoss::Leave)) => (
+                "Damage remains",
+                Tone::Warn,
+                "No valid record is deleted, but the damage stays in the partition.",
+            ),
+            (Some(Class::B), _) => (
+                like_kafka,
+                Tone::Warn,
+                "Kafka would remove the same bytes at startup. No valid record was found in them.",
+            ),
+            (Some(Class::C), PlanKind::Recover)
+                if deleted().next().is_some()
+                    && deleted().all(|it| it.state == RecordState::Replica) =>
+            {
+                (
+                    "Deletes this replica",
+                    Tone::Warn,
+                    "This broker gives up its copy, so the records depend on the other in-sync replicas.",
+                )
+            }
+            (Some(Class::C), PlanKind::Recover | PlanKind::Salvage)
+                if deleted().all(|it| it.state == RecordState::Damaged) =>
+            {
+                data_loss("The damaged records are dropped. Every valid batch is kept.")
+            }
+            (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
+        };
+        Self {
+            label,
+            tone,
+            class: class.or(plan.undoes.as_ref().map(|_| Class::A)),
+            explanation,
+        }
+    }
+
+    /// Returns the label, the class and the explanation as sentences.
+    pub(crate) fn text(&self) -> String {
+        let class = self.class.map_or_else(String::new, |class| {
+            format!(" (class {class:?} on a scale of A to C)")
+        });
+        format!("{}{class}. {}", self.label, self.explanation)
+    }
+}
+
+fn deletes_uploaded(log: &PartitionPlan) -> bool {
+    matches!(&log.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::Uploaded)
+}
+
+fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
+    let saves_nothing =
+        plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes == 0;
+    let (tone, text) = match &plan.quarantine {
+        _ if plan.undoes.is_some() || !has_work(plan) => return None,
+        _ if plan.act == PlanKind::Move => (
+            Tone::Plain,
+            "None. To undo the move, move the partition back.".to_owned(),
+        ),
+        Some(dir) if !saves_nothing => (
+            Tone::Plain,
+            format!("In {}, so the plan can be undone.", dir.display()),
+        ),
+        _ if plan.class() == Some(Class::C) => (Tone::Danger, NO_BACKUP.to_owned()),
+        _ => (Tone::Plain, NO_BACKUP.to_owned()),
+    };
+    Some(line("Backup", tone, text))
+}
+
+const NO_BACKUP: &str = "None. The plan cannot be undone.";

@@ -1,0 +1,42 @@
+//! A labelled line of a plan, as both front ends show it.
+
+/// The severity of a line.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Tone {
+    /// The line is neutral.
+    Plain,
+    /// The line is good news.
+    Good,
+    /// The line describes a change or a problem.
+    Warn,
+    /// The line describes a loss of valid data.
+    Danger,
+}
+
+/// A labelled line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PlanLine {
+    /// The label; empty if the line continues the one above.
+    pub label: &'static str,
+    /// The text.
+    pub text: String,
+    /// The severity.
+    pub tone: Tone,
+}
+
+pub(crate) fn line(label: &'static str, tone: Tone, text: impl Into<String>) -> PlanLine {
+    PlanLine {
+        label,
+        text: text.into(),
+        tone,
+    }
+}
+
+/// Joins the first few sentences, and says how many more the details have.
+pub(crate) fn first_few(sentences: &[String], count: usize) -> String {
+    let shown = sentences.get(..count).unwrap_or(sentences).join(" ");
+    match sentences.len().saturating_sub(count) {
+        0 => shown,
+        more => format!("{shown} The details list {more} more."),
+    }
+}
