@@ -202,7 +202,7 @@ pub enum Action {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum FormKind {
-    /// Recovers the broker, after a choice for each damaged partition.
+    /// Opens the verdict's next step. Without one, recovers the broker after a choice for each damaged partition.
     Recover,
     /// Truncates a partition.
     Truncate,
@@ -212,4 +212,6 @@ pub enum FormKind {
     FreeSpace,
     /// Undoes an applied plan.
     Undo,
+    /// Accepts the losses that have already happened.
+    AcceptLoss,
 }

@@ -13,6 +13,7 @@ use crate::terms::{Position, Timestamp};
 
 use super::action::Action;
 use super::effect::PlanRequest;
+use super::state::advice::{Advice, StartOutlook};
 use super::state::forms::FormReply;
 use super::state::volumes::VolumeUpdate;
 use super::state::{KilledJob, LogId, RetentionFacts, StoredReplicas, TemporaryChange, WorkKind};
@@ -85,6 +86,10 @@ pub enum CheckEvent {
     ScanStarted(Timestamp),
     /// The scan covered all partitions.
     Scanned(Arc<RecoveryPlan>),
+    /// The loss account of a start was drawn up from that scan.
+    Accounted(Arc<StartOutlook>),
+    /// The trials of the possible steps have ended. This also happens for a running broker with a full volume.
+    Advised(Arc<Advice>),
     /// The scan was stopped before its end.
     Stopped,
     /// The scan failed for this reason.

@@ -1,14 +1,13 @@
 //! Shell commands that do what the screen shows, to paste into a script or a ticket.
 
 use crate::plan::retention::WhatIfScope;
-use crate::plan::{OnLoss, PlanKind};
 
 use super::action::PaneId;
-use super::effect::Scope;
+use super::operation::repair_choices;
 use super::state::{DetailItem, MirrorPage, MirrorRow, ShownPlan, State};
-use crate::present::cleanup::command_arguments;
 use crate::present::cleanup::request::Copies;
-use crate::present::loss::decision;
+use crate::present::command_line::subcommand_of;
+use crate::present::offline::decision::option_name;
 use crate::terms::shell;
 
 #[doc(hidden)]
@@ -27,55 +26,11 @@ fn command(state: &State, arguments: &[&str]) -> String {
 
 /// Returns the command that applies a plan.
 pub(crate) fn plan_command(state: &State, shown: &ShownPlan) -> String {
-    let request = &shown.request;
-    let owned = |words: &[&str]| words.iter().map(|&word| word.to_owned()).collect();
-    let words: Vec<String> = match (&shown.plan.undoes, &request.scope, request.truncation) {
-        (Some(undone), ..) => owned(&["undo", short_hash(undone)]),
-        (None, ..) if let PlanKind::Metadata(method) = shown.plan.act => {
-            method.command().split(' ').map(str::to_owned).collect()
-        }
-        (_, Scope::Mends, _) => owned(&["preflight", "--fix"]),
-        (_, Scope::Balance, _) => owned(&["balance"]),
-        (_, Scope::Cleanup(cleanup), _) => command_arguments(cleanup, shown.sum.freed_bytes),
-        (_, Scope::Logs(logs), Some(target)) => {
-            let option = truncation_option(target);
-            let names = logs.iter().map(|(_, name)| name.as_str());
-            let words = ["truncate"].into_iter().chain(names);
-            words.chain(option.split(' ')).map(str::to_owned).collect()
-        }
-        _ => recovery_arguments(shown),
+    let start = match &state.view.dialogs.facts_of(shown).arguments {
+        Some(arguments) => format!("krescue {}", shell::join(arguments)),
+        None => format!("{} {}", command(state, &[]), subcommand_of(&shown.plan)),
     };
-    let mut words: Vec<_> = words.iter().map(String::as_str).collect();
-    words.extend(["--apply", "--yes", short_hash(&shown.hash)]);
-    command(state, &words)
-}
-
-fn recovery_arguments(shown: &ShownPlan) -> Vec<String> {
-    let hand_over = hand_over_word(shown.request.hand_over);
-    let mut words = Vec::from(["recover", "--hand-over", hand_over].map(str::to_owned));
-    if let Scope::Logs(logs) = &shown.request.scope {
-        let names = logs.iter().map(|(_, name)| name.clone());
-        words.extend(names.flat_map(|name| ["--partition".to_owned(), name]));
-    }
-    for log in shown.plan.partitions() {
-        if let Some(decision) = decision(log) {
-            words.extend(["--decide".to_owned(), decide_value(&log.dir_name, decision)]);
-        }
-    }
-    words
-}
-
-/// Returns the value of `--decide`.
-fn decide_value(partition: &str, decision: OnLoss) -> String {
-    let word = match decision {
-        OnLoss::Ask => "ask",
-        OnLoss::LikeKafka => "like-kafka",
-        OnLoss::CutHere => "cut-here",
-        OnLoss::Leave => "leave",
-        OnLoss::SetAside => "set-aside",
-        OnLoss::Salvage => "salvage",
-    };
-    format!("{partition}={word}")
+    format!("{start} --apply --yes {}", short_hash(&shown.hash))
 }
 
 /// Returns the commands for this screen. A line that starts with `#` is a heading.
@@ -106,21 +61,20 @@ pub fn lines(state: &State) -> Vec<String> {
         lines.extend(mirror_lines(state));
     }
     if let Some(row) = state.selected_log() {
-        if let Some(ask) = row.open_ask() {
+        let choices = repair_choices(state, row).into_iter();
+        let available: Vec<_> = choices.filter(|(_, why_not)| why_not.is_none()).collect();
+        if !available.is_empty() {
             lines.push("# Plan a repair of the selected partition".to_owned());
-            let name = row.dir_name.as_str();
-            let options = [
-                ask.can_cut_here().then_some(OnLoss::Salvage),
-                ask.no_set_aside.is_none().then_some(OnLoss::SetAside),
-                ask.can_cut_here().then_some(OnLoss::CutHere),
-                ask.can_leave().then_some(OnLoss::Leave),
-                Some(OnLoss::LikeKafka),
-            ];
-            for option in options.into_iter().flatten() {
-                let decision = decide_value(name, option);
-                let words = ["recover", "--partition", name, "--decide", &decision];
-                lines.push(line(&words));
-            }
+        }
+        for (option, _) in available {
+            let decision = format!("{}={}", row.dir_name, option_name(option));
+            lines.push(line(&[
+                "recover",
+                "--partition",
+                &row.dir_name,
+                "--decide",
+                &decision,
+            ]));
         }
         if let Some(detail) = &state.view.detail
             && let Some((path, _)) = detail.place(world)

@@ -13,6 +13,9 @@ use crate::present::cleanup::request::{CleanupAsk, Copies, Shorten};
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
 use crate::present::mirror::failover::FailoverRequest;
+use crate::present::offline::compare::OPTIONS;
+use crate::present::offline::options::option_label;
+use crate::present::offline::review::Risk;
 use crate::present::text;
 use crate::present::text::with_period;
 
@@ -165,36 +168,53 @@ fn partition_menu(state: &State) -> Vec<MenuItem> {
     if !state.view.table.marks.is_empty() {
         items.push(item(state, 'm', Operation::Recover(Target::Marked)));
     }
-    let set_aside = |row: &LogRow| item(state, 'b', Operation::Decide(row.id, OnLoss::SetAside));
-    if let Some(row) = selected
-        && let Some(ask) = row.open_ask()
-    {
-        // Refetching loses nothing, so it comes first if it is possible.
-        let is_first = ask.no_set_aside.is_none();
-        items.extend(is_first.then(|| set_aside(row)));
-        if ask.can_cut_here() {
-            items.push(item(state, 'c', Operation::Decide(row.id, OnLoss::CutHere)));
-        }
-        if ask.can_leave() {
-            items.push(item(state, 'e', Operation::Decide(row.id, OnLoss::Leave)));
-        }
-        items.push(item(
-            state,
-            'f',
-            Operation::Decide(row.id, OnLoss::LikeKafka),
-        ));
-        items.extend((!is_first).then(|| set_aside(row)));
-        items.push(item(state, 'l', Operation::Leave(row.id)));
-    }
-    if let Some(row) = selected
-        && matches!(row.verdict, Some(Verdict::Refused { .. }))
-    {
-        items.push(set_aside(row));
-    }
     if let Some(row) = selected {
+        for (option, _) in repair_choices(state, row) {
+            let letter = match option {
+                OnLoss::Salvage => 'g',
+                OnLoss::SetAside => 'b',
+                OnLoss::CutHere => 'c',
+                OnLoss::Leave => 'e',
+                OnLoss::LikeKafka | OnLoss::Ask => 'f',
+            };
+            items.push(item(state, letter, Operation::Decide(row.id, option)));
+        }
+        items.extend(
+            row.open_ask()
+                .map(|_| item(state, 'l', Operation::Leave(row.id))),
+        );
         items.push(item(state, 'n', Operation::AskTruncate(row.id)));
     }
     items
+}
+
+/// Returns the repair options of a partition, each with the reason why it is not available.
+///
+/// The check compares them. Until it has, all are listed, and the plan shows whether one works.
+pub(super) fn repair_choices(state: &State, row: &LogRow) -> Vec<(OnLoss, Option<String>)> {
+    let advice = state.shown().logs.advice().into_iter();
+    let mut compared = advice.flat_map(|it| &it.repairs);
+    if let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name) {
+        let options = repairs
+            .options
+            .iter()
+            .filter(|it| it.decision != OnLoss::Ask);
+        return options
+            .map(|it| (it.decision, it.outcome.clone().err()))
+            .collect();
+    }
+    let Some(ask) = row.open_ask() else {
+        let is_refused = matches!(row.verdict, Some(Verdict::Refused { .. }));
+        return Vec::from_iter(is_refused.then_some((OnLoss::SetAside, None)));
+    };
+    let why_not = |option| {
+        ask.no_set_aside
+            .as_deref()
+            .filter(|_| option == OnLoss::SetAside)
+    };
+    OPTIONS
+        .map(|it| (it, why_not(it).map(text::sentence)))
+        .to_vec()
 }
 
 /// Returns the actions that free space.
@@ -280,18 +300,8 @@ fn describe(state: &State, act: &Operation) -> String {
         Operation::Mend => "Fix startup problems".to_owned(),
         Operation::RepairMetadata => "Repair the metadata log".to_owned(),
         Operation::Recover(target) => format!("Recover {}", object(target)),
-        Operation::Decide(id, OnLoss::CutHere) => {
-            format!("{}: truncate only the bad segment", name(id))
-        }
-        Operation::Decide(id, OnLoss::Salvage) => {
-            format!("{}: salvage the damaged batches", name(id))
-        }
-        Operation::Decide(id, OnLoss::Leave) => format!("{}: leave the damage in place", name(id)),
-        Operation::Decide(id, OnLoss::SetAside) => {
-            format!("{}: move it away and refetch it", name(id))
-        }
-        Operation::Decide(id, _) => format!("{}: do what Kafka would do", name(id)),
-        Operation::Leave(id) => format!("{}: decide later", name(id)),
+        Operation::Decide(id, option) => format!("{}: {}", name(id), option_label(*option)),
+        Operation::Leave(id) => format!("{}: {}", name(id), option_label(OnLoss::Ask)),
         Operation::AskTruncate(id) | Operation::Truncate(id, _) => format!("Truncate {}", name(id)),
         Operation::Balance => "Even out the log dirs".to_owned(),
         Operation::AskFree => "Free disk space".to_owned(),
@@ -345,27 +355,25 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         Operation::Scan | Operation::Verify(_) | Operation::Preflight | Operation::Leave(_) => {
             "Changes nothing"
         }
-        Operation::Decide(_, OnLoss::SetAside) => "Deletes this replica",
-        Operation::Decide(_, OnLoss::Leave) => "Damage remains",
-        Operation::Decide(_, OnLoss::Salvage) => RISK_IN_PLAN,
-        Operation::Decide(..)
-        | Operation::AskTruncate(_)
+        Operation::AskTruncate(_)
         | Operation::Truncate(..)
         | Operation::CleanUp(CleanupAsk::Strays | CleanupAsk::Shorten(_)) => {
             class_word(Some(Class::C))
         }
         Operation::CleanUp(CleanupAsk::Leftovers) => class_word(Some(Class::A)),
-        Operation::CleanUp(CleanupAsk::PastRetention(_)) | Operation::Recover(_) => {
-            class_word(Some(Class::B))
-        }
+        Operation::CleanUp(CleanupAsk::PastRetention(_)) => class_word(Some(Class::B)),
         Operation::AskFree
+        | Operation::Recover(_)
+        | Operation::Decide(..)
         | Operation::Balance
         | Operation::CleanUp(_)
         | Operation::Failover(_)
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
-            plan.map_or("", |shown| class_word(shown.plan.class()))
+            plan.map_or("", |it| {
+                Risk::of(&it.plan, &state.view.dialogs.facts_of(it).loss).label
+            })
         }
         _ => "",
     }
@@ -386,15 +394,13 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
         Operation::Recover(Target::Log(id)) => {
             offline().or_else(|| cannot_recover(world.logs.row(*id)?))
         }
-        Operation::Decide(id, OnLoss::SetAside) => offline().or_else(|| {
-            let row = world.logs.row(*id)?;
-            let (name, why) = (&row.dir_name, row.open_ask()?.no_set_aside.as_ref()?);
-            Some(with_period(&format!("Cannot move {name} away: {why}")))
+        Operation::Decide(id, option) => offline().or_else(|| {
+            let mut choices = repair_choices(state, world.logs.row(*id)?).into_iter();
+            choices.find(|(it, _)| it == option)?.1
         }),
         Operation::Mend
         | Operation::RepairMetadata
         | Operation::Recover(_)
-        | Operation::Decide(..)
         | Operation::AskTruncate(_)
         | Operation::Truncate(..)
         | Operation::Undo(_) => offline(),
@@ -461,7 +467,7 @@ fn cannot_recover(row: &LogRow) -> Option<String> {
         Verdict::Unreadable { cause } => format!("{name} cannot be read: {cause}"),
         Verdict::Skipped { why } => format!("{name} is skipped: {why}"),
         Verdict::Ask(_) => format!(
-            "{name} needs a decision, because Kafka would delete valid records. Press R to compare the repairs"
+            "{name} needs a decision, because Kafka would delete valid records. Press Enter on it to compare the repairs"
         ),
         _ => return None,
     };

@@ -16,15 +16,13 @@ pub struct Situation {
 }
 
 /// The keys of the next step, and the offer that stands for each.
-const OFFERS: [(&str, &str); 8] = [
-    ("press R ", ":recover"),
-    ("press F ", "4 f free"),
-    ("press U ", ":undo"),
-    ("press r ", "r"),
-    ("press 2 ", "2"),
-    ("press 4 ", "4"),
-    ("press 5 ", "5"),
-    ("press 6 ", "6"),
+const OFFERS: [(char, &str); 6] = [
+    ('R', ":recover"),
+    ('W', ":retention"),
+    ('r', "r"),
+    ('2', "2"),
+    ('4', "4"),
+    ('5', "5"),
 ];
 
 impl Situation {
@@ -34,7 +32,9 @@ impl Situation {
         let is_running = matches!(state.shown().presence(), Some(Presence::Running { .. }));
         // A running broker without a known problem needs no action, even while its health is unknown.
         let is_open = verdict.is(Label::Checking) || verdict.is(Label::Unknown);
-        let offer = OFFERS.iter().find(|(key, _)| verdict.next.contains(key));
+        let offer = OFFERS
+            .iter()
+            .find(|(key, _)| verdict.next.key == Some(*key));
         Self {
             urgency: if is_running && is_open {
                 Urgency::Fine

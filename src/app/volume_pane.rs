@@ -173,7 +173,9 @@ pub fn item_note(item: &UsageItem) -> String {
 /// Explains a kind of files, and whether it can be deleted.
 fn kind_note(kind: UsageKind) -> &'static str {
     match kind {
-        UsageKind::Topics => "Press F to delete the oldest segments, or W to change retention.",
+        UsageKind::Topics => {
+            "Press F to delete the oldest segments. W changes retention, which Kafka runs only in online log dirs."
+        }
         UsageKind::Internal => "Consumer offsets and transactions. krescue never deletes them.",
         UsageKind::Metadata => "The metadata log of the cluster. A cleanup never deletes it.",
         UsageKind::DeleteDirs | UsageKind::DeletedFiles | UsageKind::OrphanIndexes => {

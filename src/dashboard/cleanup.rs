@@ -1,4 +1,4 @@
-//! Finds what can be deleted and plans cleanups, in background threads.
+//! Finds what a cleanup can delete, in a background thread.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -6,17 +6,13 @@ use std::sync::Arc;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::clock::now;
-use super::inspect::{Message, spawn_event, with_current_time};
+use super::inspect::{Message, with_current_time};
+use super::request::is_beside_broker;
 use super::volumes::send_update;
-use super::work::store;
-use crate::app::effect::PlanRequest;
+use crate::app::Event;
 use crate::app::state::volumes::VolumeUpdate;
-use crate::app::{Event, Level};
-use crate::engine::CleanupDraft;
 use crate::ops::broker::Inspection;
-use crate::ops::cleanup::{
-    CleanupError, CleanupInspection, StartupSpace, depends_on_given_time, shortfall_text,
-};
+use crate::ops::cleanup::{CleanupInspection, shortfall_text};
 use crate::ops::{Context, OpError};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 
@@ -50,14 +46,19 @@ fn send_offer(
         on: Some(dir.to_owned()),
         copies: Copies::Kept,
     };
-    let cleanup = CleanupInspection::read(context, inspection, &request, false)?;
+    let cleanup = CleanupInspection::read(
+        context,
+        inspection,
+        &request,
+        is_beside_broker(inspection, &request),
+    )?;
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, inspection, &made, dir);
     offer.at = now();
     // The form reports the shortfall itself, for the amount that is typed.
     let shortfall = shortfall_text(&made);
     offer.notes.retain(|note| Some(note) != shortfall.as_ref());
-    let candidates = Arc::new(cleanup.candidates(&made, dir));
+    let candidates = Arc::new(cleanup.candidates(inspection, &made, dir));
     send_update(messages, VolumeUpdate::Candidates(candidates));
     let _ = messages.send(Message::Event(Event::FreeOffer(Ok(Arc::new(
         offer.clone(),
@@ -65,75 +66,4 @@ fn send_offer(
     cleanup.add_alternatives(context, inspection, &made, &mut offer);
     send_update(messages, VolumeUpdate::Alternatives(Box::new(offer)));
     Ok(())
-}
-
-/// Plans a cleanup in a thread.
-pub(super) fn clean_up(
-    context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
-    cleanup: CleanupRequest,
-    request: PlanRequest,
-    messages: &UnboundedSender<Message>,
-) {
-    let (context, inspection) = (with_current_time(context), Arc::clone(inspection));
-    let notices = messages.clone();
-    spawn_event(messages, move || {
-        match make_plan(&context, &inspection, &cleanup, &notices) {
-            Ok(made) if depends_on_given_time(&context, &made) => Event::Planned {
-                hash: made.made.hash(),
-                plan: Arc::new(made.made.plan),
-                request,
-                unstored: Some(
-                    "retention was judged by --now instead of the real clock".to_owned(),
-                ),
-                at: now(),
-            },
-            Ok(made) => store(&context, made.made, request),
-            Err(error) => Event::PlanFailed(error.to_string()),
-        }
-    });
-}
-
-/// Makes the plan, and sends its warnings as notices.
-fn make_plan(
-    context: &Context,
-    inspection: &Inspection,
-    request: &CleanupRequest,
-    messages: &UnboundedSender<Message>,
-) -> Result<CleanupDraft, OpError> {
-    let warn = |text| {
-        let level = Level::Warn;
-        let _ = messages.send(Message::Event(Event::Notice { level, text }));
-    };
-    let mut cleanup = CleanupInspection::read(context, inspection, request, false)?;
-    // The free-space form shows these warnings itself.
-    if let CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_) = request.ask {
-        cleanup.warnings.iter().cloned().for_each(warn);
-    }
-    let made = cleanup.plan(context).map_err(|error| match error {
-        CleanupError::QuarantineOnSameVolume(dir) => quarantine_refusal(&request.ask, &dir),
-        CleanupError::Engine(_) => error.into(),
-    })?;
-    let volumes = StartupSpace::measure(&made.made.plan, cleanup.dirs());
-    for finding in volumes.iter().filter_map(StartupSpace::warning_for_plan) {
-        warn(finding.text);
-    }
-    Ok(made)
-}
-
-/// Returns the refusal of a backup on the same volume, with the remedy that the dashboard offers.
-fn quarantine_refusal(ask: &CleanupAsk, quarantine: &Path) -> OpError {
-    let how = match ask {
-        CleanupAsk::Shorten(_) => {
-            "Set Backup to \"keep no copy\" (as a command: :shorten no-copies)."
-        }
-        CleanupAsk::Free(_) | CleanupAsk::Marked(_) => {
-            "Set Backup to \"keep no copy\", or start krescue with --quarantine DIR on another volume."
-        }
-        _ => "Start krescue with --quarantine DIR on another volume, or with --quarantine none.",
-    };
-    OpError::refused(format!(
-        "A backup on the same volume frees nothing, and the quarantine is {}. {how}",
-        quarantine.display()
-    ))
 }

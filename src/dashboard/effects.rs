@@ -10,6 +10,7 @@ use crate::ops::{OpError, offline};
 use crate::present::recording::Fact;
 use crate::tui::to_text;
 
+use super::advice::error_text;
 use super::bytes::read_bytes;
 use super::cleanup::offer;
 use super::clock::now;
@@ -160,7 +161,11 @@ impl Dashboard {
                 self.job = Some(job);
                 self.update(Event::WorkStarted { kind, at: now() });
             }
-            Err(error) => self.update(Event::ApplyFailed(error.in_one_line())),
+            Err(error) => {
+                self.update(Event::ApplyFailed(error_text(&error)));
+                // The gate passed this plan before, so the host has changed, and the next step may have too.
+                self.start_inspection(Purpose::Again);
+            }
         }
     }
 

@@ -22,6 +22,7 @@ use crate::ops::{Context, broker};
 use crate::plan::preflight::Problem;
 use crate::present::start_verdict::Impact;
 
+use super::advice::Offered;
 use super::clock::now;
 use super::listing::add_problems;
 use super::log_view;
@@ -38,14 +39,13 @@ pub(super) enum Message {
     /// The broker was inspected.
     Inspected(Arc<Inspection>),
     /// The preflight rules ran on the files as they were at `modified`.
-    RulesDone {
-        modified: Modified,
-        wants_scan: bool,
-    },
+    RulesDone(Modified),
     /// News from the check's scan with this number.
     CheckScan(u64, ScanMessage),
-    /// The broker was inspected for a requested plan, or that failed.
-    ReadyToPlan(Result<Arc<Inspection>, String>),
+    /// The step that leads on from the newest refusal.
+    Offered(Option<Box<Offered>>),
+    /// The broker was inspected for a requested scan, or that failed.
+    ReadyToScan(Result<Arc<Inspection>, String>),
     /// The result of a poll.
     Presence(broker::Presence, Modified),
     /// A job is running on these log dirs.
@@ -89,8 +89,6 @@ pub(super) enum Purpose {
     Again,
     /// A job has ended, and its process may still hold the locks.
     AfterJob,
-    /// The operator has scanned all partitions, so only the preflight rules must run again.
-    Rules,
 }
 
 /// Inspects a broker and lists its log dirs, in a thread. All its news carries `id`.
@@ -145,8 +143,7 @@ impl InspectionThread {
         self.send(Message::Inspected(Arc::clone(&inspection)));
         self.emit(Event::Opened(Box::new(facts)));
         let checks = inspection.presence.is_down() && !is_job_running;
-        let wants_scan = self.purpose != Purpose::Rules;
-        if checks && wants_scan {
+        if checks {
             self.emit(Event::Check(CheckEvent::Started));
         }
         let listed = list_log_dirs(context, &inspection);
@@ -169,10 +166,7 @@ impl InspectionThread {
             add_problems(&mut listed, &problems);
             self.emit(Event::Listed(listed));
             self.emit(rules_event(&inspection, problems));
-            self.send(Message::RulesDone {
-                modified,
-                wants_scan,
-            });
+            self.send(Message::RulesDone(modified));
         }
         if let (Some(unit), broker::Presence::Down) =
             (&inspection.candidate.unit, &inspection.presence)
@@ -225,8 +219,8 @@ pub(super) fn rules_event(inspection: &Inspection, mut problems: Vec<Problem>) -
     })))
 }
 
-/// Inspects the broker for a requested plan, in a thread. Who uses the log dirs decides how fast batches may be read.
-pub(super) fn inspect_for_plan(
+/// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
+pub(super) fn inspect_for_scan(
     context: &Arc<Context>,
     candidate: Candidate,
     messages: &UnboundedSender<Message>,
@@ -246,7 +240,7 @@ pub(super) fn inspect_for_plan(
                 Arc::new(inspection)
             },
         );
-        let _ = messages.send(Message::ReadyToPlan(
+        let _ = messages.send(Message::ReadyToScan(
             inspection.map_err(|error| error.to_string()),
         ));
     });

@@ -4,7 +4,7 @@
 //! one frame. It runs the effects that [`update`](crate::app::update) returns. Slow effects run in threads, which send
 //! their results back as messages.
 
-mod balance;
+mod advice;
 mod boot;
 mod bytes;
 mod cleanup;
@@ -16,9 +16,10 @@ mod inspect;
 mod listing;
 mod live;
 mod log_view;
+mod planning;
 mod preflight;
-mod preview;
 mod replay;
+mod request;
 mod retention;
 mod run;
 mod undo;

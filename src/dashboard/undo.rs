@@ -1,22 +1,19 @@
-//! Lists the applied plans, and plans an undo.
+//! Lists the applied plans.
 
 use std::path::Path;
 use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::effect::PlanRequest;
 use crate::app::state::forms::FormReply;
-use crate::app::{Event, Level, plan_text};
-use crate::engine::{PlanBackup, PlanStore, list_backups, plan_undo};
+use crate::app::{Event, Level};
+use crate::engine::{PlanBackup, PlanStore, list_backups};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
-use crate::ops::offline::stored::dir_of_another_broker;
 use crate::present::facts::BackupFacts;
+use crate::present::offline::review::title;
 
 use super::clock::now;
 use super::inspect::{Message, spawn_event};
-use super::work::store;
 
 /// Lists the applied plans in a thread, and checks for each whether it can still be undone.
 pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Message>) {
@@ -42,7 +39,7 @@ pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
 fn titles(state_dir: &Path, kept: &[PlanBackup]) -> Event {
     let store = PlanStore::new(state_dir);
     let stored = kept.iter().filter_map(|kept| store.find(&kept.plan).ok());
-    let titles = stored.map(|stored| (stored.hash, plan_text::title(&stored.plan)));
+    let titles = stored.map(|stored| (stored.hash, title(&stored.plan)));
     Event::FormRead(Box::new(FormReply::AppliedTitles(titles.collect())))
 }
 
@@ -55,31 +52,4 @@ fn facts(kept: PlanBackup) -> BackupFacts {
         partitions: kept.partitions,
         why_not: kept.why_not,
     }
-}
-
-/// Plans an undo in a thread, because it reads the backup.
-pub(super) fn plan_to_undo(
-    context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
-    request: PlanRequest,
-    messages: &UnboundedSender<Message>,
-) {
-    let (context, inspection) = (Arc::clone(context), Arc::clone(inspection));
-    spawn_event(messages, move || {
-        let undone = request.undoes.clone().unwrap_or_default();
-        let state_dir = context.state_dir().map(|dir| dir.value.clone());
-        let made = state_dir
-            .map_err(|error| error.to_string())
-            .and_then(|dir| plan_undo(&dir, &undone, now()).map_err(|error| error.sentence()));
-        match made {
-            Ok(made) => match dir_of_another_broker(&made.plan, &inspection.log_dirs) {
-                Some(dir) => Event::PlanFailed(format!(
-                    "Plan {undone} changed {}, which is not a log dir of this broker.",
-                    dir.display()
-                )),
-                None => store(&context, made, request),
-            },
-            Err(cause) => Event::PlanFailed(cause),
-        }
-    });
 }

@@ -1,4 +1,4 @@
-//! The running scan and the running job. The event loop polls both at each tick.
+//! The running verify or scan, and the running job. The event loop polls both at each tick.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -7,38 +7,45 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::WorkKind;
+use crate::app::state::advice::PlanFacts;
+use crate::app::state::forms::FormReply;
 use crate::app::{Event, Level};
 use crate::engine::{
-    DraftPlan, EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec,
-    PlanStore, Reading, TruncationSpec, start_plan,
+    EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore,
+    Reading, start_plan,
 };
 use crate::format::file_name::DirName;
 use crate::log::{Finding, Severity};
+use crate::ops::Context;
 use crate::ops::broker::Inspection;
-use crate::ops::metadata::plan_recommended;
-use crate::ops::offline::{self, PlanOptions, PreparedPlan};
-use crate::ops::preflight::{Ports, startup_facts, startup_problems};
-use crate::ops::{Context, OpError};
+use crate::ops::offline::{self, PlanOptions};
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::recording::Verified;
-use crate::present::text::sentence;
 
 use super::clock::now;
-use super::inspect::{Message, spawn_event};
+use super::inspect::{Message, spawn_event, with_current_time};
 
+/// A verify, or a scan while the broker is running. Neither gives a plan that can be applied.
 pub(super) struct RunningScan {
     handle: PlanHandle,
     request: PlanRequest,
 }
 
 impl RunningScan {
-    /// Starts to read batches for a plan.
+    /// Starts to read batches.
     pub(super) fn start(
         context: &Context,
         inspection: &Inspection,
         request: PlanRequest,
     ) -> Result<Self, String> {
-        let spec = spec(context, inspection, &request).map_err(|error| error.to_string())?;
+        let mut spec = scan_spec(&with_current_time(context), inspection);
+        if let Scope::Logs(logs) = &request.scope {
+            let names = logs.iter().map(|(_, name)| DirName::parse(name));
+            spec.selection = Some(names.filter_map(|it| it.partition().cloned()).collect());
+        }
+        if request.verifies {
+            (spec.reading, spec.verify) = (Reading::Everything, true);
+        }
         let handle = start_plan(spec).map_err(|error| error.sentence())?;
         Ok(Self { handle, request })
     }
@@ -72,14 +79,19 @@ impl RunningScan {
         self.handle.cancel();
     }
 
-    /// Stores and reports the plan. A large plan is slow to store, so a thread does it.
-    pub(super) fn finish(self, context: &Arc<Context>, messages: &UnboundedSender<Message>) {
-        let context = Arc::clone(context);
+    /// Reports the result. The hash of a large plan is slow to compute, so a thread does it.
+    pub(super) fn finish(self, messages: &UnboundedSender<Message>) {
         spawn_event(messages, move || {
             let Self { handle, request } = self;
             match handle.join() {
                 Ok(made) if request.verifies => Event::Verified(verified(&made.plan)),
-                Ok(made) => store(&context, made, request),
+                Ok(made) => Event::Planned {
+                    hash: made.hash(),
+                    plan: Arc::new(made.plan),
+                    request,
+                    unstored: Some("the broker was not known to be stopped".to_owned()),
+                    at: now(),
+                },
                 Err(EngineError::Cancelled) => Event::PlanCancelled,
                 Err(error) => Event::PlanFailed(error.sentence()),
             }
@@ -87,88 +99,15 @@ impl RunningScan {
     }
 }
 
-/// Plans the fixes of startup problems in a thread, from a new reading of names and small files.
-pub(super) fn plan_fixes_in_thread(
-    context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
-    request: PlanRequest,
-    messages: &UnboundedSender<Message>,
-) {
-    let (context, inspection) = (Arc::clone(context), Arc::clone(inspection));
-    spawn_event(messages, move || {
-        let facts = startup_facts(&context, &inspection, Ports::Leave);
-        match offline::plan_preflight_fixes(
-            &context,
-            &inspection,
-            &facts,
-            &startup_problems(&inspection, &facts),
-        ) {
-            Ok(made) => store(&context, made, request),
-            Err(error) => Event::PlanFailed(error.to_string()),
-        }
-    });
-}
-
-/// Plans the recommended repair of the metadata log in a thread.
-pub(super) fn plan_metadata_repair(
-    context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
-    request: PlanRequest,
-    messages: &UnboundedSender<Message>,
-) {
-    let (context, inspection) = (Arc::clone(context), Arc::clone(inspection));
-    spawn_event(messages, move || {
-        match plan_recommended(&context, &inspection) {
-            Ok(made) => store(&context, made, request),
-            Err(error) => {
-                let cause = sentence(&error.to_string());
-                Event::PlanFailed(format!("{cause} {}", error.hints.join(" ")))
-            }
-        }
-    });
-}
-
-/// Returns the engine's input for a request of the dashboard.
-pub(super) fn spec(
-    context: &Context,
-    inspection: &Inspection,
-    request: &PlanRequest,
-) -> Result<PlanSpec, OpError> {
-    let mut spec = offline::plan_spec(context, inspection, options(request))?;
-    // A dashboard stays open for hours, so the time of its start is not the present.
-    if !context.now_given {
-        spec.now = now();
-    }
-    if request.verifies {
-        (spec.reading, spec.verify) = (Reading::Everything, true);
-    }
+/// Returns the engine's input for a scan that predicts Kafka's startup. Unlike a recovery, it salvages nothing.
+pub(super) fn scan_spec(context: &Context, inspection: &Inspection) -> PlanSpec {
+    // An unusable quarantine prevents a recovery, but not a scan.
+    let spec = offline::plan_spec(context, inspection, PlanOptions::default());
+    let mut spec = spec.unwrap_or_else(|_| inspection.spec(context));
+    spec.reading = Reading::AsBoot;
     // The dashboard scans without being asked, so a read-only session does not even write temporary files.
     spec.state_dir = offline::writable_state_dir(context);
-    Ok(spec)
-}
-
-fn options(request: &PlanRequest) -> PlanOptions {
-    let mut options = PlanOptions {
-        hand_over: request.hand_over,
-        ..PlanOptions::default()
-    };
-    let Scope::Logs(logs) = &request.scope else {
-        return options;
-    };
-    let partitions = logs
-        .iter()
-        .filter_map(|(_, name)| DirName::parse(name).partition().cloned());
-    if let Some(target) = request.truncation {
-        let targets = partitions.map(|partition| (partition, target)).collect();
-        options.truncation = Some(TruncationSpec { targets });
-    } else {
-        options.selection = Some(partitions.collect());
-        options.decisions.by_dir = logs
-            .iter()
-            .map(|log| (log.clone(), request.on_loss))
-            .collect();
-    }
-    options
+    spec
 }
 
 /// Returns the totals of a verification.
@@ -192,40 +131,6 @@ fn verified(plan: &RecoveryPlan) -> Verified {
     sum
 }
 
-/// Stores a plan, and returns the event that reports it.
-pub(super) fn store(context: &Context, made: DraftPlan, request: PlanRequest) -> Event {
-    match offline::store_plan(context, made) {
-        Ok(kept) => {
-            let (plan, hash, unstored) = into_parts(context, kept);
-            Event::Planned {
-                plan,
-                hash,
-                request,
-                unstored,
-                at: now(),
-            }
-        }
-        Err(error) => Event::PlanFailed(format!("The plan could not be stored: {error}")),
-    }
-}
-
-/// Returns a plan, its hash, and the reason why it is not stored.
-pub(super) fn into_parts(
-    context: &Context,
-    kept: PreparedPlan,
-) -> (Arc<RecoveryPlan>, String, Option<String>) {
-    match kept {
-        PreparedPlan::Stored(stored) => (Arc::new(stored.plan), stored.hash, None),
-        PreparedPlan::Shown { plan, hash } => {
-            let why = context.forbidden().unwrap_or_else(|| {
-                "it could not be stored, because no state dir is writable and has free space. Choose one with --state-dir"
-                    .to_owned()
-            });
-            (Arc::from(plan), hash, Some(why))
-        }
-    }
-}
-
 /// A job whose events the dashboard follows.
 pub(super) struct WatchedJob {
     handle: JobHandle,
@@ -242,7 +147,7 @@ impl WatchedJob {
     }
 
     /// Opens a running job and the plan that it applies.
-    pub(super) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, Event), EngineError> {
+    pub(super) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [Event; 2]), EngineError> {
         let jobs = crate::engine::list_jobs(state_dir)?;
         let handle = JobHandle::open(state_dir, id)?;
         let summary = jobs.into_iter().find(|job| &job.id == id);
@@ -251,14 +156,17 @@ impl WatchedJob {
             || (String::new(), now()),
             |spec| (spec.plan, spec.started_at),
         );
-        let stored = PlanStore::new(state_dir).find(&hash)?;
+        let store = PlanStore::new(state_dir);
+        let stored = store.find(&hash)?;
+        let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
+        let facts = Event::FormRead(Box::new(FormReply::PlanFacts(Arc::new(facts))));
         let event = Event::JobFound {
             kind: kind(id, &stored.hash),
             plan: Arc::new(stored.plan),
             hash: stored.hash,
             at,
         };
-        Ok((Self::new(handle), event))
+        Ok((Self::new(handle), [facts, event]))
     }
 
     /// Returns the job's id.

@@ -103,6 +103,17 @@ fn tone(entries: &[&LossEntry]) -> Tone {
 
 /// Returns the account in a few lines: one for each cause, then the other copies and the consumer groups.
 pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
+    let mut lines = record_lines(account);
+    lines.extend(groups_line(account));
+    if account.unchecked.contains(&Unchecked::LostWrites) {
+        let text = "The host lost writes, so other partitions can lack their newest records too.";
+        lines.push(line("Unknown", Tone::Warn, text));
+    }
+    lines
+}
+
+/// Returns one line for each cause, and one for the other copies.
+pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
     let mut lines = Vec::new();
     for of_cause in account.entries.chunk_by(|a, b| a.cause == b.cause) {
         let entries: Vec<_> = of_cause.iter().collect();
@@ -120,11 +131,6 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
         lines.push(line(label(cause), tone(&entries), text));
     }
     lines.extend(copies_line(account));
-    lines.extend(groups_line(account));
-    if account.unchecked.contains(&Unchecked::LostWrites) {
-        let text = "The host lost writes, so other partitions can lack their newest records too.";
-        lines.push(line("Unknown", Tone::Warn, text));
-    }
     lines
 }
 
@@ -199,6 +205,15 @@ fn copies_line(account: &LossAccount) -> Option<PlanLine> {
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| line("Replicas", tone, sentences.join(" ")))
+}
+
+/// Returns what the other replicas do when a cleanup deletes the oldest records of a partition.
+pub(crate) fn cleanup_copies_text(is_sole_replica: bool) -> &'static str {
+    if is_sole_replica {
+        "No other copy has these records."
+    } else {
+        "No copy is safe: once this broker becomes leader, other replicas delete the same records."
+    }
 }
 
 fn groups_line(account: &LossAccount) -> Option<PlanLine> {

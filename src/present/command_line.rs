@@ -1,6 +1,8 @@
 //! The parts of printed shell commands: option values, hashes and quoting.
 
-use crate::plan::{HandOver, TruncationTarget};
+use std::path::Path;
+
+use crate::plan::{HandOver, PlanKind, RecoveryPlan, TruncationTarget, Verdict};
 use crate::terms::shell;
 
 /// Returns the option of `truncate` for `target`.
@@ -30,4 +32,48 @@ pub fn short_hash(hash: &str) -> &str {
 /// Quotes a word for a shell if necessary.
 pub fn quote(word: &str) -> String {
     shell::quote(word)
+}
+
+/// Returns the subcommand and the arguments that accept the hash of `plan`.
+pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
+    if let Some(undone) = &plan.undoes {
+        return format!("undo {}", short_hash(undone));
+    }
+    if plan.is_balance() {
+        return "balance".to_owned();
+    }
+    let with_arguments = plan.partitions().find_map(|log| match &log.verdict {
+        Verdict::Truncate(cut) => {
+            let partition = log.topic_partition.as_ref()?;
+            Some(format!(
+                "truncate {partition} {}",
+                truncation_option(cut.asked),
+                partition = shell::quote_display(&partition)
+            ))
+        }
+        Verdict::Salvage(_) if plan.act == PlanKind::Salvage => {
+            let partition = log.topic_partition.as_ref()?.to_string();
+            Some(format!("salvage {}", shell::quote(partition)))
+        }
+        Verdict::Move(relocation) => Some(move_words(&log.dir_name, &relocation.to)),
+        _ => None,
+    });
+    let fixed = match plan.act {
+        PlanKind::Mend if plan.accepts_losses() => "accept-loss",
+        PlanKind::Mend => "preflight --fix",
+        PlanKind::Metadata(method) => method.command(),
+        PlanKind::CleanUp if plan.beside_broker => "cleanup --leftovers --beside-broker",
+        PlanKind::CleanUp => "cleanup --leftovers",
+        PlanKind::Recover | PlanKind::Truncate | PlanKind::Move | PlanKind::Salvage => "recover",
+    };
+    with_arguments.unwrap_or_else(|| fixed.to_owned())
+}
+
+/// Returns the subcommand that moves a partition.
+pub(crate) fn move_words(partition: &str, to: &Path) -> String {
+    format!(
+        "move {partition} --to {}",
+        shell::quote(to.as_os_str()),
+        partition = shell::quote_display(&partition)
+    )
 }

@@ -5,7 +5,7 @@ use crate::plan::{Class, LiveAction, LivePlan, PlanKind, RecoveryPlan, StepActio
 use crate::plan::preflight::METADATA_LOG_DIR;
 
 use super::admin;
-use super::loss::{Loss, Records};
+use crate::plan::loss::{Cause, Count, LossAccount, RecordState};
 use crate::present::text;
 
 /// The totals of a plan.
@@ -201,14 +201,17 @@ pub(crate) struct Confirmation {
 }
 
 impl Confirmation {
-    pub(crate) fn of(plan: &RecoveryPlan, host: &str) -> Self {
-        let losses = Loss::all(plan);
+    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Self {
+        let deleted = loss.of_cause(Cause::Plan);
+        let deleted = deleted.filter(|it| it.state != RecordState::Expired);
+        let mut names: Vec<_> = deleted.clone().map(|it| it.partition.as_str()).collect();
+        names.dedup();
         let text = match plan.class() {
-            Some(Class::C) if !losses.is_empty() => {
-                let names: Vec<_> = losses.iter().map(Loss::name).collect();
-                let amount = match Records::total(&losses) {
-                    Records::Exactly(count) | Records::AtMost(count) => records(count),
-                    Records::Unknown => text::bytes(losses.iter().map(|loss| loss.bytes).sum()),
+            _ if plan.accepts_losses() => None,
+            Some(Class::C) if !names.is_empty() => {
+                let amount = match Count::total(deleted.clone()).number() {
+                    Some(count) => records(count),
+                    None => text::bytes(deleted.map(|it| it.bytes).sum()),
                 };
                 Some(format!("{} {amount}", object(&names)))
             }

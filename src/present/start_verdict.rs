@@ -89,23 +89,9 @@ pub(crate) struct Assessment {
     pub(crate) reason: String,
     /// The problem that the reason is about.
     pub(crate) cause: Option<Problem>,
-    /// The partition that would lose the most records.
-    pub(crate) partition: Option<String>,
-    /// The data loss, which is not the reason if startup also fails.
-    pub(crate) loss: Option<String>,
 }
 
 impl Assessment {
-    /// Checks whether a damaged or lost metadata log is the main reason not to start.
-    pub(crate) fn needs_metadata_repair(&self) -> bool {
-        let code = self.cause.as_ref().map(|cause| cause.finding.code);
-        self.verdict == StartVerdict::DoNotStart
-            && matches!(
-                code,
-                Some(FindingCode::MetadataLog | FindingCode::MetadataDamaged)
-            )
-    }
-
     /// Assesses a host. Each check that did not run must be among `problems`, as [`FindingCode::NotLookedAt`].
     pub(crate) fn of(problems: &[Problem]) -> Self {
         let with = |impact: Impact| -> Vec<&Problem> {
@@ -122,11 +108,8 @@ impl Assessment {
         } else {
             StartVerdict::StartWithCare
         };
-        let worst_loss = loss_reason(&loss);
-        let partition = worst_loss.as_ref().and_then(|(_, it)| it.partition.clone());
-        let loss_text = worst_loss.as_ref().map(|(text, _)| text.clone());
         let main = failure_reason(&fatal)
-            .or(worst_loss)
+            .or_else(|| loss_reason(&loss))
             .or_else(|| unreadable_reason(&unchecked))
             .or_else(|| damage_reason(&damage));
         let (reason, cause) = match main {
@@ -140,8 +123,6 @@ impl Assessment {
             verdict,
             reason,
             cause: cause.cloned(),
-            partition,
-            loss: loss_text,
         }
     }
 

@@ -144,6 +144,18 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("q", "", "Quit"),
 ];
 
+/// The commands that [`COMMANDS`] cannot take, because its length is part of its public type.
+const MORE_COMMANDS: [CommandHelp; 1] = [help(
+    "accept-loss",
+    "",
+    "Accept the loss of records that are gone already",
+)];
+
+/// Returns every command.
+pub(crate) fn all_commands() -> impl Iterator<Item = CommandHelp> {
+    COMMANDS.into_iter().chain(MORE_COMMANDS)
+}
+
 /// Plainer names for some commands, each with the command that it stands for.
 pub(crate) const ALIASES: [(&str, &str); 8] = [
     ("actions", "acts"),
@@ -165,5 +177,5 @@ pub(super) fn resolve(name: &str) -> &str {
 /// Returns the description of a command or an alias.
 pub(crate) fn help_of(name: &str) -> Option<CommandHelp> {
     let name = resolve(name);
-    COMMANDS.into_iter().find(|command| command.name == name)
+    all_commands().find(|command| command.name == name)
 }

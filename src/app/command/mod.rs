@@ -16,7 +16,7 @@ use super::{failover_actions, live_actions, operation};
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, Copies};
 
-pub(crate) use self::help::{ALIASES, help_of};
+pub(crate) use self::help::{ALIASES, all_commands, help_of};
 pub use self::help::{COMMANDS, CommandHelp};
 
 /// Returns the action of a command, or an error message.
@@ -66,6 +66,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("recover", [of]) => Action::Do(Operation::Recover(target(of, state)?)),
         ("mend", []) => Action::Do(Operation::Mend),
         ("metadata", []) => Action::Do(Operation::RepairMetadata),
+        ("accept-loss", []) => Action::OpenForm(FormKind::AcceptLoss),
         ("plan", []) => Action::Do(Operation::ShowPlan),
         ("hand-over", [word]) => Action::SetHandOver(hand_over(word)?),
         ("balance", []) => Action::Do(Operation::Balance),
@@ -128,7 +129,7 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
             .collect::<Vec<_>>()
     };
     let Some((command, part)) = line.split_once(' ') else {
-        let commands = COMMANDS.iter().map(|command| command.name);
+        let commands = all_commands().map(|command| command.name);
         let commands = commands.chain(ALIASES.map(|(alias, _)| alias));
         let fits = |name: &&str| name.starts_with(line);
         // An empty line lists only the commands.

@@ -1,29 +1,28 @@
-//! The details of a plan: what happens to each partition, then every file operation.
+//! The details of a plan: every entry of its loss account, what happens to each partition, then every file operation.
 
 use crate::app::state::{ShownPlan, State, shortens};
-use crate::plan::{HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{HandOver, LogDirPlan, PartitionPlan, Verdict};
 use crate::present::command_line::short_hash;
-use crate::present::{recovery, text};
+use crate::present::offline::effect::{dir_label, remaining_problem};
+use crate::present::{account, recovery, text};
 
-use super::effect::{below_high_watermark, remaining_problem};
-use super::{PlanLine, Tone, applied, dir_label, line};
-use crate::present::loss::Loss;
+use super::{PlanLine, Tone, applied, line};
 
 /// Returns the details of a plan.
 pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     let plan = &shown.plan;
-    let mut lines = Vec::new();
+    let mut lines = account::detail_lines(&state.view.dialogs.facts_of(shown).loss);
     for (dir, log) in applied(plan) {
-        let place = format!("{} on {}", log.dir_name, dir_label(state, dir));
+        let place = format!("{} on {}", log.dir_name, dir_label(plan, &dir.path));
         lines.push(line("Partition", Tone::Warn, place));
-        lines.extend(outcome(plan, log));
+        lines.extend(outcome(log));
         let steps = log.steps.iter().map(recovery::step);
         lines.extend(steps.map(|text| line("", Tone::Plain, format!("  {text}"))));
     }
     for dir in &plan.log_dirs {
         let operations = dir_operations(dir);
         if !operations.is_empty() {
-            lines.push(line("Log dir", Tone::Warn, dir_label(state, dir)));
+            lines.push(line("Log dir", Tone::Warn, dir_label(plan, &dir.path)));
         }
         let operations = operations.into_iter();
         lines.extend(operations.map(|text| line("", Tone::Plain, format!("  {text}"))));
@@ -47,13 +46,9 @@ pub fn plan_lines(state: &State, shown: &ShownPlan) -> Vec<PlanLine> {
     lines
 }
 
-/// Describes what a partition loses.
-fn outcome(plan: &RecoveryPlan, log: &PartitionPlan) -> Vec<PlanLine> {
+/// Describes the new ends of a partition.
+fn outcome(log: &PartitionPlan) -> Vec<PlanLine> {
     let mut lines = Vec::new();
-    if let Some(loss) = Loss::of(log) {
-        lines.push(line("", Tone::Danger, format!("Loss: {}", loss.text())));
-        lines.push(line("", Tone::Danger, loss.replicas(plan.now).details()));
-    }
     if let Verdict::Delete(deletion) = &log.verdict {
         let freed = text::bytes(deletion.freed);
         let text = format!("Frees {freed} ({}).", deletion.cost.label());
@@ -65,8 +60,6 @@ fn outcome(plan: &RecoveryPlan, log: &PartitionPlan) -> Vec<PlanLine> {
             let text = format!("The log start offset becomes {}.", text::offset(start));
             lines.push(line("", Tone::Plain, text));
         }
-    } else if let Some(text) = below_high_watermark(log) {
-        lines.push(line("", Tone::Danger, text));
     } else if let Some(end) = log.log_end_offset.filter(|_| shortens(log)) {
         let text = format!("The log end offset will be {}.", text::offset(end));
         lines.push(line("", Tone::Plain, text));

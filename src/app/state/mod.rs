@@ -1,5 +1,6 @@
 //! The dashboard's state: the facts about the host and the cluster, and what the user has selected.
 
+pub(crate) mod advice;
 pub(crate) mod boot;
 mod event_clock;
 mod field;

@@ -10,9 +10,10 @@ use crate::app::session::Session;
 use crate::app::verdict::ClusterHealth;
 use crate::engine::JobOutcome;
 use crate::observe::History;
-use crate::plan::{HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState};
+use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::{BrokerChoice, BrokerFacts, Presence};
+use crate::present::offline::has_work;
 use crate::terms::Timestamp;
 
 use super::boot::Boot;
@@ -85,16 +86,7 @@ pub enum BrokerActivity {
 impl ShownPlan {
     /// Checks whether applying the plan would change nothing.
     pub fn changes_nothing(&self) -> bool {
-        let steps = self
-            .plan
-            .partitions()
-            .any(|log| log.verdict.is_applied() && !log.steps.is_empty());
-        let hands_over = |dir: &LogDirPlan| {
-            dir.removes_marker
-                || dir.recovery_points.is_some()
-                || (dir.hand_over == HandOver::Clean && dir.stop == StopState::Unclean)
-        };
-        !steps && !self.plan.log_dirs.iter().any(hands_over)
+        !has_work(&self.plan)
     }
 
     /// Returns a label for the status of the plan.

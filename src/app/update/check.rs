@@ -2,6 +2,7 @@
 //!
 //! The check never changes the pane, a dialog or a plan that is on screen.
 
+use super::forms;
 use super::work::finish_scan;
 use crate::app::action::Action;
 use crate::app::effect::{Effect, Target};
@@ -90,6 +91,11 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
             finish_scan(state, JobOutcome::Done);
             state.world.logs.on_check_scanned(&plan, state.now);
             effects.push(summary(state, &plan));
+        }
+        CheckEvent::Accounted(outlook) => world.logs.on_accounted(outlook),
+        CheckEvent::Advised(advice) => {
+            world.logs.on_advised(advice);
+            forms::on_advised(state, effects);
         }
         CheckEvent::Stopped => {
             if world.logs.is_check_scanning() {

@@ -144,6 +144,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Vec<Effect>) {
         FormKind::Truncate => forms::open_truncate(state, partition, effects),
         FormKind::Retention => segments::open_form(state, partition, effects),
         FormKind::FreeSpace => free_space::open(state, None, None, effects),
+        FormKind::AcceptLoss => forms::open_accept_loss(state, effects),
         FormKind::Undo => forms::open_undo(state, effects),
     }
 }

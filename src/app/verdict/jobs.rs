@@ -5,6 +5,7 @@ use super::{HostVerdict, Label};
 use crate::app::state::{FinishedJob, KilledJob, World};
 use crate::engine::{JobOutcome, Phase};
 use crate::plan::{PlanKind, StopState};
+use crate::present::facts::Presence;
 use crate::present::urgency::Urgency;
 
 /// Returns the verdict while a job is running.
@@ -25,19 +26,23 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         _ => format!("krescue is {action}{}.", work_progress(work)),
     };
     let next = "wait for the job. krescue then checks the host again.";
-    Some(HostVerdict::new(Label::DO_NOT_START, reason, next).with_urgency(Urgency::Busy))
+    let label = match world.presence() {
+        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.beside_broker) => {
+            Label::DiskFull
+        }
+        _ => Label::DO_NOT_START,
+    };
+    Some(HostVerdict::new(label, reason, next).with_urgency(Urgency::Busy))
 }
 
 /// A job that ended before its last step.
 struct Unfinished {
     text: String,
-    next: &'static str,
+    /// Whether the check cannot see what is left to do, so that only the job's own command finishes it.
+    needs_command: bool,
     /// Whether the broker must stay stopped until the check has covered the host. A partial cleanup harms no startup.
     needs_check: bool,
 }
-
-const FINISH_CLEANUP: &str = "press F to free more space.";
-const FINISH_RECOVERY: &str = "press R to finish the recovery, or press U to undo it.";
 
 /// Adds the last job to the verdict on the `disk`, if that job was refused or did not finish.
 pub(super) fn with_last_job(world: &World, disk: HostVerdict) -> HostVerdict {
@@ -58,7 +63,12 @@ pub(super) fn with_last_job(world: &World, disk: HostVerdict) -> HostVerdict {
     } else {
         Label::START_WITH_CARE
     };
-    HostVerdict::new(label, disk.reason, job.next).after(&job.text)
+    let next = if job.needs_command && disk.next.key != Some('R') {
+        "run krescue jobs for the command that finishes it.".into()
+    } else {
+        disk.next
+    };
+    HostVerdict::new(label, disk.reason, next).after(&job.text)
 }
 
 /// Returns why the last job was refused, until the operator makes another plan or asks for a new check.
@@ -87,19 +97,16 @@ fn killed(world: &World, job: &KilledJob) -> Option<Unfinished> {
     if stops.all(|stop| stop == Some(StopState::Clean)) || is_dismissed(world, job.at) {
         return None;
     }
-    let (subject, next) = match (&job.undoes, job.act) {
-        (Some(_), _) => ("An undo", "press U to finish the undo."),
-        (None, Some(PlanKind::CleanUp)) => ("A cleanup", FINISH_CLEANUP),
+    let (subject, needs_command) = match (&job.undoes, job.act) {
+        (Some(_), _) => ("An undo", true),
+        (None, Some(PlanKind::CleanUp)) => ("A cleanup", false),
         (None, Some(PlanKind::Recover)) if has_nothing_to_recover(world) => return None,
-        (None, Some(PlanKind::Recover)) => ("A recovery", FINISH_RECOVERY),
-        (None, _) => (
-            "A job",
-            "press U to undo it, or run krescue jobs to finish it.",
-        ),
+        (None, Some(PlanKind::Recover)) => ("A recovery", false),
+        (None, _) => ("A job", true),
     };
     Some(Unfinished {
         text: format!("{subject} was killed before it finished."),
-        next,
+        needs_command,
         needs_check: job.undoes.is_some() || job.act != Some(PlanKind::CleanUp),
     })
 }
@@ -116,11 +123,10 @@ fn interrupted(world: &World, ended: &FinishedJob) -> Option<Unfinished> {
     };
     Some(Unfinished {
         text,
-        next: if was_cleanup {
-            FINISH_CLEANUP
-        } else {
-            "run the same action again to finish it, or press U to undo it."
-        },
+        needs_command: world.plan.as_ref().is_some_and(|shown| {
+            shown.plan.undoes.is_some()
+                || !matches!(shown.plan.act, PlanKind::Recover | PlanKind::CleanUp)
+        }),
         needs_check: !was_cleanup,
     })
 }

@@ -3,12 +3,15 @@
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
 mod jobs;
+mod next;
 mod running;
 mod starting;
 mod stopped;
 mod wording;
 
+use self::next::{Next, press};
 pub(crate) use self::running::ClusterHealth;
+pub(crate) use self::stopped::start_reason;
 pub(crate) use self::wording::{gist, place, sentence};
 use super::state::{State, World};
 use crate::plan::StopState;
@@ -100,8 +103,7 @@ pub(crate) struct HostVerdict {
     pub(crate) urgency: Urgency,
     /// Why, in full sentences.
     pub(crate) reason: String,
-    /// The next step, to follow "Next: ". It is empty if there is none.
-    pub(crate) next: String,
+    pub(crate) next: Next,
 }
 
 impl HostVerdict {
@@ -121,7 +123,7 @@ impl HostVerdict {
         }
     }
 
-    fn new(label: Label, reason: impl Into<String>, next: impl Into<String>) -> Self {
+    fn new(label: Label, reason: impl Into<String>, next: impl Into<Next>) -> Self {
         Self {
             label: label.text(),
             kind: label,
@@ -153,7 +155,11 @@ fn unlisted(world: &World, cause: &str) -> HostVerdict {
         _ => Label::Unknown,
     };
     let reason = format!("krescue cannot list the log dirs. {}", sentence(cause));
-    HostVerdict::new(label, reason, "fix the cause, then press r to check again.")
+    HostVerdict::new(
+        label,
+        reason,
+        press('r', "to check again.").after("fix the cause, then"),
+    )
 }
 
 fn without_broker(state: &State) -> HostVerdict {

@@ -1,7 +1,8 @@
 //! The verdict on a running broker. HEALTHY needs a current answer from the cluster.
 
+use super::next::advised;
 use super::wording::{dir_label, progress, sentence};
-use super::{HostVerdict, Label, starting};
+use super::{HostVerdict, Label, Next, press, starting};
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{State, Subject, World};
 use crate::observe::CatchUp;
@@ -13,7 +14,10 @@ use crate::present::urgency::Urgency;
 
 /// A volume that fills within this many seconds decides the verdict.
 const FILLING_SECONDS: u64 = 86_400;
-const SEE_REPLICAS: &str = "press 5 to see the replicas.";
+
+fn see_replicas() -> Next {
+    press('5', "to see the replicas.")
+}
 
 /// How the cluster sees this host's broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -110,7 +114,7 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
-    let verdict = full_volume(world)
+    let verdict = full_volume(state)
         .or_else(|| failed_volume(world))
         .or_else(|| absent(world))
         .or_else(|| unavailable(world))
@@ -127,7 +131,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     match (verdict, losses) {
         (Some(verdict), Some(losses)) => verdict.after(&losses).with_urgency(Urgency::Danger),
         (None, Some(losses)) => {
-            HostVerdict::new(Label::Degraded, losses, "press 2 to see what was lost.")
+            HostVerdict::new(Label::Degraded, losses, press('2', "to see what was lost."))
                 .with_urgency(Urgency::Danger)
         }
         (Some(verdict), None) => verdict,
@@ -135,19 +139,33 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     }
 }
 
-fn full_volume(world: &World) -> Option<HostVerdict> {
-    let rows = &world.volumes.as_ref()?.report.rows;
-    let row = rows.iter().find(|row| row.is_full())?;
+/// The preflight rules decide whether a volume is full. Until they have run, the measured space does.
+fn full_volume(state: &State) -> Option<HostVerdict> {
+    let world = state.shown();
+    let advice = world.logs.advice();
+    let full = advice.and_then(|it| it.full_dir.as_ref());
+    let mut rows = world.volumes.as_ref()?.report.rows.iter();
+    let row = rows.find(|row| match advice {
+        Some(_) => full.is_some_and(|it| it.path == row.facts.dir),
+        None => row.is_full(),
+    })?;
+    let is_offline = full.map_or(row.state == DirState::Offline, |it| !it.is_served);
     let reason = format!(
-        "{} has {} free. Kafka takes a full log dir offline.",
+        "{} has {} free. {}",
         dir_label(world, &row.facts.dir),
-        bytes(row.facts.space?.free)
+        bytes(row.facts.space?.free),
+        if is_offline {
+            "Kafka has taken it offline, and runs no retention there."
+        } else {
+            "Kafka takes a full log dir offline."
+        }
     );
-    Some(HostVerdict::new(
-        Label::DiskFull,
-        reason,
-        "press W to lower retention, or press F to see what can be freed.",
-    ))
+    let next = match full {
+        Some(_) if !is_offline => Some(press('W', "to lower retention, or enlarge the volume.")),
+        _ => advised(state),
+    };
+    let next = next.unwrap_or_else(|| press('4', "to see what fills it."));
+    Some(HostVerdict::new(Label::DiskFull, reason, next))
 }
 
 fn failed_volume(world: &World) -> Option<HostVerdict> {
@@ -160,7 +178,7 @@ fn failed_volume(world: &World) -> Option<HostVerdict> {
         dir_label(world, &worst.facts.dir),
         worst.state.label().to_lowercase()
     );
-    let verdict = HostVerdict::new(Label::Degraded, reason, "press 4 to see the cause.");
+    let verdict = HostVerdict::new(Label::Degraded, reason, press('4', "to see the cause."));
     Some(verdict.with_urgency(Urgency::Danger))
 }
 
@@ -177,7 +195,7 @@ fn filling_volume(world: &World) -> Option<HostVerdict> {
         HostVerdict::new(
             Label::DiskFilling,
             reason,
-            "press W to lower retention, or press 4 to see what fills it.",
+            press('W', "to lower retention, or press 4 to see what fills it."),
         )
     })
 }
@@ -193,7 +211,7 @@ fn absent(world: &World) -> Option<HostVerdict> {
         }
         _ => return None,
     };
-    Some(HostVerdict::new(Label::Degraded, reason, SEE_REPLICAS).with_urgency(Urgency::Danger))
+    Some(HostVerdict::new(Label::Degraded, reason, see_replicas()).with_urgency(Urgency::Danger))
 }
 
 /// Returns the verdict on a cluster in which some partitions reject writes.
@@ -204,7 +222,7 @@ fn unavailable(world: &World) -> Option<HostVerdict> {
         (0, below) => format!("{} below min.insync.replicas.", partitions_are(below)),
         (offline, _) => format!("{} offline, without a leader.", partitions_are(offline)),
     };
-    Some(HostVerdict::new(Label::Degraded, reason, SEE_REPLICAS).with_urgency(Urgency::Danger))
+    Some(HostVerdict::new(Label::Degraded, reason, see_replicas()).with_urgency(Urgency::Danger))
 }
 
 fn catching_up(state: &State) -> Option<HostVerdict> {
@@ -230,14 +248,14 @@ fn catching_up(state: &State) -> Option<HostVerdict> {
             ),
         }
     };
-    let next = "press 5 to watch the lag. Do not stop another broker yet.";
+    let next = press('5', "to watch the lag. Do not stop another broker yet.");
     Some(HostVerdict::new(Label::CatchingUp, reason, next))
 }
 
 fn under_replicated(world: &World) -> Option<HostVerdict> {
     let count = Some(health(world)?.under_replicated).filter(|count| *count > 0)?;
     let reason = format!("{} under-replicated.", partitions_are(count));
-    let next = "press 5 to see who is behind. Do not stop this broker yet.";
+    let next = press('5', "to see who is behind. Do not stop this broker yet.");
     Some(HostVerdict::new(Label::Degraded, reason, next))
 }
 
@@ -255,7 +273,7 @@ fn emergency_setting(state: &State) -> Option<HostVerdict> {
     Some(HostVerdict::new(
         Label::Degraded,
         reason,
-        "press 5 and then x to restore the old value.",
+        press('5', "and then x to restore the old value."),
     ))
 }
 
@@ -264,14 +282,15 @@ fn damaged(world: &World) -> Option<HostVerdict> {
     Some(HostVerdict::new(
         Label::Degraded,
         reason,
-        "press 2 for details.",
+        press('2', "for details."),
     ))
 }
 
 /// Returns the verdict when no problem is known.
 fn without_problems(state: &State) -> HostVerdict {
     let world = state.shown();
-    let unknown = |reason: &str| HostVerdict::new(Label::Unknown, reason, "press 5 to see why.");
+    let unknown =
+        |reason: &str| HostVerdict::new(Label::Unknown, reason, press('5', "to see why."));
     let Some(health) = health(world) else {
         return match (&world.cluster.lost, state.setup.subject) {
             (Some(_), _) => {

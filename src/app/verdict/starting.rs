@@ -1,7 +1,7 @@
 //! The verdict on a broker that is starting, or whose startup failed.
 
 use super::wording::{progress, sentence};
-use super::{HostVerdict, Label};
+use super::{HostVerdict, Label, Next, press};
 use crate::app::state::{Boot, State, World};
 use crate::engine::JobOutcome;
 use crate::observe::BootReport;
@@ -12,7 +12,9 @@ use crate::present::text::{clock, percent, plural};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
 
-const RECOVER_OFFLINE: &str = "stop the broker, then press R to recover it offline.";
+fn recover_offline() -> Next {
+    press('R', "to recover it offline.").after("stop the broker, then")
+}
 
 /// Returns the verdict while the broker is starting.
 pub(super) fn in_progress(state: &State) -> Option<HostVerdict> {
@@ -23,7 +25,7 @@ pub(super) fn in_progress(state: &State) -> Option<HostVerdict> {
         return Some(HostVerdict::new(
             Label::CrashLoop,
             sentence(without_label(text)),
-            RECOVER_OFFLINE,
+            recover_offline(),
         ));
     }
     let reason = activity(&boot.report);
@@ -31,14 +33,14 @@ pub(super) fn in_progress(state: &State) -> Option<HostVerdict> {
         Some(kill) => {
             let at = clock(kill.at, &state.setup.zone);
             let warning = format!("The broker will be killed at {at} by {}.", kill.who);
-            let next = format!("raise {}, or {RECOVER_OFFLINE}", kill.raise);
+            let next = recover_offline().after(&format!("raise {}, or", kill.raise));
             let verdict = HostVerdict::new(Label::Starting, reason, next);
             verdict.after(&warning).with_urgency(Urgency::Danger)
         }
         None => HostVerdict::new(
             Label::Starting,
             reason,
-            "wait, or press 2 to watch each partition.",
+            press('2', "to watch each partition.").after("wait, or"),
         ),
     };
     Some(match losses(boot) {
@@ -95,14 +97,15 @@ pub(super) fn with_failures(world: &World, disk: HostVerdict) -> HostVerdict {
             _ => "The last startup failed.",
         });
     }
-    let can_recover = world
-        .logs
-        .startup_summary()
-        .is_some_and(|sum| sum.changed > 0);
-    let next = if can_recover {
-        "press 2 for details, or press R to recover offline."
-    } else {
-        "press 2 for details. Fix the cause, then press r to check again."
+    let next = match world.logs.advice() {
+        Some(advice) if advice.offer.is_some() => disk.next,
+        Some(advice) if advice.can_recover => {
+            press('R', "to recover offline.").after("press 2 for details, or")
+        }
+        _ => press(
+            '2',
+            "for details. Fix the cause, then press r to check again.",
+        ),
     };
     HostVerdict::new(label, reason, next)
 }

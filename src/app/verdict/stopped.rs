@@ -1,15 +1,12 @@
-//! The verdict on a stopped broker. It is that of `preflight`, with a next step for the dashboard.
+//! The verdict on a stopped broker. It is that of `preflight`, and so is its next step.
 
+use super::next::{Next, advised, press, start_command};
 use super::wording::{dir_label, first_sentence, place, sentence, work_progress};
 use super::{CheckStage, HostVerdict, Label, jobs, starting};
-use crate::app::state::{State, Subject, WorkKind, World};
-use crate::log::FindingCode;
-use crate::plan::preflight::Problem;
+use crate::app::state::{Logs, State, Subject, WorkKind, World};
+use crate::plan::loss::LossAccount;
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
 use crate::present::text::{bytes, plural};
-use crate::terms::shell;
-
-const CHECK_AGAIN: &str = "press r to check again.";
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
@@ -30,26 +27,28 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
 
 fn of_disk(state: &State) -> HostVerdict {
     let world = state.shown();
-    let assessment = world.logs.assessment();
-    let progress = progress(state);
-    let is_blocked = assessment.verdict == StartVerdict::DoNotStart;
-    let fails_otherwise = assessment.cause.as_ref().is_some_and(|cause| {
-        Impact::of(cause) == Impact::Fatal && cause.finding.code != FindingCode::NoSpace
-    });
-    if !fails_otherwise && let Some(mut verdict) = full_volume(world) {
-        if let Some(loss) = &assessment.loss {
-            let loss = sentence(first_sentence(loss)).replacen("would ", "would also ", 1);
-            verdict.reason = format!("{} {loss}", verdict.reason);
-        }
-        return verdict;
-    }
-    match (progress, world.logs.check_stage()) {
+    let verdict = world.logs.assessment().verdict;
+    let is_blocked = verdict == StartVerdict::DoNotStart;
+    let is_recording = state.setup.subject == Subject::Recording;
+    let assessed = || {
+        HostVerdict::new(
+            Label::Start(verdict),
+            world.logs.start_reason(),
+            next_step(state),
+        )
+    };
+    let check_again = || press('r', "to check again.");
+    match (progress(state), world.logs.check_stage()) {
         (Some(progress), _) if is_blocked => {
-            let mut verdict = assessed(world, assessment);
-            verdict.reason = format!("{} Still checking{progress}.", verdict.reason);
-            verdict
+            let reason = format!("{} Still checking{progress}.", world.logs.start_reason());
+            HostVerdict::new(
+                Label::DO_NOT_START,
+                reason,
+                "wait for the end of the check.",
+            )
         }
-        (None, _) if is_blocked => assessed(world, assessment),
+        (None, _) if is_blocked => assessed(),
+        _ if is_recording && let Some(verdict) = recorded_full_volume(world) => verdict,
         (Some(progress), _) => checking(world, &progress),
         (None, _) if world.logs.dirs.is_empty() => HostVerdict::new(
             Label::Unknown,
@@ -59,14 +58,14 @@ fn of_disk(state: &State) -> HostVerdict {
         (None, CheckStage::Stopped) => HostVerdict::new(
             Label::START_WITH_CARE,
             "The check was stopped, so some partitions may be damaged.",
-            CHECK_AGAIN,
+            check_again(),
         ),
         (None, CheckStage::Failed(cause)) => HostVerdict::new(
             Label::START_WITH_CARE,
             format!("The check failed. {}", sentence(cause)),
-            CHECK_AGAIN,
+            check_again(),
         ),
-        (None, _) if state.setup.subject == Subject::Recording => {
+        (None, _) if is_recording => {
             let reason = world.logs.damage().map_or_else(
                 || "A recording holds no complete check of the host.".to_owned(),
                 sentence,
@@ -74,10 +73,10 @@ fn of_disk(state: &State) -> HostVerdict {
             HostVerdict::new(
                 Label::START_WITH_CARE,
                 reason,
-                "press 2 to see what was recorded.",
+                press('2', "to see what was recorded."),
             )
         }
-        (None, _) => assessed(world, assessment),
+        (None, _) => assessed(),
     }
 }
 
@@ -105,7 +104,8 @@ fn checking(world: &World, progress: &str) -> HostVerdict {
     HostVerdict::new(Label::Checking, reason, next)
 }
 
-fn full_volume(world: &World) -> Option<HostVerdict> {
+/// A recording has no results of the preflight rules, which otherwise decide whether a volume is too full.
+fn recorded_full_volume(world: &World) -> Option<HostVerdict> {
     let rows = &world.volumes.as_ref()?.report.rows;
     let row = rows.iter().find(|row| row.is_full())?;
     let free = row
@@ -120,29 +120,41 @@ fn full_volume(world: &World) -> Option<HostVerdict> {
     Some(HostVerdict::new(
         Label::DO_NOT_START,
         reason,
-        "press F to free space.",
+        press('4', "to see what fills it."),
     ))
 }
 
-/// Words an assessment for the screen.
-fn assessed(world: &World, assessment: &Assessment) -> HostVerdict {
-    let label = Label::Start(assessment.verdict);
-    let Some(cause) = &assessment.cause else {
-        return HostVerdict::new(label, all_clear(world), start_command(world));
-    };
+/// Words an assessment for the screen, with what the account of a start says about records.
+pub(crate) fn start_reason(
+    logs: &Logs,
+    assessment: &Assessment,
+    loss: Option<&LossAccount>,
+) -> String {
     let main = sentence(&assessment.reason);
-    let detail = sentence(first_sentence(&cause.finding.text));
-    let reason = match (Impact::of(cause), place(cause)) {
-        (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => main,
-        (Impact::Warning, Some(place)) => format!("{main} {place}: {detail}"),
-        _ => format!("{main} {detail}"),
+    let reason = assessment.cause.as_ref().map_or_else(
+        || all_clear(logs),
+        |cause| {
+            let detail = sentence(first_sentence(&cause.finding.text));
+            match (Impact::of(cause), place(cause)) {
+                (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => main.clone(),
+                (Impact::Warning, Some(place)) => format!("{main} {place}: {detail}"),
+                _ => format!("{main} {detail}"),
+            }
+        },
+    );
+    let Some(loss) = loss else {
+        return reason;
     };
-    HostVerdict::new(label, reason, next_step(world, assessment, cause))
+    let worded = Assessment {
+        reason: reason.trim_end_matches('.').to_owned(),
+        ..assessment.clone()
+    };
+    sentence(&worded.with_account(loss).reason)
 }
 
-fn all_clear(world: &World) -> String {
-    let dirs = plural(world.logs.dirs.len() as u64, "log dir", "log dirs");
-    match world.logs.startup_summary().map_or(0, |sum| sum.boot_reads) {
+fn all_clear(logs: &Logs) -> String {
+    let dirs = plural(logs.dirs.len() as u64, "log dir", "log dirs");
+    match logs.startup_summary().map_or(0, |sum| sum.boot_reads) {
         0 => format!("No problems found in {dirs}."),
         reads => format!(
             "No problems found in {dirs}. Startup will read {}.",
@@ -151,60 +163,20 @@ fn all_clear(world: &World) -> String {
     }
 }
 
-fn start_command(world: &World) -> String {
-    let broker = world.broker.as_ref();
-    match broker.and_then(|broker| broker.supervisor.as_ref()) {
-        Some(unit) => format!(
-            "start the broker: systemctl start {}",
-            shell::quote(&unit.name)
+fn next_step(state: &State) -> Next {
+    let logs = &state.shown().logs;
+    advised(state).unwrap_or_else(|| match logs.assessment().verdict {
+        _ if logs.awaits_advice() => "wait. krescue is trying the possible steps.".into(),
+        StartVerdict::SafeToStart => start_command(state).into(),
+        StartVerdict::StartWithCare => {
+            press('2', &format!("for details, or {}", start_command(state)))
+        }
+        StartVerdict::DoNotStart if *logs.check_stage() == CheckStage::Stopped => {
+            press('r', "to finish the check.")
+        }
+        StartVerdict::DoNotStart => press(
+            '2',
+            "for details. Fix the cause, then press r to check again.",
         ),
-        None => "start the broker. This screen follows its startup.".to_owned(),
-    }
-}
-
-fn next_step(world: &World, assessment: &Assessment, cause: &Problem) -> String {
-    let partition = cause
-        .partition
-        .as_deref()
-        .filter(|_| cause.rule == LOG_RULE);
-    let can_trim = cause.finding.lost_bytes > 0;
-    match (Impact::of(cause), partition) {
-        _ if cause.finding.code == FindingCode::NoSpace => "press F to free space.".to_owned(),
-        _ if assessment.needs_metadata_repair() => {
-            "press R to review the repair of the metadata log.".to_owned()
-        }
-        (Impact::Unchecked, _) if cause.finding.next.is_empty() => {
-            "press 2 for details.".to_owned()
-        }
-        (Impact::Unchecked, _) => cause.finding.next.clone(),
-        _ if !cause.fixes.is_empty() && world.logs.has_fixes() => {
-            "press R to review the repair.".to_owned()
-        }
-        (Impact::DataLoss, Some(_)) if needs_decision(world, cause) => {
-            let partition = assessment.partition.as_deref().unwrap_or_default();
-            format!("press R to choose how to repair {partition}.")
-        }
-        (Impact::DataLoss, Some(_)) => {
-            "press R to review the recovery and what it deletes.".to_owned()
-        }
-        (Impact::Fatal, Some(name)) => format!("press R to see what can be done about {name}."),
-        (Impact::Fatal | Impact::DataLoss, None) => {
-            "press 2 for the remedy. Fix the cause, then press r to check again.".to_owned()
-        }
-        (Impact::Warning, Some(_)) if can_trim => {
-            "press R to recover now, or start the broker and let Kafka do it.".to_owned()
-        }
-        _ => format!("press 2 for details, or {}", start_command(world)),
-    }
-}
-
-fn needs_decision(world: &World, cause: &Problem) -> bool {
-    let logs = &world.logs;
-    let row = || {
-        logs.row(logs.id(
-            logs.dir_at(cause.dir.as_deref()?)?,
-            cause.partition.as_deref()?,
-        )?)
-    };
-    row().is_some_and(|row| row.open_ask().is_some())
+    })
 }

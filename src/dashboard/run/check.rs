@@ -1,21 +1,23 @@
 //! Schedules the automatic check of a stopped broker, and fits the operator's requests around it.
 //!
-//! An inspection runs the preflight rules, and a read-only scan follows. The scan's plan stays in memory, and is stored
-//! only when the operator asks for a recovery. Plans for single partitions are made beside the scan.
+//! An inspection runs the preflight rules, a read-only scan follows, and then the trials of the next step. The scan stays
+//! in memory, so that a plan reads again only the partitions that are damaged or have changed.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use super::check_scan::{CheckScan, ScanMessage, ScannedPlan};
-use crate::app::effect::Scope;
+use super::check_scan::{CheckScan, ScanMessage};
 use crate::app::event::CheckEvent;
 use crate::app::state::Pending;
 use crate::app::verdict::CheckStage;
 use crate::app::{Event, PlanRequest};
+use crate::dashboard::advice::Offered;
 use crate::dashboard::clock::now;
-use crate::dashboard::inspect::{Modified, Purpose, spawn_event};
-use crate::dashboard::work::store;
+use crate::dashboard::inspect::{Modified, Purpose};
+use crate::plan::RecoveryPlan;
+use crate::plan::volumes::DirState;
 
 /// Changes on the host start a new check at most this often.
 const MIN_RECHECK_INTERVAL: Duration = Duration::from_mins(1);
@@ -28,29 +30,24 @@ pub(in crate::dashboard) struct AutoCheck {
     scan: Option<CheckScan>,
     /// Counts the scans, so that late news of a cancelled one is ignored.
     scans_started: u64,
-    result: Option<FullPlan>,
-    /// The request that the plan of the running scan will answer.
-    waiting: Option<PlanRequest>,
+    /// The thread of the check, once its scan has ended and it tries the possible steps.
+    adviser: Option<CheckScan>,
+    /// The result of the last scan, until the host may have changed.
+    pub(super) scanned: Option<Arc<RecoveryPlan>>,
+    /// The next step that the screen names.
+    pub(super) advised: Option<Box<Offered>>,
+    /// The request that is planned when the check has ended.
+    pub(super) waiting: Option<PlanRequest>,
+    /// The log dirs that were full or offline when the advice was last compared with them, and whether each was full.
+    short_of_space: Vec<(PathBuf, bool)>,
     /// The modification times that the last inspection saw.
     modified: Option<Modified>,
     /// When a change on the host last started a check.
     rechecked_at: Option<Instant>,
 }
 
-/// The newest recovery plan of all partitions.
-enum FullPlan {
-    InMemory(Box<ScannedPlan>),
-    /// The [`Event::Planned`] that announced the stored plan.
-    Stored(Box<Event>),
-}
-
-/// Checks whether `request` reads batches of the whole host, or must report into the rows while it reads.
-fn replaces_check(request: &PlanRequest) -> bool {
-    request.verifies || (request.scope == Scope::All && request.undoes.is_none())
-}
-
 impl Dashboard {
-    fn is_broker_down(&self) -> bool {
+    pub(super) fn is_broker_down(&self) -> bool {
         self.inspection
             .as_ref()
             .is_some_and(|inspection| inspection.presence.is_down())
@@ -61,9 +58,9 @@ impl Dashboard {
     }
 
     /// Notes that an inspection has run the rules, so that the scan can follow.
-    pub(super) fn on_rules_done(&mut self, modified: Modified, wants_scan: bool) {
+    pub(super) fn on_rules_done(&mut self, modified: Modified) {
         self.check.modified = Some(modified);
-        self.check.is_due |= wants_scan && self.check.scan.is_none();
+        self.check.is_due |= self.check.scan.is_none();
         self.start_due_check();
     }
 
@@ -73,46 +70,52 @@ impl Dashboard {
         if !self.check.is_due || !is_free || !self.is_broker_down() {
             return;
         }
-        let Some(inspection) = &self.inspection else {
-            return;
-        };
         self.check.is_due = false;
-        self.check.result = None;
+        self.discard_check_result();
+        self.check.scan = self.start_check_thread();
+        self.update(Event::Check(CheckEvent::ScanStarted(now())));
+    }
+
+    fn start_check_thread(&mut self) -> Option<CheckScan> {
         self.check.scans_started += 1;
-        let id = self.check.scans_started;
-        self.check.scan = Some(CheckScan::start(
+        let (id, inspection) = (self.check.scans_started, self.inspection.as_ref()?);
+        Some(CheckScan::start(
             id,
             &self.context,
             inspection,
             &self.messages,
-        ));
-        self.update(Event::Check(CheckEvent::ScanStarted(now())));
+        ))
     }
 
     pub(super) fn on_scan_message(&mut self, id: u64, messages: ScanMessage) {
-        if id != self.check.scans_started || self.check.scan.is_none() {
+        let is_running = self.check.scan.is_some() || self.check.adviser.is_some();
+        if id != self.check.scans_started || !is_running {
             return;
         }
         match messages {
             ScanMessage::Events(events) => events.into_iter().for_each(|event| self.update(event)),
-            ScanMessage::Done(scanned) => {
-                self.check.scan = None;
-                self.update(Event::Check(CheckEvent::Scanned(scanned.plan())));
-                self.check.result = scanned
-                    .can_be_applied()
-                    .then_some(FullPlan::InMemory(scanned));
-                if let Some(request) = self.check.waiting.take()
-                    && !self.answer_from_result()
-                {
-                    self.inspect_for_plan(request);
+            ScanMessage::Scanned(plan, outlook) => {
+                self.check.adviser = self.check.scan.take();
+                self.check.scanned = Some(Arc::clone(&plan));
+                self.update(Event::Check(CheckEvent::Accounted(outlook)));
+                self.update(Event::Check(CheckEvent::Scanned(plan)));
+            }
+            ScanMessage::Advised(advice, offered) => {
+                (self.check.adviser, self.check.advised) = (None, offered);
+                let pending = self.state.view.pending;
+                self.update(Event::Check(CheckEvent::Advised(advice)));
+                // A form that waited for the check may have opened the next step instead of its recovery.
+                let waiting = self.check.waiting.take();
+                if let Some(request) = waiting.filter(|_| self.state.view.pending == pending) {
+                    self.start_planning(request);
                 }
             }
-            ScanMessage::BrokerStarted => {
+            ScanMessage::PresenceChanged => {
                 self.stop_check();
                 self.start_inspection(Purpose::Again);
             }
             ScanMessage::Failed(cause) => {
-                self.check.scan = None;
+                (self.check.scan, self.check.adviser) = (None, None);
                 self.update(Event::Check(CheckEvent::Failed(cause.clone())));
                 self.fail_waiting_request(cause);
             }
@@ -121,7 +124,7 @@ impl Dashboard {
 
     /// Stops the scan and forgets its plan.
     pub(in crate::dashboard) fn stop_check(&mut self) {
-        self.discard_check_plan();
+        self.discard_check_result();
         if let Some(scan) = self.check.scan.take() {
             scan.cancel();
             self.update(Event::Check(CheckEvent::Stopped));
@@ -129,9 +132,12 @@ impl Dashboard {
         self.cancel_waiting_request();
     }
 
-    /// Forgets the plan of the last scan, because the host may have changed.
-    pub(in crate::dashboard) fn discard_check_plan(&mut self) {
-        self.check.result = None;
+    /// Forgets the last scan and ends its trials, because the host may have changed.
+    pub(in crate::dashboard) fn discard_check_result(&mut self) {
+        self.check.scanned = None;
+        if let Some(adviser) = self.check.adviser.take() {
+            adviser.cancel();
+        }
     }
 
     pub(in crate::dashboard) fn cancel_waiting_request(&mut self) {
@@ -146,58 +152,65 @@ impl Dashboard {
         }
     }
 
-    /// Answers `request` with the check's plan, now or when its scan ends. Returns `false` if it needs its own scan.
-    pub(in crate::dashboard) fn answer_with_check(&mut self, request: &PlanRequest) -> bool {
-        self.check.waiting = None;
-        if *request != PlanRequest::default() || !self.is_broker_down() {
-            return false;
-        }
+    /// Lets a recovery of the whole host wait for the check, and starts one if need be. Returns `false` if none is needed.
+    pub(super) fn wait_for_check(&mut self, request: &PlanRequest) -> bool {
         let world = &self.state.world;
         let is_preparing =
             *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
-        if is_preparing || self.is_check_scanning() {
-            self.check.waiting = Some(request.clone());
-            return true;
-        }
-        // Without a plan to show, the operator asked for the scan itself.
-        self.state.view.pending == Pending::ShowPlan && self.answer_from_result()
-    }
-
-    fn answer_from_result(&mut self) -> bool {
-        match self.check.result.take() {
-            Some(FullPlan::InMemory(scanned)) => {
-                let context = Arc::clone(&self.context);
-                let save = move || store(&context, scanned.into_made(), PlanRequest::default());
-                spawn_event(&self.messages, save);
+        if !is_preparing && !self.is_check_scanning() && self.check.adviser.is_none() {
+            // Without a plan to show, the operator asked for the scan itself.
+            if self.check.scanned.is_some() && self.state.view.pending == Pending::ShowPlan {
+                return false;
             }
-            Some(FullPlan::Stored(event)) => {
-                self.check.result = Some(FullPlan::Stored(event.clone()));
-                self.update(*event);
-            }
-            None => return false,
+            self.start_inspection(Purpose::Again);
         }
+        self.check.waiting = Some(request.clone());
         true
     }
 
-    /// Makes way for the scan that `request` needs. A check that is stopped for a verify starts again after it.
-    pub(in crate::dashboard) fn yield_check_to(&mut self, request: &PlanRequest) {
-        if replaces_check(request) {
-            self.check.is_due |= self.is_check_scanning();
+    /// Makes way for a scan that reports into the rows. A check that is stopped for it starts again afterward.
+    pub(super) fn pause_check(&mut self) {
+        if self.is_check_scanning() {
+            self.check.is_due = true;
             self.stop_check();
         }
     }
 
-    /// Keeps a recovery plan of all partitions that the operator asked for. It also serves as the check's scan.
-    pub(super) fn on_planned(&mut self, event: &Event) {
-        let Event::Planned { request, .. } = event else {
+    /// Makes a running broker's next step be chosen again, from a new inspection.
+    pub(super) fn forget_space(&mut self) {
+        if !self.is_broker_down() {
+            self.check.short_of_space.clear();
+        }
+    }
+
+    /// Asks the preflight rules again when a volume has filled up or has space again, because they decide the verdict.
+    pub(super) fn watch_space(&mut self) {
+        let world = &self.state.world;
+        let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
+        let short = rows.filter(|row| row.is_full() || row.state == DirState::Offline);
+        let short: Vec<_> = short
+            .map(|row| (row.facts.dir.clone(), row.is_full()))
+            .collect();
+        let is_free = world.running().is_none() && !self.is_inspecting() && self.replay.is_none();
+        if short == self.check.short_of_space || !is_free {
             return;
-        };
-        if replaces_check(request) && self.is_broker_down() {
-            self.check.is_due = false;
-            if *request == PlanRequest::default() {
-                self.check.result = Some(FullPlan::Stored(Box::new(event.clone())));
+        }
+        let is_full = short.iter().any(|(_, is_full)| *is_full);
+        if self
+            .inspection
+            .as_ref()
+            .is_some_and(|it| it.presence.is_running())
+        {
+            self.discard_check_result();
+            self.check.adviser = self.start_check_thread();
+        } else {
+            match world.logs.advice().map(|it| it.full_dir.is_some()) {
+                None => return,
+                Some(was_full) if was_full != is_full => self.start_inspection(Purpose::Again),
+                Some(_) => {}
             }
         }
+        self.check.short_of_space = short;
     }
 
     /// Checks the host again if its configuration or a log dir was modified since the last inspection.
@@ -221,7 +234,7 @@ impl Dashboard {
 
     /// Ends the scan before the program exits.
     pub(super) fn shut_down_check(&mut self) {
-        if let Some(scan) = self.check.scan.take() {
+        if let Some(scan) = self.check.scan.take().or(self.check.adviser.take()) {
             scan.cancel_and_wait();
         }
     }

@@ -1,4 +1,4 @@
-//! Runs the scan of the automatic check in a thread. It takes no lock and stores no plan.
+//! Runs the scan of the automatic check and the trials of its next step, in a thread. It takes no lock and stores no plan.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -7,14 +7,20 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::{Event, PlanRequest};
+use crate::app::Event;
+use crate::app::state::advice::{Advice, StartOutlook};
+use crate::dashboard::advice::{Offered, advise, error_text};
 use crate::dashboard::clock::now;
-use crate::dashboard::inspect::Message;
-use crate::dashboard::work::spec;
-use crate::engine::{DraftPlan, EngineError, PlanHandle, Reading, start_plan};
-use crate::ops::Context;
-use crate::ops::broker::{Inspection, Presence, ReadWhileRunning, presence_of};
+use crate::dashboard::inspect::{Message, with_current_time};
+use crate::dashboard::work::scan_spec;
+use crate::engine::{DraftPlan, EngineError, PlanHandle, start_plan};
+use crate::ops::broker::{Inspection, ReadWhileRunning, presence_of};
+use crate::ops::offline::prepare::Observer;
+use crate::ops::preflight::Ports;
+use crate::ops::preflight::start::{Depth, StartCheck};
+use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
+use crate::present::start_verdict::Assessment;
 
 /// How often the thread reports, and looks whether it was cancelled.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
@@ -26,46 +32,11 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// What the thread reports.
 pub(in crate::dashboard) enum ScanMessage {
     Events(Vec<Event>),
-    Done(Box<ScannedPlan>),
-    /// A process used the log dirs when the scan ended, so its result is void.
-    BrokerStarted,
+    Scanned(Arc<RecoveryPlan>, Arc<StartOutlook>),
+    Advised(Arc<Advice>, Option<Box<Offered>>),
+    /// The broker started or stopped, so the result is void.
+    PresenceChanged,
     Failed(String),
-}
-
-/// The plan of a finished scan. The rows share it, so that it is in memory only once.
-pub(in crate::dashboard) struct ScannedPlan {
-    plan: Arc<RecoveryPlan>,
-    /// The same plan without its log dirs. It owns the file contents that did not fit in memory.
-    rest: DraftPlan,
-    can_be_applied: bool,
-}
-
-impl ScannedPlan {
-    fn new(mut made: DraftPlan, can_be_applied: bool) -> Self {
-        let log_dirs = std::mem::take(&mut made.plan.log_dirs);
-        Self {
-            plan: Arc::new(RecoveryPlan {
-                log_dirs,
-                ..made.plan.clone()
-            }),
-            rest: made,
-            can_be_applied,
-        }
-    }
-
-    pub(super) fn plan(&self) -> Arc<RecoveryPlan> {
-        Arc::clone(&self.plan)
-    }
-
-    /// Checks whether the plan is the one that a requested recovery would make.
-    pub(super) fn can_be_applied(&self) -> bool {
-        self.can_be_applied
-    }
-
-    pub(super) fn into_made(mut self) -> DraftPlan {
-        self.rest.plan = Arc::unwrap_or_clone(self.plan);
-        self.rest
-    }
 }
 
 /// A handle to the running scan.
@@ -85,7 +56,7 @@ impl CheckScan {
         let is_cancelled = Arc::new(AtomicBool::new(false));
         let scanner = Scanner {
             id,
-            context: Arc::clone(context),
+            context: Arc::new(with_current_time(context)),
             inspection: Arc::clone(inspection),
             messages: messages.clone(),
             is_cancelled: Arc::clone(&is_cancelled),
@@ -93,11 +64,13 @@ impl CheckScan {
         let (alive, ended) = mpsc::channel();
         std::thread::spawn(move || {
             let _alive = alive;
-            match scanner.scan() {
-                Ok(messages) => scanner.send(messages),
-                Err(EngineError::Cancelled) => {}
-                Err(error) => scanner.send(ScanMessage::Failed(error.sentence())),
-            }
+            let result = if scanner.inspection.presence.is_down() {
+                scanner.check_stopped()
+            } else {
+                scanner.check_running()
+            };
+            // The dashboard ignores the error of a check that it has cancelled.
+            scanner.send(result.unwrap_or_else(|error| ScanMessage::Failed(error_text(&error))));
         });
         Self {
             is_cancelled,
@@ -125,29 +98,43 @@ struct Scanner {
 }
 
 impl Scanner {
-    fn scan(&self) -> Result<ScanMessage, EngineError> {
+    fn check_stopped(&self) -> Result<ScanMessage, OpError> {
         let asked = self.ask_cluster()?;
-        let inspection = asked.as_ref().unwrap_or(&self.inspection);
+        let (context, inspection) = (&*self.context, asked.as_ref().unwrap_or(&self.inspection));
         if !inspection.presence.is_down() {
-            return Ok(ScanMessage::BrokerStarted);
+            return Ok(ScanMessage::PresenceChanged);
         }
-        // An unusable quarantine prevents a recovery, but not the check.
-        let requested = spec(&self.context, inspection, &PlanRequest::default());
-        let can_be_applied = requested.is_ok();
-        let spec = requested.unwrap_or_else(|_| {
-            let mut spec = inspection.spec(&self.context);
-            spec.reading = Reading::AsBoot;
-            spec
-        });
-        let made = self.follow(start_plan(spec)?)?;
-        Ok(
-            match presence_of(&inspection.candidate, &inspection.guarded) {
-                Presence::Down => {
-                    ScanMessage::Done(Box::new(ScannedPlan::new(made, can_be_applied)))
-                }
-                Presence::Running { .. } | Presence::Unknown { .. } => ScanMessage::BrokerStarted,
-            },
-        )
+        let plan = Arc::new(
+            self.follow(start_plan(scan_spec(context, inspection))?, true)?
+                .plan,
+        );
+        if !presence_of(&inspection.candidate, &inspection.guarded).is_down() {
+            return Ok(ScanMessage::PresenceChanged);
+        }
+        // It binds no port, because a broker that starts at the same moment would fail on it.
+        let check = StartCheck::with_ports(context, inspection, Depth::Batches, Ports::Look);
+        let result = check.result(context, Some(&plan));
+        let outlook = StartOutlook {
+            assessment: Assessment::of(&result.problems),
+            loss: result.loss.clone(),
+        };
+        self.send(ScanMessage::Scanned(Arc::clone(&plan), Arc::new(outlook)));
+        let (advice, offered) = advise(context, (&check, &result), Some(plan), &mut Trials(self));
+        Ok(ScanMessage::Advised(Arc::new(advice), offered))
+    }
+
+    /// Chooses the next step for a running broker with a full volume. It reads no batch.
+    fn check_running(&self) -> Result<ScanMessage, OpError> {
+        let (context, candidate) = (&*self.context, self.inspection.candidate.clone());
+        let mut inspection = Inspection::of(context, candidate, ReadWhileRunning::StructureOnly)?;
+        if !inspection.presence.is_running() {
+            return Ok(ScanMessage::PresenceChanged);
+        }
+        inspection.read_metadata(context)?;
+        let check = StartCheck::with_ports(context, &inspection, Depth::Structure, Ports::Look);
+        let result = check.result(context, None);
+        let (advice, offered) = advise(context, (&check, &result), None, &mut Trials(self));
+        Ok(ScanMessage::Advised(Arc::new(advice), offered))
     }
 
     /// Asks the other brokers which replicas they hold. Returns `None` if they do not answer in time.
@@ -175,8 +162,8 @@ impl Scanner {
         Err(EngineError::Cancelled)
     }
 
-    /// Forwards the scan's events and counters until it ends.
-    fn follow(&self, handle: PlanHandle) -> Result<DraftPlan, EngineError> {
+    /// Waits for a scan. If it `is_shown`, forwards its events and counters.
+    fn follow(&self, handle: PlanHandle, is_shown: bool) -> Result<DraftPlan, EngineError> {
         loop {
             if self.is_cancelled.load(Ordering::Relaxed) {
                 handle.cancel();
@@ -189,7 +176,9 @@ impl Scanner {
                 progress: handle.progress(),
                 at: now(),
             });
-            self.send(ScanMessage::Events(events));
+            if is_shown {
+                self.send(ScanMessage::Events(events));
+            }
             if has_ended {
                 return handle.join();
             }
@@ -199,5 +188,14 @@ impl Scanner {
     fn send(&self, messages: ScanMessage) {
         // Sending fails only after the dashboard has closed.
         let _ = self.messages.send(Message::CheckScan(self.id, messages));
+    }
+}
+
+/// Waits for the trials of a step. They do not show in the rows, which describe the host as it is.
+struct Trials<'a>(&'a Scanner);
+
+impl Observer for Trials<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        Ok(self.0.follow(handle, false)?)
     }
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Dashboard;
+use crate::app::state::forms::FormReply;
 use crate::app::{Event, Level};
 use crate::dashboard::boot::BootObserver;
 use crate::dashboard::clock::now;
@@ -31,9 +32,7 @@ impl Dashboard {
         let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
             return;
         };
-        if purpose != Purpose::Rules {
-            self.discard_check_plan();
-        }
+        self.discard_check_result();
         self.inspections.newest += 1;
         self.inspections.is_running = true;
         inspect(
@@ -64,12 +63,10 @@ impl Dashboard {
             Message::Inspection(..) => {}
             Message::InspectionEnded => self.inspections.is_running = false,
             Message::Inspected(inspection) => self.on_inspected(inspection),
-            Message::RulesDone {
-                modified,
-                wants_scan,
-            } => self.on_rules_done(modified, wants_scan),
+            Message::RulesDone(modified) => self.on_rules_done(modified),
+            Message::Offered(offered) => self.offered = offered,
             Message::CheckScan(id, messages) => self.on_scan_message(id, messages),
-            Message::ReadyToPlan(inspection) => self.on_inspected_for_plan(inspection),
+            Message::ReadyToScan(inspection) => self.on_inspected_for_scan(inspection),
             Message::Presence(presence, modified) => {
                 self.on_presence(&presence);
                 self.on_modified(&modified);
@@ -81,7 +78,14 @@ impl Dashboard {
     fn on_event(&mut self, event: Event) {
         match &event {
             Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
-            Event::Planned { .. } => self.on_planned(&event),
+            Event::Planned { .. } | Event::PlanFailed(_) => self.planning = None,
+            Event::FormRead(reply) if matches!(**reply, FormReply::Refused(_)) => {
+                self.planning = None
+            }
+            // The damage that a verify finds can change the next step.
+            Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
+                self.start_inspection(Purpose::Again);
+            }
             _ => {}
         }
         self.update(event);
@@ -95,6 +99,7 @@ impl Dashboard {
         if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
             self.boot = BootObserver::start(&self.context, &inspection, &self.messages);
         }
+        self.forget_space();
         self.inspection = Some(inspection);
         self.polled_at = Instant::now();
     }
@@ -116,9 +121,11 @@ impl Dashboard {
     fn watch_job(&mut self, id: &JobId) {
         let state_dir = self.context.settings.state_dir.as_ref();
         match state_dir.map(|dir| WatchedJob::open(&dir.value, id)) {
-            Some(Ok((job, event))) => {
+            Some(Ok((job, events))) => {
                 self.job = Some(job);
-                self.update(event);
+                for event in events {
+                    self.update(event);
+                }
             }
             Some(Err(error)) => {
                 let text = format!(

@@ -32,16 +32,16 @@ use crate::tui::{Appearance, Root};
 use self::check::AutoCheck;
 pub(super) use self::check_scan::ScanMessage;
 use self::messages::Inspections;
-use self::requests::RequestedScan;
+use super::advice::Offered;
 use super::boot::BootObserver;
 use super::clock::now;
 use super::cluster::ClusterWatch;
 use super::input::{Input, spawn_input};
 use super::inspect::Message;
 use super::log_view;
-use super::preview::Preview;
+use super::planning::Task;
 use super::replay::{ReplayClock, spawn_replay};
-use super::work::WatchedJob;
+use super::work::{RunningScan, WatchedJob};
 
 /// How often scans and jobs are polled.
 const TICK: Duration = Duration::from_millis(100);
@@ -141,10 +141,15 @@ pub(super) struct Dashboard {
     pub(super) inspection: Option<Arc<Inspection>>,
     inspections: Inspections,
     check: AutoCheck,
-    /// The request for which the broker is being inspected.
+    /// The scan for which the broker is being inspected.
     requested: Option<PlanRequest>,
-    scan: Option<RequestedScan>,
-    pub(super) preview: Preview,
+    scan: Option<RunningScan>,
+    /// The worker of the requested plan.
+    planning: Option<Task>,
+    /// The worker of the open form.
+    form: Option<Task>,
+    /// The step that leads on from the newest refusal.
+    offered: Option<Box<Offered>>,
     /// How far the newest preflight is.
     pub(super) preflight: Arc<StartupReadProgress>,
     pub(super) job: Option<WatchedJob>,
@@ -230,7 +235,9 @@ impl Dashboard {
             check: AutoCheck::default(),
             requested: None,
             scan: None,
-            preview: Preview::default(),
+            planning: None,
+            form: None,
+            offered: None,
             preflight: Arc::default(),
             job: None,
             boot: None,
@@ -388,6 +395,7 @@ impl Dashboard {
             self.update(event);
         }
         self.start_due_check();
+        self.watch_space();
         // The clock shows seconds: a tick within one changes nothing on screen.
         let time = self.now();
         let was_dirty = self.flags.draw;

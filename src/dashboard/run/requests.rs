@@ -4,56 +4,111 @@ use std::sync::Arc;
 
 use super::Dashboard;
 use crate::app::effect::Scope;
-use crate::app::state::{Pending, WorkKind};
+use crate::app::state::WorkKind;
+use crate::app::state::forms::FormRequest;
 use crate::app::{Event, Level, PlanRequest};
-use crate::dashboard::balance::balance_in_thread;
-use crate::dashboard::cleanup::clean_up;
 use crate::dashboard::clock::now;
-use crate::dashboard::inspect::{Purpose, inspect_for_plan};
+use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
+use crate::dashboard::planning::{Asked, Task, Worker};
 use crate::dashboard::preflight::preflight;
-use crate::dashboard::undo::plan_to_undo;
-use crate::dashboard::work::{RunningScan, plan_fixes_in_thread, plan_metadata_repair};
+use crate::dashboard::request::unless_default;
+use crate::dashboard::work::RunningScan;
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
 use crate::ops::broker::facts::broker_facts;
-use crate::ops::broker::{Inspection, Presence};
+use crate::ops::next_step::Step;
+use crate::ops::offline::request::Request;
+use crate::settings::{Source, Sourced};
+use crate::terms::KafkaVersion;
 
 const NO_BROKER: &str = "No broker is open.";
-
-/// A scan that the operator asked for.
-pub(super) struct RequestedScan {
-    scan: RunningScan,
-    /// Whether it reports its progress. The Recovery pane shows one scan, and the automatic check may be that one.
-    shows_progress: bool,
-}
-
-impl RequestedScan {
-    pub(super) fn cancel(&self) {
-        self.scan.cancel();
-    }
-}
 
 impl Dashboard {
     /// Makes the plan that `request` asks for. It replaces an earlier request that has no answer yet.
     pub(in crate::dashboard) fn plan(&mut self, request: PlanRequest) {
-        if let Some(earlier) = self.scan.take_if(|scan| !scan.shows_progress) {
-            earlier.cancel();
-        }
-        if self.answer_with_check(&request) {
-            self.requested = None;
-        } else {
-            self.inspect_for_plan(request);
+        (self.planning, self.check.waiting) = (None, None);
+        let is_of_host = request.scope == Scope::All && request.undoes.is_none();
+        if request.verifies || is_of_host && !self.is_broker_down() {
+            self.inspect_for_scan(request);
+        } else if !(is_of_host && self.wait_for_check(&request)) {
+            self.start_planning(request);
         }
     }
 
-    pub(super) fn inspect_for_plan(&mut self, request: PlanRequest) {
+    pub(super) fn start_planning(&mut self, request: PlanRequest) {
+        self.planning = self.start_worker(Asked::Plan(request), None);
+    }
+
+    /// Cancels the previous request of a form, and answers `request` with an [`Event::FormRead`].
+    pub(in crate::dashboard) fn read_form(&mut self, request: FormRequest) {
+        self.form = None;
+        let advised = self.check.advised.as_deref();
+        let step = match &request {
+            FormRequest::Cancel => return,
+            FormRequest::UseVersion(version) => return self.use_version(*version),
+            FormRequest::Step(arguments) => {
+                let mut offered = self.offered.as_deref().into_iter().chain(advised);
+                offered.find(|it| it.arguments == *arguments)
+            }
+            FormRequest::Repairs { .. } | FormRequest::Recovery { .. } => {
+                advised.filter(|it| matches!(it.step.request, Request::Recover(_)))
+            }
+            FormRequest::Truncation { .. } | FormRequest::AcceptLoss => None,
+        };
+        let step = step.map(|it| it.step.clone());
+        self.form = self.start_worker(Asked::Form(request), step);
+    }
+
+    fn start_worker(&mut self, asked: Asked, step: Option<Step>) -> Option<Task> {
+        let Some(opened) = self.inspection.clone() else {
+            self.update(Event::PlanFailed(NO_BROKER.to_owned()));
+            return None;
+        };
+        let mut context = with_current_time(step.as_ref().map_or(&self.context, |it| &it.context));
+        // A step is chosen as a command of its own, which does not inherit `--read-only`.
+        context.settings.policy = self.context.settings.policy.clone();
+        let mut step = step.map(|it| it.request);
+        if let Some(Request::Recover(recovery)) = &mut step
+            && recovery.partitions.is_empty()
+        {
+            recovery.hand_over = unless_default(self.state.view.hand_over.0);
+        }
+        let task = Task::default();
+        let worker = Worker {
+            asked,
+            context,
+            step,
+            opened,
+            scan: self.check.scanned.clone(),
+            is_cancelled: Arc::clone(&task.0),
+            messages: self.messages.clone(),
+        };
+        std::thread::spawn(move || worker.run());
+        Some(task)
+    }
+
+    /// Continues as if krescue had been started with `--kafka-version`.
+    fn use_version(&mut self, version: KafkaVersion) {
+        let mut context = Context::clone(&self.context);
+        let source = Source::Flag {
+            name: "--kafka-version",
+        };
+        context.settings.kafka_version = Some(Sourced::new(version, source));
+        self.context = Arc::new(context);
+        self.stop_check();
+        self.start_inspection(Purpose::Again);
+    }
+
+    fn inspect_for_scan(&mut self, request: PlanRequest) {
         let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
             return self.update(Event::PlanFailed(NO_BROKER.to_owned()));
         };
         if self.requested.replace(request).is_none() {
-            inspect_for_plan(&self.context, candidate, &self.messages);
+            inspect_for_scan(&self.context, candidate, &self.messages);
         }
     }
 
-    pub(super) fn on_inspected_for_plan(&mut self, inspection: Result<Arc<Inspection>, String>) {
+    pub(super) fn on_inspected_for_scan(&mut self, inspection: Result<Arc<Inspection>, String>) {
         let Some(request) = self.requested.take() else {
             return;
         };
@@ -68,46 +123,14 @@ impl Dashboard {
             &inspection,
             now(),
         ))));
-        if request.undoes.is_some() {
-            return plan_to_undo(&self.context, &inspection, request, &self.messages);
-        }
-        match &request.scope {
-            Scope::Mends => {
-                plan_fixes_in_thread(&self.context, &inspection, request, &self.messages);
-            }
-            Scope::Balance => {
-                balance_in_thread(&self.context, &inspection, request, &self.messages);
-            }
-            Scope::Metadata => {
-                plan_metadata_repair(&self.context, &inspection, request, &self.messages);
-            }
-            Scope::Cleanup(cleanup) => {
-                let cleanup = cleanup.clone();
-                clean_up(&self.context, &inspection, cleanup, request, &self.messages);
-            }
-            Scope::All | Scope::Logs(_) => self.start_scan(&inspection, request),
-        }
-    }
-
-    fn start_scan(&mut self, inspection: &Inspection, request: PlanRequest) {
-        self.yield_check_to(&request);
-        let is_rescan =
-            request == PlanRequest::default() && self.state.view.pending != Pending::ShowPlan;
-        if is_rescan && inspection.presence == Presence::Down && !self.is_inspecting() {
-            self.start_inspection(Purpose::Rules);
-        }
-        match RunningScan::start(&self.context, inspection, request) {
+        self.pause_check();
+        match RunningScan::start(&self.context, &inspection, request) {
             Ok(scan) => {
-                let (kind, shows_progress) = (scan.kind(), !self.is_check_scanning());
-                if let Some(earlier) = self.scan.replace(RequestedScan {
-                    scan,
-                    shows_progress,
-                }) {
+                let kind = scan.kind();
+                if let Some(earlier) = self.scan.replace(scan) {
                     earlier.cancel();
                 }
-                if shows_progress {
-                    self.update(Event::WorkStarted { kind, at: now() });
-                }
+                self.update(Event::WorkStarted { kind, at: now() });
             }
             Err(cause) => self.update(Event::PlanFailed(cause)),
         }
@@ -115,17 +138,13 @@ impl Dashboard {
 
     /// Forwards the events of the requested scan, and finishes it when it has ended.
     pub(super) fn poll_scan(&mut self) {
-        let Some(requested) = &self.scan else { return };
-        let is_finished = requested.scan.is_finished();
-        let mut events = requested.scan.poll();
-        if !requested.shows_progress {
-            events.clear();
-        }
-        for event in events {
+        let Some(scan) = &self.scan else { return };
+        let is_finished = scan.is_finished();
+        for event in scan.poll() {
             self.update(event);
         }
-        if let Some(requested) = self.scan.take_if(|_| is_finished) {
-            requested.scan.finish(&self.context, &self.messages);
+        if let Some(scan) = self.scan.take_if(|_| is_finished) {
+            scan.finish(&self.messages);
         }
     }
 
@@ -147,7 +166,7 @@ impl Dashboard {
             scan.cancel();
         }
         self.preflight.stop();
-        if self.requested.take().is_some() {
+        if self.requested.take().is_some() | self.planning.take().is_some() {
             self.update(Event::PlanCancelled);
         }
         self.cancel_waiting_request();

@@ -17,5 +17,5 @@ pub(crate) use inspection::{CleanupInspection, dirs_of_volume, group_reader};
 pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
 pub(crate) use planning::reclaimable;
-pub(crate) use planning::{CleanupError, check_real_clock, depends_on_given_time};
+pub(crate) use planning::{check_real_clock, depends_on_given_time};
 pub(crate) use shortfall::StartupSpace;

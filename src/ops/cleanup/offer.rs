@@ -10,6 +10,8 @@ use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
 use crate::plan::cleanup::{CleanupGoal, StaleProof};
 #[cfg(feature = "tui")]
+use crate::present::account::cleanup_copies_text;
+#[cfg(feature = "tui")]
 use crate::present::cleanup::offer::CleanupCandidates;
 use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, free_lines};
 use crate::present::text;
@@ -79,10 +81,16 @@ impl CleanupInspection {
 
     /// Returns everything that can be deleted, so that the dashboard can select another amount without reading again.
     #[cfg(feature = "tui")]
-    pub(crate) fn candidates(&self, made: &CleanupDraft, dir: &Path) -> CleanupCandidates {
-        let elsewhere = made.logs.iter().filter_map(|log| {
-            let replicas = self.other_replicas(&log.topic_partition)?;
-            Some((log.topic_partition.clone(), replicas))
+    pub(crate) fn candidates(
+        &self,
+        inspection: &Inspection,
+        made: &CleanupDraft,
+        dir: &Path,
+    ) -> CleanupCandidates {
+        let holders = inspection.holders();
+        let elsewhere = made.logs.iter().map(|log| {
+            let text = cleanup_copies_text(holders(&log.topic_partition).is_sole_replica());
+            (log.topic_partition.clone(), text.to_owned())
         });
         CleanupCandidates {
             dir: dir.to_owned(),

@@ -6,8 +6,6 @@ mod node;
 mod plans;
 
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
-#[cfg(feature = "tui")]
-pub(crate) use plans::plan_recommended;
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_action};
 
 use super::{ErrorCode, OpError};

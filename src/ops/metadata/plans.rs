@@ -200,19 +200,6 @@ pub(crate) fn recommended_action(
     })
 }
 
-/// Plans what `metadata check` recommends, as far as it needs nothing from other nodes.
-pub(crate) fn plan_recommended(
-    context: &Context,
-    inspection: &Inspection,
-) -> Result<DraftPlan, OpError> {
-    let sources = Sources::default();
-    let request = MetadataRequest::open(context, inspection, &sources)?;
-    match advise(&request.node) {
-        Advice::Rebuild => request.rebuild(),
-        _ => request.repair(false),
-    }
-}
-
 /// Asks the quorum again just before `plan` is applied, because a voter may have stopped since it was made.
 pub(crate) fn check_still_safe(
     context: &Context,

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use super::request::{Request, option};
 use crate::engine::{JobSpec, PlanStore};
 use crate::ops::Context;
-use crate::plan::{PlanKind, RecoveryPlan, Verdict};
-use crate::present::command_line::{short_hash, truncation_option};
+use crate::plan::{RecoveryPlan, Verdict};
+use crate::present::command_line::{move_words, short_hash, subcommand_of};
 use crate::settings::{Source, Sourced};
 use crate::terms::shell;
 
@@ -145,49 +145,6 @@ pub(crate) fn killed_job_advice(context: &Context, state_dir: &Path, spec: &JobS
     }
     let undo = undo_command(context, &stored.hash);
     format!("{killed} Resume it with `{resume}`, or undo it with `{undo}`.")
-}
-
-/// Returns the subcommand and the arguments that accept the hash of `plan`.
-pub(super) fn subcommand_of(plan: &RecoveryPlan) -> String {
-    if let Some(undone) = &plan.undoes {
-        return format!("undo {}", short_hash(undone));
-    }
-    if plan.is_balance() {
-        return "balance".to_owned();
-    }
-    let with_arguments = plan.partitions().find_map(|log| match &log.verdict {
-        Verdict::Truncate(cut) => {
-            let partition = log.topic_partition.as_ref()?;
-            Some(format!(
-                "truncate {partition} {}",
-                truncation_option(cut.asked),
-                partition = shell::quote_display(&partition)
-            ))
-        }
-        Verdict::Salvage(_) if plan.act == PlanKind::Salvage => {
-            let partition = log.topic_partition.as_ref()?.to_string();
-            Some(format!("salvage {}", shell::quote(partition)))
-        }
-        Verdict::Move(relocation) => Some(move_words(&log.dir_name, &relocation.to)),
-        _ => None,
-    });
-    let fixed = match plan.act {
-        PlanKind::Mend if plan.accepts_losses() => "accept-loss",
-        PlanKind::Mend => "preflight --fix",
-        PlanKind::Metadata(method) => method.command(),
-        PlanKind::CleanUp if plan.beside_broker => "cleanup --leftovers --beside-broker",
-        PlanKind::CleanUp => "cleanup --leftovers",
-        PlanKind::Recover | PlanKind::Truncate | PlanKind::Move | PlanKind::Salvage => "recover",
-    };
-    with_arguments.unwrap_or_else(|| fixed.to_owned())
-}
-
-fn move_words(partition: &str, to: &Path) -> String {
-    format!(
-        "move {partition} --to {}",
-        shell::quote(to.as_os_str()),
-        partition = shell::quote_display(&partition)
-    )
 }
 
 /// Returns paths as a comma-separated list.

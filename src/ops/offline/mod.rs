@@ -33,6 +33,6 @@ pub(crate) use commands::{
     repeated_options, resume_command, undo_command,
 };
 pub(crate) use job::{exit_of, killed_cause, start_job};
-pub(crate) use spec::{PlanOptions, plan_preflight_fixes, plan_spec};
-pub(crate) use store::{PreparedPlan, find_plan, store_plan, writable_state_dir};
-pub(crate) use version::version_obstacle;
+pub(crate) use spec::{PlanOptions, plan_spec};
+pub(crate) use store::{PreparedPlan, find_plan, writable_state_dir};
+pub(crate) use version::check_version_before_planning;

@@ -1,36 +1,12 @@
 //! Finds the repair options of each damaged partition, by making a trial plan for every one.
 
-use std::path::Path;
-
 use super::prepare::{Observer, Planner, Purpose};
 use super::request::Recovery;
-use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, OpError};
-use crate::plan::loss::{Count, Holders, LossAccount};
-use crate::plan::{HandOver, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
-use crate::present::loss::{age_text, decision};
-use crate::present::offline::options::{PartitionRepairs, Repair};
-use crate::present::offline::salvage::repairs_text;
-use crate::present::text::{self, with_period};
-use crate::terms::TopicPartition;
-
-/// The options, in the order that decides between equal losses. A gap in the offsets is worse than a shorter log.
-const OPTIONS: [OnLoss; 5] = [
-    OnLoss::Salvage,
-    OnLoss::SetAside,
-    OnLoss::LikeKafka,
-    OnLoss::CutHere,
-    OnLoss::Leave,
-];
-
-/// Checks whether a decision might repair a partition of a scan.
-pub(crate) fn is_damaged(log: &PartitionPlan) -> bool {
-    matches!(
-        log.verdict,
-        Verdict::Ask(_) | Verdict::Refused { .. } | Verdict::Salvage(_)
-    ) || log.findings.iter().any(|it| it.damage.is_some())
-}
+use crate::plan::{HandOver, PartitionPlan, RecoveryPlan};
+use crate::present::offline::compare::{OPTIONS, compare, damaged, may_apply};
+use crate::present::offline::options::PartitionRepairs;
 
 /// Returns the options of the partitions of `scan` that `is_wanted`. The one that Kafka would cut the most comes first.
 ///
@@ -41,18 +17,8 @@ pub(crate) fn repair_options(
     is_wanted: impl Fn(&PartitionPlan) -> bool,
     observer: &mut dyn Observer,
 ) -> Result<Vec<PartitionRepairs>, OpError> {
-    let logs = scan
-        .log_dirs
-        .iter()
-        .flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)));
-    let logs = logs.filter(|(_, log)| is_damaged(log) && is_wanted(log));
-    let mut damaged: Vec<_> = logs
-        .filter_map(|(dir, log)| Some((dir.path.as_path(), log, log.topic_partition.as_ref()?)))
-        .collect();
-    damaged.sort_by_key(|(_, log, _)| match &log.verdict {
-        Verdict::Ask(ask) => std::cmp::Reverse(ask.lost_records.unwrap_or(u64::MAX)),
-        _ => std::cmp::Reverse(0),
-    });
+    let mut damaged = damaged(scan);
+    damaged.retain(|(_, log, _)| is_wanted(log));
     let mut planner = Planner {
         context,
         inspection,
@@ -77,186 +43,5 @@ pub(crate) fn repair_options(
         };
         tried.push((option, planner.recovery(&recovery)?.plan));
     }
-    let trials = Trials {
-        tried,
-        holders: &inspection.holders(),
-    };
-    let repairs = damaged.into_iter().filter_map(|(dir, log, partition)| {
-        Some(PartitionRepairs {
-            options: trials.options(dir, log)?,
-            log_dir: dir.to_owned(),
-            dir_name: log.dir_name.clone(),
-            partition: partition.clone(),
-            problem: problem(log),
-        })
-    });
-    Ok(repairs.collect())
-}
-
-fn may_apply(option: OnLoss, scanned: &PartitionPlan) -> bool {
-    match (&scanned.verdict, option) {
-        (Verdict::Ask(_), _)
-        | (_, OnLoss::Salvage)
-        | (Verdict::Refused { .. }, OnLoss::SetAside) => true,
-        _ => false,
-    }
-}
-
-fn problem(log: &PartitionPlan) -> String {
-    if let Verdict::Refused { cause } = &log.verdict {
-        return with_period(&format!("Kafka cannot load this partition: {cause}"));
-    }
-    if let Some(damage) = log.findings.iter().find_map(|finding| finding.damage) {
-        return format!("The data at {} is corrupt.", damage.offsets_text());
-    }
-    let mut findings = log.findings.iter();
-    let worst = findings.find(|finding| finding.severity >= Severity::Loss);
-    worst.map_or_else(
-        || "Kafka would delete valid records at startup.".to_owned(),
-        |finding| with_period(&finding.text),
-    )
-}
-
-/// The plans that try each option.
-struct Trials<'a> {
-    tried: Vec<(OnLoss, RecoveryPlan)>,
-    holders: &'a dyn Fn(&TopicPartition) -> Holders,
-}
-
-impl Trials<'_> {
-    /// Returns the options, best first; `None` if there is nothing to choose.
-    fn options(&self, dir: &Path, scanned: &PartitionPlan) -> Option<Vec<Repair>> {
-        let trials = self
-            .tried
-            .iter()
-            .filter(|(option, _)| may_apply(*option, scanned));
-        let mut options: Vec<Repair> = trials
-            .filter_map(|(option, plan)| {
-                let logs = &plan.log_dirs.iter().find(|it| it.path == dir)?.partitions;
-                let at = logs.binary_search_by(|it| it.dir_name.cmp(&scanned.dir_name));
-                Some(self.repair(*option, plan, logs.get(at.ok()?)?))
-            })
-            .collect();
-        let later = match &scanned.verdict {
-            Verdict::Ask(_) => "Changes nothing. The broker stays unsafe to start.",
-            Verdict::Refused { .. } => {
-                options.retain(|it| it.outcome.is_ok());
-                "Changes nothing. Kafka still cannot load the partition."
-            }
-            _ if scanned.findings.iter().any(Finding::survives_startup) => {
-                "Changes nothing. Consumers and followers get stuck at the damage."
-            }
-            // The damage is at the end and above the high watermark, where any recovery trims it.
-            _ => {
-                options.retain(|it| it.outcome.is_ok() && it.lost() == Count::Exact(0));
-                "The recovery trims the damaged batch, as Kafka would."
-            }
-        };
-        options.first()?;
-        options.push(Repair {
-            decision: OnLoss::Ask,
-            loss: LossAccount::of_log(scanned, self.holders),
-            outcome: Ok(later.to_owned()),
-        });
-        options.sort_by_key(rank);
-        Some(options)
-    }
-
-    fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> Repair {
-        let outcome = if decision(log) == Some(option) {
-            Ok(outcome(option, plan, log))
-        } else {
-            Err(with_period(&why_not(option, log)))
-        };
-        Repair {
-            decision: option,
-            loss: LossAccount::of_log(log, self.holders),
-            outcome,
-        }
-    }
-}
-
-/// Orders the options: those that repair the partition first, by the valid records and then all records that they lose.
-fn rank(option: &Repair) -> impl Ord + use<> {
-    let lost = option.lost();
-    let entries = option.loss.entries.iter().filter(|it| it.is_data_loss());
-    let valid = entries.filter(|it| it.state == crate::plan::loss::RecordState::Valid);
-    let valid = valid.fold(0_u64, |sum, it| {
-        sum.saturating_add(it.valid_records.unwrap_or(u64::MAX))
-    });
-    let all = option
-        .loss
-        .entries
-        .iter()
-        .filter(|_| lost != Count::Exact(0));
-    let all = all
-        .filter(|it| it.is_data_loss())
-        .filter_map(|it| it.count.number());
-    let postpones = [OnLoss::Ask, OnLoss::Leave].map(|it| option.decision == it);
-    let loss = option.outcome.is_ok().then(|| (valid, all.sum::<u64>()));
-    (option.outcome.is_err(), postpones, loss)
-}
-
-fn outcome(option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> String {
-    let ask = match &log.verdict {
-        Verdict::Salvage(salvage) => return repairs_text(salvage),
-        Verdict::Ask(ask) => ask,
-        _ => return String::new(),
-    };
-    let size = text::bytes(ask.lost_bytes);
-    match option {
-        OnLoss::SetAside => {
-            let source = ask.replicas.as_ref().map_or_else(String::new, |replicas| {
-                let leader = replicas.leader.filter(|id| Some(*id) != replicas.broker);
-                let leader = leader.map_or("the leader".to_owned(), |id| format!("broker {id}"));
-                format!(
-                    " from {leader} (in sync {})",
-                    age_text(replicas.as_of, plan.now)
-                )
-            });
-            format!("Kafka copies {size}{source}.")
-        }
-        OnLoss::CutHere
-            if log
-                .findings
-                .iter()
-                .any(|it| it.code == FindingCode::DecisionTaken) =>
-        {
-            "Keeps the later segments. Leaves a gap in the offsets.".to_owned()
-        }
-        OnLoss::CutHere => "Deletes the rest of the damaged segment.".to_owned(),
-        OnLoss::Leave => "Consumers and followers get stuck at the damage.".to_owned(),
-        OnLoss::LikeKafka | OnLoss::Salvage | OnLoss::Ask => {
-            let deleted = match ask.lost_segments {
-                0 => size,
-                count => format!("{size} with {}", text::plural(count, "segment", "segments")),
-            };
-            let end = log.log_end_offset.map_or_else(String::new, |end| {
-                format!(" New end: {}.", text::offset(end))
-            });
-            format!("Deletes {deleted}.{end}")
-        }
-    }
-}
-
-/// Returns why the planner did not follow an option.
-fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
-    let mut findings = log.findings.iter();
-    let refusal = findings.find(|finding| finding.code == FindingCode::DecisionRefused);
-    match (refusal, &log.verdict) {
-        (_, Verdict::Ask(ask))
-            if let (OnLoss::SetAside, Some(why)) = (option, &ask.no_set_aside) =>
-        {
-            text::sentence(why)
-        }
-        (Some(finding), _) if option == OnLoss::Salvage => {
-            format!("{} {}", finding.text, finding.next)
-        }
-        (Some(finding), _) => finding.text.clone(),
-        (None, Verdict::Refused { cause } | Verdict::Unreadable { cause }) => cause.clone(),
-        (None, _) if option == OnLoss::Salvage => {
-            "No damaged range was found that a salvage can repair".to_owned()
-        }
-        (None, _) => "The partition changed since the scan".to_owned(),
-    }
+    Ok(compare(&damaged, &tried, &inspection.holders()))
 }

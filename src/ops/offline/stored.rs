@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::commands::{flag, join, subcommand_of};
+use super::commands::{flag, join};
 use super::planning_options;
 use super::relocation::destination;
 use super::request::Request;
@@ -18,6 +18,7 @@ use crate::plan::salvage::TransactionOutcome;
 use crate::plan::{
     HandOver, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict,
 };
+use crate::present::command_line::subcommand_of;
 use crate::present::command_line::{hand_over_word, short_hash};
 use crate::present::offline::decision::option_name;
 use crate::settings::{BrokerConfig, Source, Sourced};

@@ -34,15 +34,6 @@ pub(crate) fn check_version_before_planning(
     }
 }
 
-/// Returns why a plan that needs the Kafka version cannot be applied with `choice`, as one clause for the dashboard.
-pub(crate) fn version_obstacle(choice: &VersionChoice) -> Option<String> {
-    let message = check_choice(choice).err()?.message;
-    Some(match choice.basis {
-        VersionBasis::Assumed => format!("{message}: start krescue with --kafka-version VERSION"),
-        VersionBasis::Given | VersionBasis::Detected => message,
-    })
-}
-
 fn check_choice(choice: &VersionChoice) -> Result<(), OpError> {
     let is_known = choice.basis != VersionBasis::Assumed;
     check(choice.version, &choice.source, is_known)

@@ -78,18 +78,25 @@ impl<'a> StartCheck<'a> {
         inspection: &'a mut Inspection,
         depth: Depth,
     ) -> Self {
-        let reading = if depth == Depth::Batches && inspection.presence.is_down() {
+        if depth == Depth::Batches && inspection.presence.is_down() {
             inspection.ask_cluster(context);
+        }
+        Self::with_ports(context, inspection, depth, Ports::Try)
+    }
+
+    /// Runs the rules on what `inspection` knows already about the other brokers.
+    pub(crate) fn with_ports(
+        context: &Context,
+        inspection: &'a Inspection,
+        depth: Depth,
+        ports: Ports,
+    ) -> Self {
+        let reading = if depth == Depth::Batches && inspection.presence.is_down() {
             Reading::AsBoot
         } else {
             Reading::Structure
         };
-        let inspection: &'a Inspection = inspection;
-        let facts = startup_facts(
-            context,
-            inspection,
-            Ports::Try.if_stopped(&inspection.presence),
-        );
+        let facts = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
         Self {
             inspection,
             depth,
@@ -162,11 +169,16 @@ impl<'a> StartCheck<'a> {
         observer: &mut dyn Observer,
     ) -> Proposal {
         let scan = plan.filter(|_| self.reading != Reading::Structure);
-        Advisor::new(context, self.inspection, scan, observer).for_broker(Situation {
+        Advisor::new(context, self.inspection, scan, observer).for_broker(self.situation(result))
+    }
+
+    /// Returns what an [`Advisor`] needs to know about `result`.
+    pub(crate) fn situation<'r>(&'r self, result: &'r StartResult) -> Situation<'r> {
+        Situation {
             facts: &self.facts,
             problems: &result.problems,
             loss: &result.loss,
-        })
+        }
     }
 
     /// Reads the partitions, and returns the verdict with its next step.

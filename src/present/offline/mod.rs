@@ -1,5 +1,6 @@
 //! Describes an offline plan and the result of applying it.
 
+pub(crate) mod compare;
 pub(crate) mod decision;
 pub(crate) mod effect;
 pub(crate) mod metadata;

@@ -40,14 +40,7 @@ pub(crate) struct Repair {
 
 impl Repair {
     pub(crate) fn label(&self) -> &'static str {
-        match self.decision {
-            OnLoss::Salvage => "Salvage the damaged batches",
-            OnLoss::SetAside => "Move it away and refetch it",
-            OnLoss::CutHere => "Truncate only the damaged segment",
-            OnLoss::LikeKafka => "Do what Kafka would do",
-            OnLoss::Leave => "Leave the damage in place",
-            OnLoss::Ask => "Decide later",
-        }
+        option_label(self.decision)
     }
 
     /// Returns the records that the cluster has lost once the option is applied.
@@ -65,5 +58,16 @@ impl Repair {
             Count::Unknown => "unknown".to_owned(),
             count => count_text(count),
         }
+    }
+}
+
+pub(crate) fn option_label(option: OnLoss) -> &'static str {
+    match option {
+        OnLoss::Salvage => "Salvage the damaged batches",
+        OnLoss::SetAside => "Move it away and refetch it",
+        OnLoss::CutHere => "Truncate only the damaged segment",
+        OnLoss::LikeKafka => "Do what Kafka would do",
+        OnLoss::Leave => "Leave the damage in place",
+        OnLoss::Ask => "Decide later",
     }
 }

@@ -1,6 +1,6 @@
 //! Sums up the salvages of a plan.
 
-use crate::plan::salvage::{RangeRepair, Salvage, runs_text};
+use crate::plan::salvage::{RangeRepair, Salvage};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::present::text::{plural, sentence};
 
@@ -52,12 +52,4 @@ pub(crate) fn repairs_text(salvage: &Salvage) -> String {
         return "Rewrites a segment that has bad sectors.".to_owned();
     }
     sentence(&parts.join(", "))
-}
-
-/// Says which records are lost, as a sentence.
-pub(crate) fn loss_text(salvage: &Salvage) -> String {
-    match salvage.lost_offsets().as_slice() {
-        [] => "No record is lost.".to_owned(),
-        lost => format!("Consumers skip {}.", runs_text(lost)),
-    }
 }

@@ -95,9 +95,9 @@ pub(crate) fn verdict(state: &State, theme: &Theme) -> Prose {
         Span::styled(format!(" {} ", verdict.label), Theme::badge(style)),
         Span::styled(format!(" {}", verdict.reason), theme.title),
     ]);
-    if !verdict.next.is_empty() {
+    if !verdict.next.text.is_empty() {
         let label = Span::styled("Next: ", theme.title);
-        text.hanging(vec![label], with_keys(&verdict.next, theme));
+        text.hanging(vec![label], with_keys(&verdict.next.text, theme));
     }
     text
 }

@@ -27,6 +27,7 @@ use crate::app::state::{FreeDialog, FreeStage, State, row_of};
 use crate::app::{Action, volume_pane};
 use crate::plan::Class;
 use crate::plan::cleanup::DeletionCost;
+use crate::plan::volumes::DirState;
 use crate::present::cleanup::offer::{FreeLine, FreeOffer};
 use crate::present::cleanup::request::Copies;
 use crate::present::confirm::class_word;
@@ -341,7 +342,7 @@ impl Page<'_> {
         };
         let freed = form.freed();
         let loss = match class {
-            Class::A => "No record is lost.".to_owned(),
+            Class::A => "No record is deleted.".to_owned(),
             Class::B => "Only records past retention are deleted.".to_owned(),
             Class::C => format!("{} of valid records are lost.", text::bytes(form.lost())),
         };
@@ -368,7 +369,16 @@ impl Page<'_> {
         if let Some(error) = &self.form.error {
             pinned.text(error.clone(), self.theme.warn);
         }
-        if let Some(Presence::Running { .. }) = self.state.world.presence() {
+        let world = &self.state.world;
+        let row = world
+            .volumes
+            .as_ref()
+            .and_then(|it| row_of(&it.report, &self.form.dir));
+        let full = world.logs.advice().and_then(|it| it.full_dir.as_ref());
+        // krescue can clean up an offline log dir beside the broker, and retention cannot.
+        let is_offline = row.is_some_and(|it| it.state == DirState::Offline)
+            || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
+        if matches!(world.presence(), Some(Presence::Running { .. })) && !is_offline {
             let text = "The broker is running, so krescue does not delete its files. Press W to lower a \
                         topic's retention, and the broker deletes the old segments itself. Or stop the \
                         broker and apply this selection then.";

@@ -3,7 +3,7 @@
 use ratatui::text::Span;
 use tui_input::Input;
 
-use crate::app::command::{ALIASES, COMMANDS};
+use crate::app::command::{ALIASES, all_commands};
 use crate::tui::keymap::{self, Binding};
 use crate::tui::kit::{Dialog, Prose};
 use crate::tui::pane::KeyHint;
@@ -35,7 +35,7 @@ const GLOSSARY: [(&str, &str); 10] = [
     ),
     (
         "Needs a decision",
-        "Kafka would delete valid records at startup. Press R to compare the repairs.",
+        "Kafka would delete valid records at startup. Enter on the partition compares the repairs.",
     ),
     (
         "No data loss",
@@ -67,7 +67,7 @@ const GLOSSARY: [(&str, &str); 10] = [
 pub(super) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], theme: &Theme) -> Dialog {
     let entry = |(term, text): (&str, &str)| (term.to_owned(), text.to_owned());
     let key = |binding: &Binding| entry((binding.shown, binding.words));
-    let commands = COMMANDS.iter().map(|command| {
+    let commands = all_commands().map(|command| {
         let usage = match command.arguments {
             "" => String::new(),
             arguments => format!(". Takes {arguments}"),

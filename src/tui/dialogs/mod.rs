@@ -4,6 +4,7 @@ mod command;
 mod free_space;
 mod help;
 mod lists;
+mod next_step;
 mod plan;
 mod recover;
 mod retention;
@@ -52,7 +53,7 @@ pub(super) fn on_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
         Overlay::Plan(dialog) if dialog.prompt.is_some() => text_key(key),
         Overlay::Live(dialog) if dialog.prompt.is_some() => text_key(key),
         Overlay::Form(form) => match (&form.0, key.code) {
-            (OpenForm::Truncate(_), _) => text_key(key),
+            (OpenForm::Truncate(_) | OpenForm::Version(_), _) => text_key(key),
             (_, KeyCode::Left | KeyCode::Backspace) => Some(Action::Complete(-1)),
             _ => list_key(key),
         },
@@ -130,6 +131,8 @@ pub(super) fn render(
             OpenForm::Planning => recover::planning(state, theme, screen),
             OpenForm::Recover(form) => recover::dialog(form, state, theme, screen),
             OpenForm::Truncate(form) => truncate::dialog(form, state, theme),
+            OpenForm::Version(form) => next_step::version(form, state, theme),
+            OpenForm::Refused(refused) => next_step::refused(refused, theme),
         },
         Overlay::Quit => quit(state, theme),
         Overlay::Lines {

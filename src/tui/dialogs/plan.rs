@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! ┌ Truncate orders-1 at offset 100 ───────────────────────────────── DATA LOSS ┐
-//! │ Deletes    165 valid records from orders-1 (offsets 100 to 264, 64.3 KiB).  │
-//! │ Replicas   No other in-sync replica has these records.                      │
+//! │ Deletes    165 records of orders-1 (offsets 100 to 264, 64.3 KiB).          │
+//! │ Replicas   No other copy of orders-1 has these records.                     │
 //! │                                                                             │
 //! │ ▸ 12 file operations in plan 7f3a91c2                                       │
 //! │                                                                             │
@@ -26,6 +26,7 @@ use crate::tui::kit::Dialog;
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
+use super::next_step::NEXT_STEP;
 use super::{CANCEL, CLOSE, add_labelled, input_spans};
 
 const WIDTH: u16 = 100;
@@ -39,6 +40,8 @@ struct PlanView<'a> {
     scroll: usize,
     prompt: Option<&'a Prompt>,
     refused: Option<&'a str>,
+    /// Whether another step leads on from the refusal.
+    has_next_step: bool,
 }
 
 pub(super) fn offline(dialog: &PlanDialog, state: &State, theme: &Theme) -> Dialog {
@@ -48,6 +51,7 @@ pub(super) fn offline(dialog: &PlanDialog, state: &State, theme: &Theme) -> Dial
         scroll: dialog.scroll,
         prompt: dialog.prompt.as_ref(),
         refused: dialog.refused.as_deref(),
+        has_next_step: state.view.dialogs.offer_after(&dialog.hash).is_some(),
     };
     view.dialog()
 }
@@ -59,6 +63,7 @@ pub(super) fn live(live: &LiveDialog, state: &State, theme: &Theme) -> Dialog {
         scroll: live.scroll,
         prompt: live.prompt.as_ref(),
         refused: live.refused.as_deref(),
+        has_next_step: false,
     };
     let mut dialog = view.dialog();
     if live.applied {
@@ -172,6 +177,7 @@ impl PlanView<'_> {
         let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [
             can_proceed.then_some(proceed),
+            self.has_next_step.then_some(NEXT_STEP),
             Some(KeyHint::new(
                 "d",
                 label(Unfolded::Details, "Details", "Hide"),

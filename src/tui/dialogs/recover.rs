@@ -12,9 +12,10 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 
 use crate::app::state::State;
-use crate::app::state::forms::recover::{DamagedPartition, RecoverForm, RepairOption, Step};
-use crate::log::Severity;
+use crate::app::state::forms::recover::{RecoverForm, RepairChoice, Step};
 use crate::plan::OnLoss;
+use crate::plan::loss::Count;
+use crate::present::offline::options::Repair;
 use crate::present::text;
 use crate::tui::kit::{Dialog, Prose, gauge};
 use crate::tui::pane::KeyHint;
@@ -24,28 +25,27 @@ use super::{CANCEL, CHOOSE, fit, row_mark};
 
 const TITLE: &str = "Recover the broker";
 const LABEL_WIDTH: usize = 41;
-const LOST_WIDTH: usize = 12;
+const LOST_WIDTH: usize = 15;
 /// Below this width, the outcome of an option gets a line of its own.
 const MIN_WIDTH_OF_THREE_COLUMNS: u16 = 100;
 
 pub(super) fn dialog(form: &RecoverForm, state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let of_request = state.view.dialogs.progress;
     let (text, progress) = match form.step {
-        Step::OfferingFixes { scroll } => return fixes(scroll, state, theme),
         Step::Choosing(index) => return choice(form, index, theme, screen),
         Step::Scanning => (
-            "Waiting for the scan to finish. This dialog continues by itself.",
-            scan_progress(state),
+            "Waiting for the check to finish. This dialog continues by itself.",
+            scan_progress(state).or(of_request),
         ),
         Step::Comparing => ("Counting the records that each repair loses.", of_request),
-        Step::Planning => ("Preparing one plan for the whole broker.", of_request),
+        Step::Planning => return planning(state, theme, screen),
     };
     waiting(TITLE, text, progress, theme, screen)
 }
 
 pub(super) fn planning(state: &State, theme: &Theme, screen: Rect) -> Dialog {
     let text = "Reading the files. Nothing is changed yet.";
-    let progress = state.world.busy().and_then(|_| scan_progress(state));
+    let progress = state.view.dialogs.progress;
     waiting("Preparing the plan", text, progress, theme, screen)
 }
 
@@ -75,42 +75,12 @@ fn waiting(
     dialog
 }
 
-fn fixes(scroll: usize, state: &State, theme: &Theme) -> Dialog {
-    let mut dialog = Dialog::new("Fix startup problems first?", 100);
-    let text = "Preflight found these problems, and krescue can fix some or all of them:";
-    dialog.body.text(text, theme.text);
-    for dir in &state.world.logs.dirs {
-        let problems = dir.findings.iter();
-        for problem in problems.filter(|it| it.severity > Severity::Routine) {
-            let file = problem.file.as_ref().map(|file| format!("/{file}"));
-            let text = format!(
-                "{}{}: {}",
-                dir.label,
-                file.unwrap_or_default(),
-                problem.text
-            );
-            let text = Span::styled(text, theme.severity(problem.severity));
-            let mark = Span::styled("• ", theme.dim);
-            dialog.body.hanging(vec![mark], vec![text]);
-        }
-    }
-    dialog.scroll = scroll;
-    let then = "After the fixes are applied, press R again to recover the partitions.";
-    dialog.pinned.line(super::with_keys(then, theme));
-    dialog.keys = vec![
-        KeyHint::new("Enter", "Review the fixes"),
-        KeyHint::new("c", "Continue without them"),
-        CANCEL,
-    ];
-    dialog
-}
-
 fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dialog {
-    let Some(repair) = form.repairs.get(index) else {
+    let Some(choice) = form.choices.get(index) else {
         return Dialog::new(TITLE, 72);
     };
-    let count = form.repairs.len();
-    let mut dialog = Dialog::new(format!("Repair {}", repair.partition.name), 120);
+    let (repair, count) = (&choice.repairs, form.choices.len());
+    let mut dialog = Dialog::new(format!("Repair {}", repair.dir_name), 120);
     dialog.badge = (count > 1).then(|| Span::raw(format!("Partition {} of {count}", index + 1)));
     let is_wide = dialog.inner_width(screen) >= MIN_WIDTH_OF_THREE_COLUMNS;
     dialog.body.text(&repair.problem, theme.text);
@@ -118,17 +88,20 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
         dialog.body.blank();
     }
     let last_column = if is_wide { "  WHAT HAPPENS" } else { "" };
-    let heading = format!("  {}RECORDS LOST{last_column}", fit("OPTION", LABEL_WIDTH));
+    let heading = format!(
+        "  {}{:>LOST_WIDTH$}{last_column}",
+        fit("OPTION", LABEL_WIDTH),
+        "RECORDS LOST"
+    );
     dialog.body.text(heading, theme.heading());
     for position in 0..repair.options.len() {
-        add_option(&mut dialog.body, repair, position, is_wide, theme);
-        if position == repair.selected {
+        add_option(&mut dialog.body, choice, position, is_wide, theme);
+        if position == choice.selected {
             dialog.keep_visible = Some(dialog.body.len() - 1);
         }
     }
     let is_last = index + 1 == count;
-    let selected = repair.options.get(repair.selected);
-    let is_available = selected.is_some_and(|option| option.outcome.is_ok());
+    let is_available = choice.available().is_some();
     let enter = if is_last { "Review the plan" } else { "Next" };
     let keys = [
         Some(CHOOSE),
@@ -143,25 +116,25 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
 
 fn add_option(
     body: &mut Prose,
-    repair: &DamagedPartition,
+    choice: &RepairChoice,
     position: usize,
     is_wide: bool,
     theme: &Theme,
 ) {
-    let Some(option) = repair.options.get(position) else {
+    let Some(option) = choice.repairs.options.get(position) else {
         return;
     };
-    let is_selected = position == repair.selected;
+    let is_selected = position == choice.selected;
     let (mark, row_style) = row_mark(is_selected, theme);
-    let (label_style, lost_style) = match (&option.outcome, option.lost_records) {
+    let (label_style, lost_style) = match (&option.outcome, option.lost()) {
         _ if is_selected => (row_style, row_style),
         (Err(_), _) => (theme.dim, theme.dim),
         (Ok(_), _) if option.decision == OnLoss::Leave => (theme.title, theme.warn),
-        (Ok(_), Some(0)) => (theme.title, theme.good),
+        (Ok(_), Count::Exact(0)) => (theme.title, theme.good),
         (Ok(_), _) if option.decision == OnLoss::Ask => (theme.title, theme.text),
         (Ok(_), _) => (theme.title, theme.danger),
     };
-    let best = if position == repair.best {
+    let best = if position == 0 && choice.repairs.best().is_some() {
         " (best)"
     } else {
         ""
@@ -185,10 +158,12 @@ fn add_option(
     }
 }
 
-fn lost_text(option: &RepairOption) -> String {
-    match option.lost_records {
+fn lost_text(option: &Repair) -> String {
+    match option.lost() {
         _ if option.outcome.is_err() || option.decision == OnLoss::Ask => "-".to_owned(),
-        Some(count) => text::count(count),
-        None => "unknown".to_owned(),
+        Count::Exact(count) => text::count(count),
+        Count::AtLeast(count) => format!("at least {}", text::count(count)),
+        Count::AtMost(count) => format!("up to {}", text::count(count)),
+        Count::Unknown => "unknown".to_owned(),
     }
 }

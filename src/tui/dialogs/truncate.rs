@@ -6,7 +6,7 @@
 //! │              Holds offsets 0 to 264. The high watermark is 265.            │
 //! │ › Offset     100▏                                                          │
 //! │                                                                            │
-//! │ Deletes    165 valid records from orders-1 (offsets 100 to 264, 64.3 KiB). │
+//! │ Deletes    165 records of orders-1 (offsets 100 to 264, 64.3 KiB).         │
 //! └────────────────────────────────────────────────────────────────────────────┘
 //! ```
 

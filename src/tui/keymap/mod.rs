@@ -200,7 +200,7 @@ pub(super) static FORMS: [Binding; 6] = [
     binding(
         &[Char('R')],
         "R",
-        "Recover the broker",
+        "Open the next step, or else recover the broker",
         act(Action::OpenForm(FormKind::Recover)),
     ),
     binding(

@@ -48,11 +48,7 @@ const STORED_SENTENCES: &[&str] = &[
 const LAYOUT: &[&str] = &["tui/panes/replicas/summary.rs"];
 
 /// The modules that still take krescue's own sentences apart. Do not add to this list.
-const EXCEPTIONS: &[&str] = &[
-    "app/situation.rs",
-    "app/verdict/stopped.rs",
-    "cli/report/cleanup_text.rs",
-];
+const EXCEPTIONS: &[&str] = &["cli/report/cleanup_text.rs"];
 
 /// A method of `str` that looks for a pattern.
 const SEARCH: &str = r"\.(?:contains|starts_with|ends_with|strip_prefix|strip_suffix|trim_start_matches|trim_end_matches|r?find|r?split|r?split_once|replacen?)\(\s*";

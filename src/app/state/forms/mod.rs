@@ -3,16 +3,21 @@
 pub(crate) mod recover;
 pub(crate) mod review;
 pub(crate) mod truncate;
+pub(crate) mod version;
 
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget};
+use crate::terms::KafkaVersion;
 
 use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
+use self::version::VersionForm;
+use super::ShownPlan;
+use super::advice::{Offer, PlanFacts, Refused, RepairChoices};
 
 /// A form that is open.
 #[derive(Debug, Clone)]
@@ -24,6 +29,9 @@ pub(crate) enum OpenForm {
     Planning,
     Recover(RecoverForm),
     Truncate(TruncateForm),
+    Version(VersionForm),
+    /// No plan could be made, but another request leads on.
+    Refused(Refused),
 }
 
 /// The state that the action dialogs share.
@@ -35,10 +43,31 @@ pub struct DialogsView {
     pub(crate) request: Option<FormRequest>,
     /// How many bytes that request has read, and how many it will read.
     pub(crate) progress: Option<(u64, u64)>,
-    /// The hash of the plan that holds the choices of the recovery form. Cancelling discards that plan.
-    pub(crate) chosen_plan: Option<String>,
+    /// The hash of the plan that answers a [`FormRequest`], and that request. Cancelling discards the plan.
+    pub(crate) chosen_plan: Option<(String, FormRequest)>,
+    /// The facts of the newest plan.
+    pub(crate) facts: Option<Arc<PlanFacts>>,
     /// The titles of applied plans, by hash.
     pub(crate) applied_titles: HashMap<String, String>,
+}
+
+impl DialogsView {
+    /// Returns the request of a form that the plan `hash` answers.
+    pub(crate) fn request_of(&self, hash: &str) -> Option<&FormRequest> {
+        let (chosen, request) = self.chosen_plan.as_ref()?;
+        (chosen == hash).then_some(request)
+    }
+
+    pub(crate) fn facts_of(&self, shown: &ShownPlan) -> Arc<PlanFacts> {
+        let known = self.facts.clone().filter(|it| it.hash == shown.hash);
+        known.unwrap_or_else(|| Arc::new(PlanFacts::of_plan(&shown.hash, &shown.plan)))
+    }
+
+    /// Returns the step that leads on from the gate's refusal of the plan `hash`.
+    pub(crate) fn offer_after(&self, hash: &str) -> Option<&Offer> {
+        let facts = self.facts.as_ref().filter(|it| it.hash == hash)?;
+        facts.refusal()?.offer.as_ref()
+    }
 }
 
 /// A partition dir in a log dir.
@@ -77,6 +106,12 @@ pub enum FormRequest {
         /// Where the partition ends after the truncation.
         target: TruncationTarget,
     },
+    /// Plans a next step that was offered. The arguments of its command identify it.
+    Step(Vec<String>),
+    /// Plans the acceptance of the losses that have already happened.
+    AcceptLoss,
+    /// Makes all later checks and plans for this Kafka version. It has no answer.
+    UseVersion(KafkaVersion),
 }
 
 /// The facts that were read for the dialogs.
@@ -87,6 +122,17 @@ pub enum FormReply {
     Answer(FormRequest, FormAnswer),
     /// The title of each applied plan, by hash.
     AppliedTitles(HashMap<String, String>),
+    /// The facts of the plan that the next event brings.
+    PlanFacts(Arc<PlanFacts>),
+    /// The plan of an [`Effect::Plan`](crate::app::Effect::Plan) is still being made.
+    Planning {
+        /// The bytes read so far.
+        done: u64,
+        /// The bytes to read.
+        total: u64,
+    },
+    /// The requested plan could not be made, but another request leads on.
+    Refused(Refused),
 }
 
 /// The result of a [`FormRequest`].
@@ -102,7 +148,9 @@ pub enum FormAnswer {
     },
     /// A plan of the damaged partitions for each option that was tried.
     Repairs(Vec<(OnLoss, RecoveryPlan)>),
-    /// The plan of the whole host.
+    /// The options of the damaged partitions, compared already.
+    Choices(RepairChoices),
+    /// The plan that was asked for.
     Recovery {
         /// The plan.
         plan: Arc<RecoveryPlan>,
@@ -113,6 +161,8 @@ pub enum FormAnswer {
     },
     /// The plan of a truncation. It is not stored.
     Truncation(Box<RecoveryPlan>),
+    /// The plan of a truncation with its loss account. It is not stored.
+    Preview(Box<RecoveryPlan>, Arc<PlanFacts>),
     /// The request failed for this reason.
     Failed(String),
 }

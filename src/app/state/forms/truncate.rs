@@ -3,11 +3,13 @@
 use std::sync::Arc;
 
 use crate::app::command;
-use crate::app::plan_text::{PlanLine, Tone, line, rounding};
+use crate::app::plan_text::{PlanLine, Tone, line};
 use crate::app::state::{Field, LogId, State};
 use crate::log::FindingCode;
+use crate::plan::loss::LossAccount;
 use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
-use crate::present::loss::Loss;
+use crate::present::account;
+use crate::present::offline::effect::rounding;
 use crate::present::text;
 use crate::present::text::with_period;
 use crate::terms::Offset;
@@ -113,7 +115,7 @@ impl TruncateForm {
 
 impl TruncateEffect {
     /// Describes the plan of a truncation.
-    pub(crate) fn of(plan: &RecoveryPlan) -> Self {
+    pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
         let mut logs = plan.partitions();
         let Some(log) = logs.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
             return Self::Invalid(
@@ -134,21 +136,11 @@ impl TruncateEffect {
                 );
             }
         }
-        let mut lines = Vec::from_iter(rounding(log).map(|text| line("Rounded", Tone::Warn, text)));
-        match Loss::of(log) {
-            Some(deleted) => {
-                lines.insert(0, line("Deletes", Tone::Danger, deleted.text()));
-                lines.push(line(
-                    "Replicas",
-                    Tone::Warn,
-                    deleted.replicas(plan.now).text(),
-                ));
-            }
-            None => lines.insert(
-                0,
-                line("Deletes", Tone::Good, "Nothing that holds valid records."),
-            ),
+        let mut lines = account::record_lines(loss);
+        if lines.is_empty() {
+            lines.push(line("Deletes", Tone::Good, "No record."));
         }
+        lines.extend(rounding(log).map(|text| line("Rounded", Tone::Warn, text)));
         Self::Ready(lines)
     }
 }

@@ -11,11 +11,12 @@ use crate::app::state::{
     BrokerActivity, Choice, CommandLine, HandOverChoice, LogId, Overlay, Pending, ShownPlan, State,
     WorkKind,
 };
-use crate::app::{command, operation, plan_text};
+use crate::app::{command, operation};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{AdminRequest, HandOver, StopState, TruncationTarget};
+use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::facts::{BackupFacts, Presence};
+use crate::present::offline::effect::startup_text;
 
 use super::{forms, free_space, keys, live, notify};
 
@@ -238,12 +239,9 @@ pub(super) fn show_applied_plans(
 pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Vec<Effect>) {
     state.view.hand_over = HandOverChoice(hand_over);
     let is_recovery =
-        |shown: &&ShownPlan| matches!(shown.request.scope, Scope::All | Scope::Logs(_));
+        |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
     let Some(shown) = state.world.plan.as_ref().filter(is_recovery).cloned() else {
-        let text = format!(
-            "Set for the next recovery. {}",
-            plan_text::startup_text(hand_over)
-        );
+        let text = format!("Set for the next recovery. {}", startup_text(hand_over));
         notify(state, effects, Level::Note, &text);
         return;
     };
@@ -254,7 +252,7 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
         )
     } else if hand_over == HandOver::Clean && shown.request.scope != Scope::All {
         Some(
-            "Only a recovery of the whole broker can mark a clean shutdown. Press R for that."
+            "Only a recovery of the whole broker can mark a clean shutdown. Type :recover for that."
                 .to_owned(),
         )
     } else {
@@ -262,8 +260,8 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     };
     if let Some(text) = refusal {
         notify(state, effects, Level::Warn, &text);
-    } else if state.view.dialogs.chosen_plan.as_ref() == Some(&shown.hash) {
-        forms::plan_choices_again(state, &shown.plan, effects);
+    } else if let Some(request) = state.view.dialogs.request_of(&shown.hash).cloned() {
+        forms::plan_choices_again(state, request, effects);
     } else {
         let request = PlanRequest {
             hand_over,
@@ -303,7 +301,9 @@ pub(super) fn is_planned(state: &State, request: &PlanRequest) -> bool {
             && shown.beside == BrokerActivity::Nobody
             && shown.request == *request
             && state.world.logs.scanned_at() <= Some(shown.made)
-            && state.view.dialogs.chosen_plan.as_ref() != Some(&shown.hash)
+            && shown.plan.act == PlanKind::Recover
+            && state.view.dialogs.request_of(&shown.hash).is_none()
+            && state.view.dialogs.facts_of(shown).refusal().is_none()
     })
 }
 
@@ -315,7 +315,7 @@ fn scan(state: &mut State, request: PlanRequest, effects: &mut Vec<Effect>) {
     send(state, request, effects);
 }
 
-fn plan(state: &mut State, request: PlanRequest, effects: &mut Vec<Effect>) {
+pub(super) fn plan(state: &mut State, request: PlanRequest, effects: &mut Vec<Effect>) {
     plan_for_form(state, OpenForm::Planning, request, effects);
 }
 
@@ -327,6 +327,7 @@ pub(super) fn plan_for_form(
     effects: &mut Vec<Effect>,
 ) {
     state.view.pending = Pending::ShowPlan;
+    state.view.dialogs.progress = None;
     forms::open(state, form);
     send(state, request, effects);
 }

@@ -7,11 +7,12 @@ use crate::app::effect::{Effect, Scope};
 use crate::app::event::Level;
 use crate::app::operation::{Operation, Target};
 use crate::app::plan_text::{PlanText, plan_lines};
+use crate::app::state::advice::{Offer, Refused};
 use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
-use crate::app::update::{keys, live, notify};
-use crate::app::{lines, operation, plan_text};
+use crate::app::update::{forms, keys, live, notify};
+use crate::app::{lines, operation};
 use crate::plan::{HandOver, PlanKind};
 use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::text::with_period;
@@ -21,11 +22,12 @@ pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Vec<
     let Some(shown) = &state.world.plan else {
         return;
     };
+    let facts = state.view.dialogs.facts_of(shown);
     let review = Review {
-        text: PlanText::of(state, shown),
+        text: PlanText::of(state, shown, &facts.loss),
         details: plan_lines(state, shown).into(),
         command: lines::plan_command(state, shown),
-        confirmation: Confirmation::of(&shown.plan, &state.setup.host),
+        confirmation: Confirmation::of(&shown.plan, &facts.loss, &state.setup.host),
         is_recovery: shown.plan.act == PlanKind::Recover && shown.plan.undoes.is_none(),
         unfolded: Unfolded::Nothing,
         write_mode: None,
@@ -80,6 +82,14 @@ pub(in crate::app::update) fn on_action(
         return on_prompt(state, action, effects);
     }
     let is_applied = matches!(state.view.top(), Some(Overlay::Live(dialog)) if dialog.applied);
+    let leads_on = |offer: &Offer| match action {
+        Action::Choose('R') => true,
+        Action::Enter | Action::Choose('a' | 'w') => *offer == Offer::Version,
+        _ => false,
+    };
+    if forms::after_refusal(state, leads_on, effects) {
+        return;
+    }
     match action {
         Action::Quit => keys::quit(state, effects),
         Action::Back => close(state),
@@ -208,27 +218,35 @@ fn obstacle(state: &State) -> Option<String> {
     }
 }
 
+/// Returns the gate's refusal, or what has changed in this session since the gate was asked.
 fn offline_obstacle(state: &State, shown: &ShownPlan) -> Option<String> {
     let cannot = |why: &String| with_period(&format!("This plan cannot be applied: {why}"));
-    let broker = state.world.broker.as_ref();
     let because = |holds: bool, text: &str| holds.then(|| text.to_owned());
-    let was_running = "The broker was running when this plan was made. Make a new plan.";
+    // A cleanup of an offline log dir does not need the broker stopped.
+    let operation = if shown.plan.beside_broker {
+        Operation::AskFree
+    } else {
+        Operation::Recover(Target::All)
+    };
+    let gate = || match &state.view.dialogs.facts_of(shown).gate {
+        Some(answer) => answer.as_ref().err().map(Refused::text),
+        None if shown.beside == BrokerActivity::LiveBroker => {
+            Some("The broker was running when this plan was made. Make a new plan.".to_owned())
+        }
+        None if !shown.plan.needs_kafka_version() => None,
+        None => state
+            .world
+            .broker
+            .as_ref()?
+            .act_refused
+            .as_ref()
+            .map(cannot),
+    };
     because(shown.applied, "This plan was already applied.")
-        .or_else(|| {
-            because(
-                plan_text::changes_nothing(shown),
-                "There is nothing to apply.",
-            )
-        })
+        .or_else(|| because(shown.changes_nothing(), "There is nothing to apply."))
         .or_else(|| state.session.refusal())
-        .or_else(|| operation::refusal(state, &Operation::Recover(Target::All)))
-        .or_else(|| {
-            let unknown_version = broker?.act_refused.as_ref();
-            unknown_version
-                .filter(|_| shown.plan.needs_kafka_version())
-                .map(cannot)
-        })
-        .or_else(|| because(shown.beside == BrokerActivity::LiveBroker, was_running))
+        .or_else(gate)
+        .or_else(|| operation::refusal(state, &operation))
         .or_else(|| shown.unstored.as_ref().map(cannot))
 }
 
@@ -315,9 +333,9 @@ fn apply(state: &mut State, effects: &mut Vec<Effect>) {
     view.overlays.clear();
     view.detail = None;
     view.dialogs.chosen_plan = None;
-    view.pane = match (view.pane, &shown.request.scope) {
+    view.pane = match (view.pane, shown.plan.act) {
         (PaneId::Overview, _) => PaneId::Overview,
-        (_, Scope::Cleanup(_) | Scope::Balance) => {
+        (_, PlanKind::CleanUp | PlanKind::Move) => {
             view.cluster_volumes = None;
             PaneId::Volumes
         }

@@ -1,20 +1,24 @@
 //! Opens the forms and handles their keys.
 
+mod next_step;
 mod recover;
 mod truncate;
 
 use crate::app::event::Level;
 use crate::app::operation::Operation;
+use crate::app::state::advice::Refused;
 use crate::app::state::forms::recover::Step;
+use crate::app::state::forms::version::Resume;
 use crate::app::state::forms::{Form, FormAnswer, FormReply, FormRequest, OpenForm};
 use crate::app::state::{Overlay, Pending};
+use crate::app::verdict::sentence;
 use crate::app::{Action, Effect, State};
-use crate::present::text::with_period;
 
 use super::acts::{self, review};
-use super::notify;
+use super::{notify, segments};
 
-pub(super) use recover::{on_scanned, open_recover, open_repair, plan_choices_again};
+pub(super) use next_step::{after_refusal, on_advised, open_accept_loss, open_recover};
+pub(super) use recover::{on_scanned, open_repair, plan_choices_again};
 pub(super) use truncate::open_truncate;
 
 /// Opens the list of plans that can be undone.
@@ -25,6 +29,16 @@ pub(super) fn open_undo(state: &mut State, effects: &mut Vec<Effect>) {
 /// Opens a form in place of all dialogs.
 pub(super) fn open(state: &mut State, form: OpenForm) {
     state.view.overlays = vec![Overlay::Form(Box::new(Form(form)))];
+}
+
+/// Opens a form over the open dialog, to which Esc returns.
+fn push(state: &mut State, form: OpenForm, effects: &mut Vec<Effect>) {
+    close(state);
+    state
+        .view
+        .overlays
+        .push(Overlay::Form(Box::new(Form(form))));
+    effects.push(Effect::DrainInput);
 }
 
 /// Returns the open form. The quit question may cover it.
@@ -75,7 +89,7 @@ fn waits_for_plan(form: &OpenForm) -> bool {
     match form {
         OpenForm::Planning => true,
         OpenForm::Recover(form) => form.step == Step::Scanning,
-        OpenForm::Truncate(_) => false,
+        OpenForm::Truncate(_) | OpenForm::Version(_) | OpenForm::Refused(_) => false,
     }
 }
 
@@ -95,15 +109,26 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
         OpenForm::Planning => {}
         OpenForm::Recover(form) => recover::on_action(state, form, action, effects),
         OpenForm::Truncate(form) => truncate::on_action(state, form, action, effects),
+        OpenForm::Version(form) => next_step::on_version_action(state, form, action, effects),
+        OpenForm::Refused(refused) => {
+            if let (Some(offer), Action::Enter | Action::Choose('R')) = (refused.offer, action) {
+                next_step::open_offer(state, offer, Resume::NextStep, effects);
+            }
+        }
     }
 }
 
 /// Takes the facts that a form asked for.
 pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Effect>) {
     let dialogs = &mut state.view.dialogs;
-    let answer = match reply {
+    let (request, answer) = match reply {
         FormReply::AppliedTitles(titles) => return dialogs.applied_titles = titles,
-        FormReply::Answer(request, answer) if dialogs.request.as_ref() == Some(&request) => answer,
+        FormReply::PlanFacts(facts) => return dialogs.facts = Some(facts),
+        FormReply::Planning { done, total } => return dialogs.progress = Some((done, total)),
+        FormReply::Refused(refused) => return on_refused(state, refused, effects),
+        FormReply::Answer(request, answer) if dialogs.request.as_ref() == Some(&request) => {
+            (request, answer)
+        }
         FormReply::Answer(..) => return,
     };
     if let FormAnswer::Progress { done, total } = answer {
@@ -115,11 +140,23 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
         (Some(OpenForm::Truncate(form)), answer) => truncate::on_answer(state, form, answer),
         (Some(OpenForm::Recover(_)), FormAnswer::Failed(cause)) => {
             close(state);
-            let text = with_period(&format!("Cannot plan the recovery: {cause}"));
+            let text = sentence(&cause);
             notify(state, effects, Level::Error, &text);
         }
-        (Some(OpenForm::Recover(form)), answer) => recover::on_answer(state, form, answer, effects),
-        (Some(OpenForm::Planning) | None, _) => {}
+        (Some(OpenForm::Recover(form)), answer) => {
+            recover::on_answer(state, form, (request, answer), effects)
+        }
+        _ => {}
+    }
+}
+
+/// Shows why no plan could be made, unless the operator has stopped waiting for it.
+fn on_refused(state: &mut State, refused: Refused, effects: &mut Vec<Effect>) {
+    let waits_in_form = state.view.dialogs.request.take().is_some();
+    if state.view.pending == Pending::ShowPlan || waits_in_form {
+        (state.view.pending, state.view.notice) = (Pending::Nothing, None);
+        segments::on_plan_failed(state, &refused.cause);
+        push(state, OpenForm::Refused(refused), effects);
     }
 }
 
@@ -134,10 +171,10 @@ pub(super) fn after_event(state: &mut State, effects: &mut Vec<Effect>) {
         review::forget(state);
     }
     match current(state) {
-        Some(OpenForm::Recover(_) | OpenForm::Truncate(_)) => return,
         Some(OpenForm::Planning) | None => cancel_request(state, effects),
+        Some(_) => return,
     }
-    if !has_plan && let Some(hash) = state.view.dialogs.chosen_plan.take() {
+    if !has_plan && let Some((hash, _)) = state.view.dialogs.chosen_plan.take() {
         state.world.plan.take_if(|shown| shown.hash == hash);
     }
 }

@@ -1,36 +1,24 @@
-//! The steps of the recovery form: fixes, scan, a choice for each damaged partition, one plan.
-
-use std::sync::Arc;
+//! The steps of the recovery form: scan, a choice for each damaged partition, one plan.
 
 use crate::app::effect::Scope;
 use crate::app::operation::{Operation, Target};
-use crate::app::state::forms::recover::{RecoverForm, Step, damaged, repairs};
+use crate::app::state::advice::Advice;
+use crate::app::state::forms::recover::{RecoverForm, RepairChoice, Step};
 use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
 use crate::app::state::{BrokerActivity, LogId, ShownPlan};
 use crate::app::update::acts::{self, review};
 use crate::app::update::overlays::shift;
 use crate::app::{Action, Effect, State, operation};
-use crate::plan::{OnLoss, RecoveryPlan};
+use crate::plan::loss::Holders;
+use crate::plan::{OnLoss, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
-use crate::present::loss::decision;
+use crate::present::offline::compare::{OPTIONS, compare, damaged};
+use crate::present::offline::options::PartitionRepairs;
 
 use super::{current, explain, open, replace, request};
 
-/// Opens the recovery form. `partition` is the dir name of the selected partition.
-pub(in crate::app::update) fn open_recover(
-    state: &mut State,
-    partition: Option<String>,
-    effects: &mut Vec<Effect>,
-) {
-    if partition.is_none() && state.world.logs.assessment().needs_metadata_repair() {
-        return acts::on_operation(state, Operation::RepairMetadata, effects);
-    }
-    let form = RecoverForm {
-        offers_fixes: true,
-        ..form_for(partition)
-    };
-    start(state, form, effects);
-}
+/// After this many milliseconds, what the check learned about the other replicas is too old to offer a refetch.
+const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
 
 /// Opens the repair options of a damaged partition. Returns `false` if it needs no decision.
 pub(in crate::app::update) fn open_repair(
@@ -42,33 +30,25 @@ pub(in crate::app::update) fn open_repair(
     let Some(row) = row.filter(|row| row.open_ask().is_some()) else {
         return false;
     };
-    start(state, form_for(Some(row.dir_name.clone())), effects);
+    let form = RecoverForm {
+        first: Some(row.dir_name.clone()),
+        ..RecoverForm::default()
+    };
+    start(state, form, effects);
     true
 }
 
-fn form_for(first: Option<String>) -> RecoverForm {
-    RecoverForm {
-        step: Step::Scanning,
-        first,
-        offers_fixes: false,
-        repairs: Vec::new(),
-    }
-}
-
-fn start(state: &mut State, mut form: RecoverForm, effects: &mut Vec<Effect>) {
+/// Begins a recovery of the whole broker.
+pub(super) fn start(state: &mut State, form: RecoverForm, effects: &mut Vec<Effect>) {
     if let Some(why) = operation::refusal(state, &Operation::Recover(Target::All)) {
         return explain(state, "Cannot recover now", vec![why]);
     }
     let scan = acts::recovery_request(state, Scope::All);
-    if offers_fixes(state, &form) || acts::is_planned(state, &scan) {
-        return after_scan(state, form, effects);
+    match state.world.logs.advice().cloned() {
+        Some(advice) if !advice.repairs.is_empty() => choose_advised(state, form, &advice, effects),
+        _ if acts::is_planned(state, &scan) => after_scan(state, form, effects),
+        _ => acts::plan_for_form(state, OpenForm::Recover(form), scan, effects),
     }
-    form.step = Step::Scanning;
-    acts::plan_for_form(state, OpenForm::Recover(form), scan, effects);
-}
-
-fn offers_fixes(state: &State, form: &RecoverForm) -> bool {
-    form.offers_fixes && state.world.logs.has_fixes()
 }
 
 /// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
@@ -78,7 +58,12 @@ pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Vec<Ef
             // The plan may answer an earlier request that was cancelled too late.
             let scan = acts::recovery_request(state, Scope::All);
             let newest = state.world.plan.as_ref();
-            if newest.is_some_and(|shown| shown.request == scan) {
+            let has_options = state
+                .world
+                .logs
+                .advice()
+                .is_some_and(|it| !it.repairs.is_empty());
+            if newest.is_some_and(|shown| shown.request == scan) && !has_options {
                 after_scan(state, form, effects);
             } else {
                 start(state, form, effects);
@@ -89,19 +74,26 @@ pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Vec<Ef
     }
 }
 
-fn after_scan(state: &mut State, mut form: RecoverForm, effects: &mut Vec<Effect>) {
-    state.frozen = None;
-    if offers_fixes(state, &form) {
-        form.step = Step::OfferingFixes { scroll: 0 };
-        effects.push(Effect::DrainInput);
-        return open(state, OpenForm::Recover(form));
-    }
-    let scan = state.world.plan.iter();
-    let damaged = scan.flat_map(|shown| damaged(&shown.plan));
-    let partitions: Vec<_> = damaged.map(|(partition, _)| partition).collect();
+fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Vec<Effect>) {
+    let damaged = state.world.plan.iter().flat_map(|it| damaged(&it.plan));
+    let partitions: Vec<_> = damaged
+        .map(|(dir, log, _)| PartitionDir {
+            log_dir: dir.to_owned(),
+            name: log.dir_name.clone(),
+        })
+        .collect();
     if partitions.is_empty() {
         return review::open_offline(state, effects);
     }
+    request_options(state, form, partitions, effects);
+}
+
+fn request_options(
+    state: &mut State,
+    mut form: RecoverForm,
+    partitions: Vec<PartitionDir>,
+    effects: &mut Vec<Effect>,
+) {
     form.step = Step::Comparing;
     open(state, OpenForm::Recover(form));
     let hand_over = state.view.hand_over.unless_clean();
@@ -112,71 +104,79 @@ fn after_scan(state: &mut State, mut form: RecoverForm, effects: &mut Vec<Effect
     request(state, repairs, effects);
 }
 
+/// Shows the options that the check has compared.
+pub(super) fn choose_advised(
+    state: &mut State,
+    form: RecoverForm,
+    advice: &Advice,
+    effects: &mut Vec<Effect>,
+) {
+    let mut options = advice.repairs.iter().flat_map(|it| &it.options);
+    let can_refetch = options.any(|it| it.decision == OnLoss::SetAside && it.outcome.is_ok());
+    if can_refetch && state.now.0.saturating_sub(advice.at.0) > MAX_EVIDENCE_AGE_MS {
+        let partitions = advice.repairs.iter().map(PartitionDir::of).collect();
+        return request_options(state, form, partitions, effects);
+    }
+    choose(state, form, advice.repairs.clone(), effects);
+}
+
+fn choose(
+    state: &mut State,
+    mut form: RecoverForm,
+    mut repairs: Vec<PartitionRepairs>,
+    effects: &mut Vec<Effect>,
+) {
+    if repairs.is_empty() {
+        return plan_recovery(state, Vec::new(), effects);
+    }
+    state.frozen = None;
+    repairs.sort_by_key(|it| Some(&it.dir_name) != form.first.as_ref());
+    let choice = |repairs| RepairChoice {
+        repairs,
+        selected: 0,
+    };
+    form.choices = repairs.into_iter().map(choice).collect();
+    form.step = Step::Choosing(0);
+    open(state, OpenForm::Recover(form));
+    effects.push(Effect::DrainInput);
+}
+
 pub(super) fn on_action(
     state: &mut State,
     mut form: RecoverForm,
     action: &Action,
     effects: &mut Vec<Effect>,
 ) {
-    match (&mut form.step, action) {
-        (Step::OfferingFixes { .. }, Action::Enter) => {
-            state.view.overlays.clear();
-            return acts::on_operation(state, Operation::Mend, effects);
+    let (Step::Choosing(index), count) = (&mut form.step, form.choices.len()) else {
+        return;
+    };
+    let Some(choice) = form.choices.get_mut(*index) else {
+        return;
+    };
+    let is_available = choice.available().is_some();
+    match action {
+        Action::Complete(-1) => *index = index.saturating_sub(1),
+        Action::Enter if is_available && *index + 1 < count => *index += 1,
+        // The partitions that follow keep their preselected option.
+        Action::Enter | Action::Choose('a') if is_available => {
+            let decisions = form.choices.iter().filter_map(RepairChoice::decision);
+            return plan_recovery(state, decisions.collect(), effects);
         }
-        (Step::OfferingFixes { .. }, Action::Choose('c')) => {
-            form.offers_fixes = false;
-            state.view.overlays.clear();
-            return start(state, form, effects);
-        }
-        (Step::OfferingFixes { scroll }, _) => {
-            let problems = state.world.logs.dirs.iter().map(|dir| dir.findings.len());
-            shift(scroll, action, problems.sum::<usize>() + 2);
-        }
-        (Step::Choosing(index), Action::Complete(-1)) => *index = index.saturating_sub(1),
-        (Step::Choosing(index), _) => {
-            let count = form.repairs.len();
-            let Some(repair) = form.repairs.get_mut(*index) else {
-                return;
-            };
-            let option = repair.options.get(repair.selected);
-            let is_available = option.is_some_and(|option| option.outcome.is_ok());
-            match action {
-                Action::Enter if is_available && *index + 1 < count => *index += 1,
-                // The partitions that follow keep their preselected option.
-                Action::Enter | Action::Choose('a') if is_available => {
-                    return plan_choices(state, &form, effects);
-                }
-                _ => shift(&mut repair.selected, action, repair.options.len()),
-            }
-        }
-        (Step::Scanning | Step::Comparing | Step::Planning, _) => {}
+        _ => shift(&mut choice.selected, action, choice.repairs.options.len()),
     }
     replace(state, OpenForm::Recover(form));
 }
 
-fn plan_choices(state: &mut State, form: &RecoverForm, effects: &mut Vec<Effect>) {
-    let decisions = form.repairs.iter().filter_map(|repair| {
-        let selected = repair.options.get(repair.selected);
-        let available = selected.filter(|option| option.outcome.is_ok());
-        let option = available.or(repair.options.get(repair.best))?;
-        (option.decision != OnLoss::Ask).then(|| (repair.partition.clone(), option.decision))
-    });
-    let decisions: Vec<_> = decisions.collect();
-    if decisions.is_empty() {
-        return review::open_offline(state, effects);
-    }
-    plan_recovery(state, decisions, effects);
-}
-
-/// Plans the choices of `plan` again, with the hand-over that is selected now.
+/// Plans a form's request again, with the hand-over that is selected now.
 pub(in crate::app::update) fn plan_choices_again(
     state: &mut State,
-    plan: &RecoveryPlan,
+    earlier: FormRequest,
     effects: &mut Vec<Effect>,
 ) {
-    let chosen = damaged(plan).into_iter();
-    let chosen = chosen.filter_map(|(partition, log)| Some((partition, decision(log)?)));
-    plan_recovery(state, chosen.collect(), effects);
+    match earlier {
+        FormRequest::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),
+        step => plan(state, step, effects),
+    }
 }
 
 fn plan_recovery(
@@ -184,67 +184,77 @@ fn plan_recovery(
     decisions: Vec<(PartitionDir, OnLoss)>,
     effects: &mut Vec<Effect>,
 ) {
-    let form = RecoverForm {
-        step: Step::Planning,
-        ..form_for(None)
-    };
-    open(state, OpenForm::Recover(form));
     let recovery = FormRequest::Recovery {
         decisions,
         hand_over: state.view.hand_over.0,
     };
-    request(state, recovery, effects);
+    plan(state, recovery, effects);
+}
+
+/// Waits for the plan that answers `wanted`.
+pub(super) fn plan(state: &mut State, wanted: FormRequest, effects: &mut Vec<Effect>) {
+    let form = RecoverForm {
+        step: Step::Planning,
+        ..RecoverForm::default()
+    };
+    open(state, OpenForm::Recover(form));
+    request(state, wanted, effects);
 }
 
 pub(super) fn on_answer(
     state: &mut State,
-    mut form: RecoverForm,
-    answer: FormAnswer,
+    form: RecoverForm,
+    (request, answer): (FormRequest, FormAnswer),
     effects: &mut Vec<Effect>,
 ) {
     match answer {
-        FormAnswer::Repairs(tried) => {
-            let scan = state.world.plan.iter();
-            form.repairs = scan
-                .flat_map(|shown| repairs(&shown.plan, &tried))
-                .collect();
-            if form.repairs.is_empty() {
-                return review::open_offline(state, effects);
-            }
-            let first = form.first.as_ref();
-            form.repairs
-                .sort_by_key(|repair| Some(&repair.partition.name) != first);
-            form.step = Step::Choosing(0);
-            replace(state, OpenForm::Recover(form));
-            effects.push(Effect::DrainInput);
+        FormAnswer::Choices(choices) => choose(state, form, choices.0, effects),
+        FormAnswer::Repairs(mut tried) => {
+            let Some(scan) = state.world.plan.as_ref().map(|it| it.plan.clone()) else {
+                return;
+            };
+            add_scan_as_trial(&mut tried, &scan);
+            let repairs = compare(&damaged(&scan), &tried, &|_| Holders::default());
+            choose(state, form, repairs, effects);
         }
+        // The rows and the verdict do not change until the plan is applied.
         FormAnswer::Recovery {
             plan,
             hash,
             unstored,
-        } => show_recovery(state, plan, hash, unstored, effects),
-        FormAnswer::Progress { .. } | FormAnswer::Truncation(_) | FormAnswer::Failed(_) => {}
+        } => {
+            state.view.dialogs.chosen_plan = Some((hash.clone(), request));
+            state.world.plan = Some(ShownPlan {
+                sum: PlanSummary::of(&plan),
+                request: acts::recovery_request(state, Scope::All),
+                plan,
+                hash,
+                made: state.now,
+                unstored,
+                beside: BrokerActivity::Nobody,
+                applied: false,
+            });
+            review::open_offline(state, effects);
+        }
+        _ => {}
     }
 }
 
-/// Shows the plan with the choices. The rows and the verdict do not change until it is applied.
-fn show_recovery(
-    state: &mut State,
-    plan: Arc<RecoveryPlan>,
-    hash: String,
-    unstored: Option<String>,
-    effects: &mut Vec<Effect>,
-) {
-    state.view.dialogs.chosen_plan = Some(hash.clone());
-    state.world.plan = Some(ShownPlan {
-        sum: PlanSummary::of(&plan),
-        request: acts::recovery_request(state, Scope::All),
-        plan,
-        hash,
-        made: state.now,
-        unstored,
-        beside: BrokerActivity::Nobody,
-        applied: false,
-    });
-    review::open_offline(state, effects);
+/// Adds the options that [`FormAnswer::Repairs`] may leave out, because the scan itself shows their result.
+fn add_scan_as_trial(tried: &mut Vec<(OnLoss, RecoveryPlan)>, scan: &RecoveryPlan) {
+    for option in [OnLoss::SetAside, OnLoss::LikeKafka] {
+        if tried.iter().any(|(it, _)| *it == option) {
+            continue;
+        }
+        let mut plan = scan.clone();
+        for log in plan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
+            if let Verdict::Ask(ask) = &mut log.verdict
+                && (option == OnLoss::LikeKafka || ask.no_set_aside.is_none())
+            {
+                (ask.accepted, ask.decided) = (true, option);
+            }
+        }
+        tried.push((option, plan));
+    }
+    tried.sort_by_key(|(option, _)| OPTIONS.iter().position(|it| it == option));
 }

@@ -2,13 +2,14 @@
 
 use crate::app::operation::{Operation, Target};
 use crate::app::state::Field;
+use crate::app::state::advice::PlanFacts;
 use crate::app::state::forms::truncate::{TruncateEffect, TruncateField, TruncateForm};
 use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
 use crate::app::update::acts;
 use crate::app::update::overlays::shift;
+use crate::app::verdict::sentence;
 use crate::app::{Action, Effect, State, operation};
 use crate::present::facts::Presence;
-use crate::present::text::with_period;
 
 use super::{cancel_request, close, explain, open, replace, request};
 
@@ -124,10 +125,11 @@ fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Vec<Effect>) 
 
 pub(super) fn on_answer(state: &mut State, mut form: TruncateForm, answer: FormAnswer) {
     form.effect = match answer {
-        FormAnswer::Truncation(plan) => TruncateEffect::of(&plan),
-        FormAnswer::Failed(cause) => {
-            TruncateEffect::Invalid(with_period(&format!("Cannot read the partition: {cause}")))
+        FormAnswer::Preview(plan, facts) => TruncateEffect::of(&plan, &facts.loss),
+        FormAnswer::Truncation(plan) => {
+            TruncateEffect::of(&plan, &PlanFacts::of_plan("", &plan).loss)
         }
+        FormAnswer::Failed(cause) => TruncateEffect::Invalid(sentence(&cause)),
         _ => return,
     };
     replace(state, OpenForm::Truncate(form));

@@ -8,7 +8,9 @@ use crate::app::state::{Logs, ShownPlan, is_log};
 use crate::app::verdict::{gist, sentence};
 use crate::engine::{JobEvent, JobOutcome};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::loss::LossAccount;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict};
+use crate::present::account;
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::decision;
 use crate::present::recording::Verified;
@@ -19,10 +21,13 @@ fn partitions(count: u64) -> String {
 }
 
 /// Describes how a job ended. `applied` is its plan, if the session knows it.
-pub(super) fn job_ended(outcome: &JobOutcome, applied: Option<&ShownPlan>) -> (Level, String) {
+pub(super) fn job_ended(
+    outcome: &JobOutcome,
+    applied: Option<(&ShownPlan, &LossAccount)>,
+) -> (Level, String) {
     let done = || applied.map_or_else(|| "The job finished.".to_owned(), changes);
     let undo = match applied {
-        Some(shown) if can_undo(shown) => " Press U to undo.",
+        Some((shown, _)) if can_undo(shown) => " Press U to undo.",
         _ => "",
     };
     match outcome {
@@ -40,7 +45,7 @@ pub(super) fn job_ended(outcome: &JobOutcome, applied: Option<&ShownPlan>) -> (L
         ),
         JobOutcome::Stopped => (
             Level::Warn,
-            "The job was stopped. Run the same action again to finish it.".to_owned(),
+            "The job was stopped before it finished.".to_owned(),
         ),
         JobOutcome::Failed { cause } => (
             Level::Error,
@@ -50,7 +55,7 @@ pub(super) fn job_ended(outcome: &JobOutcome, applied: Option<&ShownPlan>) -> (L
 }
 
 /// Describes what an applied plan changed.
-fn changes(shown: &ShownPlan) -> String {
+fn changes((shown, loss): (&ShownPlan, &LossAccount)) -> String {
     let (plan, sum) = (&shown.plan, &shown.sum);
     let mut changed = plan
         .partitions()
@@ -66,17 +71,16 @@ fn changes(shown: &ShownPlan) -> String {
         PlanKind::Salvage => format!("Salvaged {subject}"),
         PlanKind::Truncate => format!("Truncated {subject}"),
         PlanKind::CleanUp => format!("Freed {}", bytes(sum.freed_bytes)),
+        PlanKind::Mend if plan.accepts_losses() => "Accepted the loss".to_owned(),
         PlanKind::Mend => "Applied the preflight repairs".to_owned(),
         PlanKind::Metadata(_) => "Repaired the metadata log".to_owned(),
         PlanKind::Move => format!("Moved {}", bytes(sum.moved_bytes)),
     };
     let outcomes: Vec<_> = plan.partitions().filter_map(partition_outcome).collect();
-    match (outcomes.as_slice(), plan.act, sum.cut_bytes) {
-        ([outcome], ..) => format!("{main}. {outcome}"),
-        (_, PlanKind::Recover | PlanKind::Truncate, 1..) => {
-            format!("{main} and removed {}.", bytes(sum.cut_bytes))
-        }
-        _ => format!("{main}."),
+    let result = account::result_text(loss);
+    match outcomes.as_slice() {
+        [outcome] => format!("{main}. {outcome} {result}"),
+        _ => format!("{main}. {result}"),
     }
 }
 
@@ -90,10 +94,7 @@ fn partition_outcome(log: &PartitionPlan) -> Option<String> {
         )),
         Some(OnLoss::Leave) => Some(format!("{name} stays damaged.")),
         Some(OnLoss::CutHere) => Some(format!("{name} has a gap in its offsets.")),
-        Some(OnLoss::Salvage) => Some(format!(
-            "{name} is salvaged. {}",
-            crate::present::offline::salvage::loss_text(log.verdict.salvage()?)
-        )),
+        Some(OnLoss::Salvage) => Some(format!("{name} is salvaged.")),
         None if !is_truncated => None,
         _ => Some(format!(
             "The log end offset of {name} is now {}.",

@@ -222,7 +222,9 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Vec<Effec
     work.outcome = Some(outcome.clone());
     work.at = state.now;
     let applied = state.world.plan.as_ref().filter(|shown| shown.hash == plan);
-    let (level, text) = messages::job_ended(outcome, applied);
+    let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
+    let (level, text) =
+        messages::job_ended(outcome, applied.zip(facts.as_ref().map(|it| &it.loss)));
     state.world.ended = Some(FinishedJob {
         job,
         outcome: outcome.clone(),

@@ -7,7 +7,8 @@ use super::{Inspection, VersionBasis};
 use crate::engine::{EngineError, JobState, JobSummary, start_plan};
 use crate::log::Severity;
 use crate::ops::Context;
-use crate::ops::offline::version_obstacle;
+use crate::ops::offline::check_version_before_planning;
+use crate::plan::PlanKind;
 use crate::plan::{LogDirPlan, RecoveryPlan, StopState};
 use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor};
 use crate::present::metadata;
@@ -139,7 +140,9 @@ pub(crate) fn broker_facts(
         }),
         flags: flags(context, inspection),
         metadata: metadata_lines(inspection),
-        act_refused: version_obstacle(&inspection.version),
+        act_refused: check_version_before_planning(inspection, PlanKind::Recover)
+            .err()
+            .map(|it| it.message),
         at,
     }
 }

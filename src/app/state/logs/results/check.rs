@@ -6,13 +6,14 @@ use std::sync::{Arc, OnceLock};
 use super::is_problem;
 use crate::app::effect::PlanRequest;
 use crate::app::event::RuleResults;
+use crate::app::state::advice::{Advice, StartOutlook};
 use crate::app::state::{LogId, LogRow, Logs};
-use crate::app::verdict::CheckStage;
+use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::start_verdict::{
-    Assessment, PartitionFindings, damage_text, partition_problems, problem_of,
+    Assessment, Impact, PartitionFindings, damage_text, partition_problems, problem_of,
 };
 use crate::terms::{Timestamp, permission_denied};
 
@@ -21,6 +22,8 @@ use crate::terms::{Timestamp, permission_denied};
 pub(super) struct Check {
     stage: CheckStage,
     rules: Rules,
+    outlook: Option<Arc<StartOutlook>>,
+    advice: Option<Arc<Advice>>,
     /// The rows whose files a job or a broker has changed since they were scanned.
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
@@ -53,8 +56,10 @@ impl PartialEq for Cache {
 #[derive(Debug, Clone)]
 struct Derived {
     assessment: Assessment,
+    reason: String,
+    /// Whether a verify or a requested preflight has found something worse than the check did.
+    is_worse: bool,
     damage: Option<String>,
-    has_fixes: bool,
 }
 
 impl Check {
@@ -93,6 +98,7 @@ impl Check {
     }
 
     fn prepare(&mut self) {
+        (self.outlook, self.advice) = (None, None);
         if self.stage != CheckStage::Scanning {
             self.stage = CheckStage::Preparing;
         }
@@ -130,9 +136,29 @@ impl Logs {
         &self.derived().assessment
     }
 
-    /// Checks whether krescue can repair a problem that the preflight rules found.
-    pub(crate) fn has_fixes(&self) -> bool {
-        self.derived().has_fixes
+    /// Returns the reason for that verdict, with what a start now would lose.
+    pub(crate) fn start_reason(&self) -> &str {
+        &self.derived().reason
+    }
+
+    /// Returns the next step that the check chose, unless something worse was found since.
+    pub(crate) fn advice(&self) -> Option<&Arc<Advice>> {
+        let advice = self.results.check.advice.as_ref();
+        advice.filter(|_| !self.derived().is_worse)
+    }
+
+    /// Checks whether the check has its verdict, and is still trying the possible steps.
+    pub(crate) fn awaits_advice(&self) -> bool {
+        self.results.check.outlook.is_some() && self.results.check.advice.is_none()
+    }
+
+    pub(crate) fn on_accounted(&mut self, outlook: Arc<StartOutlook>) {
+        self.results.check.outlook = Some(outlook);
+        self.results.check.invalidate();
+    }
+
+    pub(crate) fn on_advised(&mut self, advice: Arc<Advice>) {
+        self.results.check.advice = Some(advice);
     }
 
     /// Describes the damaged records that are known to be on disk.
@@ -161,6 +187,7 @@ impl Logs {
 
     pub(crate) fn on_check_scan_started(&mut self, is_read_only: bool) {
         self.results.is_read_only = is_read_only;
+        self.results.check.prepare();
         self.begin_scan(&PlanRequest::default());
         self.set_stage(CheckStage::Scanning);
     }
@@ -202,10 +229,17 @@ impl Logs {
                 .iter()
                 .filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
             let first = damaged.next();
+            let of_rows = Assessment::of(&problems);
+            let impact = |it: &Assessment| it.cause.as_ref().map_or(Impact::Note, Impact::of);
+            let outlook = self.results.check.outlook.as_deref();
+            let is_worse = outlook.is_some_and(|it| impact(&of_rows) < impact(&it.assessment));
+            let checked = outlook.filter(|_| !is_worse);
+            let assessment = checked.map_or(of_rows, |it| it.assessment.clone());
             Derived {
+                reason: start_reason(self, &assessment, checked.map(|it| &it.loss)),
                 damage: first.map(|(name, damage)| damage_text(name, damage, damaged.count())),
-                has_fixes: problems.iter().any(|problem| !problem.fixes.is_empty()),
-                assessment: Assessment::of(&problems),
+                assessment,
+                is_worse,
             }
         })
     }

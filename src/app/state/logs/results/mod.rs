@@ -16,6 +16,7 @@ use crate::log::{Finding, Severity};
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::LogDirFacts;
+use crate::present::loss::decision;
 use crate::terms::Timestamp;
 
 /// The partition dir of the KRaft metadata log.
@@ -200,8 +201,7 @@ impl Logs {
         }
         // A decision changes nothing until it is applied.
         self.take_rows(plan, |row, log| {
-            let is_decided = matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted);
-            !(is_decided && row.verdict.as_ref().is_some_and(Verdict::is_unresolved))
+            !(decision(log).is_some() && row.verdict.as_ref().is_some_and(Verdict::is_unresolved))
         });
         if self.results.summary.is_some() {
             self.results.summary = Some(self.sum_rows());

@@ -1,0 +1,127 @@
+//! Opens a next step: that of the verdict, or the one that leads on from a refusal.
+
+use crate::app::operation::{Operation, Target};
+use crate::app::state::advice::Offer;
+use crate::app::state::forms::recover::{RecoverForm, Step};
+use crate::app::state::forms::version::{Resume, VersionForm};
+use crate::app::state::forms::{FormRequest, OpenForm};
+use crate::app::state::{Field, Overlay, Pending};
+use crate::app::update::acts;
+use crate::app::{Action, Effect, State, operation};
+
+use super::{current, explain, push, recover, replace};
+
+/// Opens the verdict's next step, or else the recovery form. `first` is the dir name of the selected partition.
+pub(in crate::app::update) fn open_recover(
+    state: &mut State,
+    first: Option<String>,
+    effects: &mut Vec<Effect>,
+) {
+    let form = RecoverForm {
+        first,
+        follows_advice: true,
+        ..RecoverForm::default()
+    };
+    if operation::cleanup_refusal(state).is_some() || !follow_advice(state, &form, effects) {
+        recover::start(state, form, effects);
+    }
+}
+
+/// Opens the step that the check has just chosen, if a form waits for it.
+pub(in crate::app::update) fn on_advised(state: &mut State, effects: &mut Vec<Effect>) {
+    if let Some(OpenForm::Recover(form)) = current(state).cloned()
+        && form.follows_advice
+        && form.step == Step::Scanning
+        && follow_advice(state, &form, effects)
+    {
+        state.view.pending = Pending::Nothing;
+    }
+}
+
+/// Returns `false` if the verdict has no step that the dashboard can open.
+fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Vec<Effect>) -> bool {
+    let Some(advice) = state.world.logs.advice().cloned() else {
+        return false;
+    };
+    match &advice.offer {
+        None => return false,
+        Some(_) if advice.is_recovery && !advice.repairs.is_empty() => {
+            recover::choose_advised(state, form.clone(), &advice, effects);
+        }
+        Some(offer) => open_offer(state, offer.clone(), Resume::NextStep, effects),
+    }
+    true
+}
+
+/// Opens the step that leads on from the refusal of the plan on screen. Returns `false` if `is_wanted` rejects it.
+pub(in crate::app::update) fn after_refusal(
+    state: &mut State,
+    is_wanted: impl Fn(&Offer) -> bool,
+    effects: &mut Vec<Effect>,
+) -> bool {
+    let (Some(Overlay::Plan(dialog)), Some(shown)) = (state.view.top(), &state.world.plan) else {
+        return false;
+    };
+    let dialogs = &state.view.dialogs;
+    let Some(offer) = dialogs.offer_after(&dialog.hash).filter(|it| is_wanted(it)) else {
+        return false;
+    };
+    let then = match dialogs.request_of(&shown.hash) {
+        Some(request) => Resume::Form(request.clone()),
+        None => Resume::Plan(shown.request.clone()),
+    };
+    open_offer(state, offer.clone(), then, effects);
+    true
+}
+
+pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects: &mut Vec<Effect>) {
+    match offer {
+        Offer::Plan { arguments, .. } => {
+            recover::plan(state, FormRequest::Step(arguments), effects)
+        }
+        Offer::Version => {
+            let form = VersionForm {
+                version: Field::default(),
+                error: None,
+                then,
+            };
+            push(state, OpenForm::Version(form), effects);
+        }
+    }
+}
+
+pub(in crate::app::update) fn open_accept_loss(state: &mut State, effects: &mut Vec<Effect>) {
+    match operation::refusal(state, &Operation::Recover(Target::All)) {
+        Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
+        None => recover::plan(state, FormRequest::AcceptLoss, effects),
+    }
+}
+
+/// Handles a key of the form that asks for the Kafka version.
+pub(super) fn on_version_action(
+    state: &mut State,
+    mut form: VersionForm,
+    action: &Action,
+    effects: &mut Vec<Effect>,
+) {
+    match (action, form.parsed()) {
+        (Action::Edit(edit), _) => {
+            form.version.edit(*edit);
+            form.error = None;
+        }
+        (Action::Enter, Err(why)) => form.error = Some(why),
+        (Action::Enter, Ok(version)) => {
+            effects.push(Effect::ReadForm(FormRequest::UseVersion(version)));
+            // The verdict and its step were made for a guessed version.
+            state.world.logs.on_check_started();
+            state.world.plan.take_if(|shown| !shown.applied);
+            return match form.then {
+                Resume::NextStep => open_recover(state, None, effects),
+                Resume::Plan(request) => acts::plan(state, request, effects),
+                Resume::Form(request) => recover::plan(state, request, effects),
+            };
+        }
+        _ => {}
+    }
+    replace(state, OpenForm::Version(form));
+}

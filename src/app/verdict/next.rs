@@ -1,0 +1,68 @@
+//! The next step below the verdict.
+
+use crate::app::state::State;
+use crate::app::state::advice::Offer;
+use crate::present::next_step::StepKind;
+use crate::terms::shell;
+
+/// A next step, and the key that takes it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Next {
+    /// The words after "Next: ". They are empty if there is no step.
+    pub(crate) text: String,
+    pub(crate) key: Option<char>,
+}
+
+impl<T: Into<String>> From<T> for Next {
+    fn from(text: T) -> Self {
+        Self {
+            text: text.into(),
+            key: None,
+        }
+    }
+}
+
+/// Returns the step of a key. `purpose` follows the key: `to check again.`
+pub(super) fn press(key: char, purpose: &str) -> Next {
+    Next {
+        text: format!("press {key} {purpose}"),
+        key: Some(key),
+    }
+}
+
+impl Next {
+    /// Puts `words` before the step.
+    pub(super) fn after(self, words: &str) -> Self {
+        let text = format!("{words} {}", self.text);
+        Self { text, ..self }
+    }
+}
+
+/// Returns the step that the check chose, unless that is to start the broker or to do nothing.
+pub(super) fn advised(state: &State) -> Option<Next> {
+    let advice = state.shown().logs.advice()?;
+    Some(match (&advice.offer, &advice.step) {
+        (Some(Offer::Plan { action, .. }), _) if state.session.forbidden().is_some() => press(
+            'R',
+            &format!("to preview the plan to {action}. This session cannot apply it."),
+        ),
+        (Some(Offer::Version), _) => press(
+            'R',
+            "to enter the broker's Kafka version. The repair depends on it.",
+        ),
+        (Some(offer), _) => press('R', &format!("to {}.", offer.action())),
+        (None, StepKind::Outside(text)) => text.into(),
+        (None, _) => return None,
+    })
+}
+
+pub(super) fn start_command(state: &State) -> String {
+    let broker = state.shown().broker.as_ref();
+    match broker.and_then(|broker| broker.supervisor.as_ref()) {
+        Some(unit) => format!(
+            "start the broker: systemctl start {}",
+            shell::quote(&unit.name)
+        ),
+        None => "start the broker. This screen follows its startup.".to_owned(),
+    }
+}

@@ -1,0 +1,331 @@
+//! Takes every offline plan of the dashboard through the offline route, in a thread. Nothing here changes a log dir.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::RecvTimeoutError;
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::{Offered, error_text, refused};
+use super::clock::now;
+use super::inspect::Message;
+use super::request::{arguments, partition_of, request_of, unless_default};
+use crate::app::effect::{PlanRequest, Scope};
+use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
+use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
+use crate::app::{Event, Level};
+use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::cleanup::{CleanupInspection, StartupSpace};
+use crate::ops::next_step::Advisor;
+use crate::ops::offline::PreparedPlan;
+use crate::ops::offline::gate::{self, Refusal};
+use crate::ops::offline::options::repair_options;
+use crate::ops::offline::prepare::{self, Observer, Planner, Purpose};
+use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::{Context, Exit, OpError};
+use crate::plan::loss::{LossAccount, Outlook};
+use crate::plan::{PartitionPlan, RecoveryPlan, TruncationTarget};
+use crate::present::balance::BalanceReport;
+use crate::present::cleanup::request::CleanupAsk;
+use crate::present::offline::has_work;
+
+/// How often a worker reports its progress and checks whether it was cancelled.
+const POLL: Duration = Duration::from_millis(100);
+
+/// The handle of a worker. Dropping it cancels the worker, which then reports nothing more.
+#[derive(Debug, Default)]
+pub(super) struct Task(pub(super) Arc<AtomicBool>);
+
+impl Drop for Task {
+    fn drop(&mut self) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+}
+
+/// What the screen has asked for.
+#[derive(Debug, Clone)]
+pub(super) enum Asked {
+    Plan(PlanRequest),
+    Form(FormRequest),
+}
+
+/// Everything that answers one request of the screen.
+pub(super) struct Worker {
+    pub(super) asked: Asked,
+    /// The options of the session, or those of the next step that the request follows.
+    pub(super) context: Context,
+    /// The request of that step.
+    pub(super) step: Option<Request>,
+    /// The dashboard's inspection, which may be old.
+    pub(super) opened: Arc<Inspection>,
+    /// The scan of the automatic check.
+    pub(super) scan: Option<Arc<RecoveryPlan>>,
+    pub(super) is_cancelled: Arc<AtomicBool>,
+    pub(super) messages: UnboundedSender<Message>,
+}
+
+impl Worker {
+    pub(super) fn run(&self) {
+        let done = match &self.asked {
+            Asked::Form(FormRequest::Truncation { partition, target }) => {
+                self.preview(partition, *target)
+            }
+            Asked::Form(FormRequest::Repairs { partitions, .. }) => self.compare(partitions),
+            _ => self.plan(),
+        };
+        if let Err(error) = done {
+            self.fail(error_text(&error));
+        }
+    }
+
+    /// Inspects the broker again: a plan may rest only on current evidence.
+    fn inspect(&self) -> Result<Inspection, OpError> {
+        let candidate = self.opened.candidate.clone();
+        Inspection::of(&self.context, candidate, ReadWhileRunning::StructureOnly)
+    }
+
+    fn request(&self, inspection: &Inspection) -> Result<Request, OpError> {
+        match (&self.asked, &self.step) {
+            (Asked::Plan(wanted), _) => request_of(&self.context, inspection, wanted),
+            (Asked::Form(FormRequest::AcceptLoss), _) => Ok(Request::AcceptLoss),
+            (Asked::Form(FormRequest::Step(_)), Some(step)) => Ok(step.clone()),
+            (Asked::Form(FormRequest::Recovery { .. } | FormRequest::Repairs { .. }), _) => {
+                Ok(Request::Recover(self.recovery()))
+            }
+            _ => Err(OpError::failed("this step is out of date").hint("Press r to check again.")),
+        }
+    }
+
+    /// Returns the recovery of the next step, with the choices of the form.
+    fn recovery(&self) -> Recovery {
+        let mut recovery = match &self.step {
+            Some(Request::Recover(recovery)) => recovery.clone(),
+            _ => Recovery::default(),
+        };
+        if let Asked::Form(FormRequest::Recovery {
+            decisions,
+            hand_over,
+        }) = &self.asked
+        {
+            let decisions = decisions.iter();
+            let decisions = decisions.filter_map(|(dir, it)| Some((partition_of(dir)?, *it)));
+            recovery.decisions = decisions.collect();
+            recovery.hand_over = unless_default(*hand_over);
+        }
+        recovery
+    }
+
+    fn plan(&self) -> Result<(), OpError> {
+        let context = &self.context;
+        let mut inspection = self.inspect()?;
+        let request = self.request(&inspection)?;
+        let completed = prepare::complete(context, &mut inspection, &request, Purpose::Review);
+        let prepared = completed.and_then(|()| {
+            let mut planner = Planner {
+                context,
+                inspection: &inspection,
+                purpose: Purpose::Review,
+                earlier: self
+                    .scan
+                    .clone()
+                    .map(|plan| EarlierScan { plan, stored: None }),
+                observer: &mut Progress(self),
+            };
+            planner.prepare(&request)
+        });
+        let prepared = match prepared {
+            Ok(Some(prepared)) => prepared,
+            // The observer has reported why a balance needs no move.
+            Ok(None) => return Ok(()),
+            Err(error) if error.exit != Exit::Refused => return Err(error),
+            Err(error) => {
+                match self.refused(&inspection, &request, &error.into()) {
+                    Refused { cause, offer: None } => self.fail(cause),
+                    refused => self.reply(FormReply::Refused(refused)),
+                }
+                return Ok(());
+            }
+        };
+        let (plan, hash, unstored) = match prepared.kept {
+            PreparedPlan::Stored(stored) => (stored.plan, stored.hash, None),
+            PreparedPlan::Shown { plan, hash } => (*plan, hash, Some(unstored_cause(context))),
+        };
+        let gate = has_work(&plan).then(|| {
+            let answer = gate::check_plan(context, &inspection, &plan, false);
+            answer.map_err(|refusal| self.refused(&inspection, &request, &refusal))
+        });
+        self.reply(FormReply::PlanFacts(Arc::new(PlanFacts {
+            gate,
+            arguments: Some(arguments(context, &inspection, request, &plan)),
+            ..PlanFacts::of_loss(&hash, prepared.loss)
+        })));
+        let plan = Arc::new(plan);
+        match &self.asked {
+            Asked::Plan(request) => self.emit(Event::Planned {
+                plan,
+                hash,
+                request: request.clone(),
+                unstored,
+                at: now(),
+            }),
+            Asked::Form(_) => self.answer(FormAnswer::Recovery {
+                plan,
+                hash,
+                unstored,
+            }),
+        }
+        Ok(())
+    }
+
+    fn refused(&self, inspection: &Inspection, request: &Request, refusal: &Refusal) -> Refused {
+        let mut progress = Progress(self);
+        let mut advisor = Advisor::new(&self.context, inspection, self.scan.clone(), &mut progress);
+        let next = advisor.after_refusal(request, refusal);
+        let refused = refused(refusal, &next.shown);
+        self.send(Message::Offered(Offered::of(next)));
+        refused
+    }
+
+    /// Tries each repair option of `partitions`.
+    fn compare(&self, partitions: &[PartitionDir]) -> Result<(), OpError> {
+        let (context, base) = (&self.context, self.recovery());
+        let mut inspection = self.inspect()?;
+        let request = self.request(&inspection)?;
+        prepare::complete(context, &mut inspection, &request, Purpose::Review)?;
+        let mut planner = Planner {
+            context,
+            inspection: &inspection,
+            purpose: Purpose::Trial,
+            earlier: None,
+            observer: &mut Progress(self),
+        };
+        let scan = match self.scan.clone().filter(|_| !base.distrusts_marker) {
+            Some(scan) => scan,
+            None => Arc::new(planner.recovery(&base)?.plan),
+        };
+        let is_wanted = |log: &PartitionPlan| partitions.iter().any(|it| it.name == log.dir_name);
+        let repairs = repair_options(
+            (context, &inspection),
+            (&scan, &base),
+            is_wanted,
+            planner.observer,
+        )?;
+        self.answer(FormAnswer::Choices(RepairChoices(repairs)));
+        Ok(())
+    }
+
+    /// Plans a truncation while it is typed, so it does not wait for the other brokers.
+    fn preview(&self, partition: &PartitionDir, target: TruncationTarget) -> Result<(), OpError> {
+        let partition = partition_of(partition)
+            .ok_or_else(|| OpError::usage("this directory is not a partition"))?;
+        // Without a state dir nothing is written. A trial would be refused for a guessed version.
+        let mut context = self.context.clone();
+        context.settings.state_dir = None;
+        let mut planner = Planner {
+            context: &context,
+            inspection: &self.opened,
+            purpose: Purpose::Review,
+            earlier: None,
+            observer: &mut Progress(self),
+        };
+        let request = Request::Truncate {
+            partition,
+            target,
+            hand_over: None,
+        };
+        if let Some(draft) = planner.plan(&request)? {
+            let plan = draft.made.plan;
+            let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &self.opened.holders());
+            self.answer(FormAnswer::Preview(
+                Box::new(plan),
+                Arc::new(PlanFacts::of_loss("", loss)),
+            ));
+        }
+        Ok(())
+    }
+
+    fn fail(&self, cause: String) {
+        match self.asked {
+            Asked::Plan(_) => self.emit(Event::PlanFailed(cause)),
+            Asked::Form(_) => self.answer(FormAnswer::Failed(cause)),
+        }
+    }
+
+    fn answer(&self, answer: FormAnswer) {
+        match (&self.asked, answer) {
+            (Asked::Form(request), answer) => {
+                self.reply(FormReply::Answer(request.clone(), answer))
+            }
+            (Asked::Plan(_), FormAnswer::Progress { done, total }) => {
+                self.reply(FormReply::Planning { done, total })
+            }
+            (Asked::Plan(_), _) => {}
+        }
+    }
+
+    fn reply(&self, reply: FormReply) {
+        self.emit(Event::FormRead(Box::new(reply)));
+    }
+
+    fn emit(&self, event: Event) {
+        self.send(Message::Event(event));
+    }
+
+    fn send(&self, message: Message) {
+        if !self.is_cancelled.load(Ordering::Relaxed) {
+            // The receiver is gone once the dashboard has closed.
+            let _ = self.messages.send(message);
+        }
+    }
+}
+
+fn unstored_cause(context: &Context) -> String {
+    let why = if context.now_given {
+        "it was not stored. Start krescue without --now, and with a --state-dir that is writable and has free space"
+    } else {
+        "it could not be stored, because no state dir is writable and has free space. Choose one with --state-dir"
+    };
+    context.forbidden().unwrap_or_else(|| why.to_owned())
+}
+
+/// Shows the progress and the warnings of a worker.
+struct Progress<'a>(&'a Worker);
+
+impl Observer for Progress<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        let mut reported = Instant::now();
+        while handle.events().recv_timeout(POLL) != Err(RecvTimeoutError::Disconnected) {
+            if self.0.is_cancelled.load(Ordering::Relaxed) {
+                handle.cancel();
+            } else if reported.elapsed() >= POLL {
+                reported = Instant::now();
+                let (done, total) = handle.progress().bytes();
+                self.0.answer(FormAnswer::Progress { done, total });
+            }
+        }
+        Ok(handle.join()?)
+    }
+
+    fn on_cleanup(&mut self, read: &CleanupInspection, made: &CleanupDraft) -> Result<(), OpError> {
+        // The free-space form shows the warnings of its own requests.
+        let is_by_retention = matches!(&self.0.asked, Asked::Plan(PlanRequest { scope: Scope::Cleanup(it), .. })
+            if matches!(it.ask, CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_)));
+        let warnings = read.warnings.iter().filter(|_| is_by_retention).cloned();
+        let volumes = StartupSpace::measure(&made.made.plan, read.dirs());
+        let too_full = volumes.iter().filter_map(StartupSpace::warning_for_plan);
+        for text in warnings.chain(too_full.map(|it| it.text)) {
+            let level = Level::Warn;
+            self.0.emit(Event::Notice { level, text });
+        }
+        Ok(())
+    }
+
+    fn on_balance(&mut self, report: &BalanceReport) -> Result<(), OpError> {
+        if report.balance.moves.is_empty() {
+            self.0.fail(report.explanation());
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,107 @@
+//! Translates what the screen asks for into the requests of the offline route.
+
+use crate::app::effect::{PlanRequest, Scope};
+use crate::app::state::forms::PartitionDir;
+use crate::format::file_name::DirName;
+use crate::ops::broker::Inspection;
+use crate::ops::cleanup::dirs_of_volume;
+use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::offline::gate::check_dirs_offline;
+use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::{Context, OpError};
+use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::{HandOver, OnLoss, RecoveryPlan};
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
+use crate::present::confirm::PlanSummary;
+use crate::settings::{Source, Sourced};
+use crate::terms::TopicPartition;
+
+pub(super) fn request_of(
+    context: &Context,
+    inspection: &Inspection,
+    wanted: &PlanRequest,
+) -> Result<Request, OpError> {
+    if let Some(hash) = &wanted.undoes {
+        return Ok(Request::Undo(hash.clone()));
+    }
+    let partitions = match &wanted.scope {
+        Scope::Mends => return Ok(Request::Fix),
+        Scope::Balance => {
+            return Ok(Request::Balance {
+                tolerance: DEFAULT_TOLERANCE,
+            });
+        }
+        Scope::Metadata => {
+            let action = recommended_action(context, inspection)?;
+            return Ok(Request::Metadata(action, Sources::default()));
+        }
+        Scope::Cleanup(request) => {
+            return Ok(Request::Cleanup {
+                beside_broker: is_beside_broker(inspection, request),
+                request: request.clone(),
+            });
+        }
+        Scope::All => Vec::new(),
+        Scope::Logs(logs) => {
+            let names = logs.iter().map(|(_, name)| DirName::parse(name));
+            let names = names.filter(|it| logs.len() == 1 || !it.is_cluster_metadata());
+            let mut partitions: Vec<_> = names.filter_map(|it| it.partition().cloned()).collect();
+            partitions.sort();
+            partitions.dedup();
+            if partitions.is_empty() {
+                return Err(OpError::usage("no selected directory is a partition"));
+            }
+            partitions
+        }
+    };
+    if let (Some(target), [partition]) = (wanted.truncation, partitions.as_slice()) {
+        return Ok(Request::Truncate {
+            partition: partition.clone(),
+            target,
+            hand_over: Some(wanted.hand_over),
+        });
+    }
+    let decided = partitions.iter().filter(|_| wanted.on_loss != OnLoss::Ask);
+    Ok(Request::Recover(Recovery {
+        hand_over: unless_default(wanted.hand_over),
+        decisions: decided.map(|it| (it.clone(), wanted.on_loss)).collect(),
+        partitions,
+        ..Recovery::default()
+    }))
+}
+
+/// Checks whether a running broker has taken offline all the log dirs that a cleanup changes.
+pub(super) fn is_beside_broker(inspection: &Inspection, request: &CleanupRequest) -> bool {
+    inspection.presence.is_running()
+        && dirs_of_volume(inspection, request.on.as_deref())
+            .is_ok_and(|dirs| check_dirs_offline(inspection, &dirs).is_ok())
+}
+
+/// A command names only the mode that differs from the default.
+pub(super) fn unless_default(hand_over: HandOver) -> Option<HandOver> {
+    Some(hand_over).filter(|it| *it != HandOver::default())
+}
+
+pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
+    DirName::parse(&dir.name).partition().cloned()
+}
+
+/// Returns the arguments of the command that applies `plan`. They select the open broker, even on a host with several.
+pub(super) fn arguments(
+    context: &Context,
+    inspection: &Inspection,
+    mut request: Request,
+    plan: &RecoveryPlan,
+) -> Vec<String> {
+    // The command line cannot mark single items, but it accepts the hash of their plan.
+    if let Request::Cleanup { request, .. } = &mut request
+        && matches!(request.ask, CleanupAsk::Marked(_))
+    {
+        request.ask = CleanupAsk::Free(PlanSummary::of(plan).freed_bytes);
+    }
+    let mut context = context.clone();
+    if let Some(path) = inspection.candidate.broker.path.clone() {
+        context.settings.config = Some(Sourced::new(path, Source::Flag { name: "--config" }));
+    }
+    request.arguments(&context)
+}

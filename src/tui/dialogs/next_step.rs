@@ -1,0 +1,45 @@
+//! The dialogs that lead on from a refusal.
+
+use ratatui::text::Span;
+
+use crate::app::state::State;
+use crate::app::state::advice::Refused;
+use crate::app::state::forms::version::VersionForm;
+use crate::tui::kit::{Dialog, field_spans};
+use crate::tui::pane::KeyHint;
+use crate::tui::theme::Theme;
+
+use super::{CANCEL, with_keys};
+
+/// The key that opens the step after a refusal.
+pub(super) const NEXT_STEP: KeyHint = KeyHint::new("R", "Next step");
+
+pub(super) fn refused(refused: &Refused, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new("No plan was made", 88);
+    dialog.body.line(with_keys(&refused.text(), theme));
+    dialog.keys = vec![NEXT_STEP, CANCEL];
+    dialog
+}
+
+pub(super) fn version(form: &VersionForm, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new("Which Kafka version will start?", 76);
+    let text = "The plan depends on the version, and krescue could not detect it. The name of the broker's jar has \
+                it: kafka_2.13-VERSION.jar. krescue supports 2.8 to 4.4.";
+    dialog.body.text(text, theme.text);
+    if let Some(broker) = &state.world.broker {
+        let guess = format!(
+            "So far krescue has used Kafka {} ({}).",
+            broker.version, broker.version_source
+        );
+        dialog.body.text(guess, theme.dim);
+    }
+    let label = Span::styled("Version  ", theme.title);
+    dialog
+        .pinned
+        .hanging(vec![label], field_spans(&form.version, true, theme));
+    if let Some(why) = &form.error {
+        dialog.pinned.text(why, theme.danger);
+    }
+    dialog.keys = vec![KeyHint::new("Enter", "Continue"), CANCEL];
+    dialog
+}
