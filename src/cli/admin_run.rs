@@ -4,24 +4,35 @@ use std::io::{self, Write};
 
 use super::args::Answers;
 use super::confirm;
-use super::output::{self, Align, Style, Table};
-use super::report::{JsonReport, Line, LivePlanLine, LiveSummaryLine, MovingLine};
+use super::output;
+use super::report::{
+    Advice, JsonReport, Line, LivePlanLine, LiveSummaryLine, MovingLine, Summary, write_lines,
+};
 use crate::engine::Confirmed;
+use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::freed::AppliedChange;
+use crate::ops::admin::gate::Gate;
+use crate::ops::admin::next_step::{changes_nothing, step, trial};
+use crate::ops::admin::plan::plan_request;
 use crate::ops::admin::workflow::{
-    client_options, find_matching_plan, kafka_equivalent, known_refusal, krescue_command,
-    store_live_plan,
+    client_options, find_matching_plan, kafka_equivalent, krescue_command, store_live_plan,
 };
-use crate::ops::admin::{LiveApply, MoveEnd, make_live_plan};
+use crate::ops::admin::{LiveApply, MoveEnd};
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::next_step::Proposal;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::{AdminRequest, Class, LiveAction, LivePlan};
 use crate::present::admin::report::{changed_values, plan_effects, plan_title};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::Phrase;
+use crate::present::next_step::NextStep;
+use crate::present::plan_line::{Tone, line};
 use crate::present::text::sentence;
-use crate::present::{admin, replicas};
+use crate::present::{account, admin, replicas};
+use crate::terms::shell;
+
+const RESTORE_LATER: &str = "To restore the previous value later:";
 
 /// The result of [`run_request`].
 pub(crate) struct RequestOutcome {
@@ -44,13 +55,14 @@ pub(crate) fn run_request(
         live,
         answers,
         json,
-        arguments: request.command_text(),
+        arguments: request.arguments(),
+        request: Some(request),
         out,
         applied: None,
     };
     let exit = match run.apply_stored(|plan| request.is_met_by(plan))? {
         Some(exit) => exit,
-        None => run.show(&live.run(make_live_plan(context, &live.client, request))?)?,
+        None => run.show(&live.run(plan_request(context, &live.client, request))?)?,
     };
     Ok(RequestOutcome {
         exit,
@@ -65,7 +77,9 @@ pub(crate) struct AdminRun<'a> {
     pub(crate) answers: &'a Answers,
     pub(crate) json: bool,
     /// The arguments that make the plan again, without `--apply`.
-    pub(crate) arguments: String,
+    pub(crate) arguments: Vec<String>,
+    /// The request of those arguments, if they are one.
+    pub(crate) request: Option<&'a AdminRequest>,
     pub(crate) out: &'a mut dyn Write,
     /// The change, once it is applied.
     pub(crate) applied: Option<AppliedChange>,
@@ -82,32 +96,47 @@ impl AdminRun<'_> {
         let Some(prefix) = self.answers.stored() else {
             return Ok(None);
         };
-        let (hash, plan) =
-            find_matching_plan(self.context, &prefix.0, &self.arguments, matches_command)?;
-        self.write_plan(&hash, &plan)?;
-        self.apply(&hash, &plan, Confirmed::ByHash).map(Some)
+        let (hash, made) =
+            find_matching_plan(self.context, &prefix.0, &self.words(), matches_command)?;
+        self.write_plan(&hash, &made)?;
+        self.apply(&hash, &made, Confirmed::ByHash).map(Some)
     }
 
     /// Stores and shows a plan. With `--apply`, confirms and applies it.
-    pub(crate) fn show(&mut self, plan: &LivePlan) -> Result<Exit, OpError> {
-        let hash = store_live_plan(self.context, plan)?;
-        self.write_plan(&hash, plan)?;
+    pub(crate) fn show(&mut self, made: &AdminPlan) -> Result<Exit, OpError> {
+        let hash = store_live_plan(self.context, made)?;
+        self.write_plan(&hash, made)?;
         if !self.answers.apply {
-            if !self.json {
-                self.write_next_step(&hash, plan)?;
-            }
-            return self.finish(&hash, plan, Exit::Findings, None, None);
+            let next = self.offer(&hash, &made.plan)?;
+            return self.finish((&hash, made), Exit::Findings, &next, None, None);
         }
-        let confirmed = if self.answers.yes_to_all {
-            Confirmed::YesToAll
-        } else {
-            self.confirm(&hash, plan)?;
-            Confirmed::Typed
-        };
-        self.apply(&hash, plan, confirmed)
+        if self.answers.yes_to_all {
+            return self.apply(&hash, made, Confirmed::YesToAll);
+        }
+        match self.confirm(&hash, made) {
+            Ok(()) => self.apply(&hash, made, Confirmed::Typed),
+            Err(error) => self.refuse(&hash, made, error),
+        }
     }
 
-    fn confirm(&mut self, hash: &str, plan: &LivePlan) -> Result<(), OpError> {
+    /// Returns the arguments for a shell.
+    fn words(&self) -> String {
+        shell::join(&self.arguments)
+    }
+
+    fn gate<'g>(&'g self, plan: &'g LivePlan) -> Gate<'g> {
+        Gate {
+            context: self.context,
+            client: &self.live.client,
+            plan,
+            words: Some(self.words()),
+        }
+    }
+
+    /// Asks the gate, and then the operator.
+    fn confirm(&mut self, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
+        let plan = &made.plan;
+        self.live.run(self.gate(plan).pass(Confirmed::Typed))?;
         if !confirm::can_ask() {
             let command = self.apply_command(hash);
             return Err(
@@ -120,19 +149,47 @@ impl AdminRun<'_> {
         let Phrase::Exactly(phrase) = Phrase::of_live(plan, &self.context.host) else {
             return confirm::ask_yes();
         };
-        let warning = match plan.class() {
-            Class::C => "Valid records will be lost. ",
-            Class::A | Class::B => "",
+        let question = format!("Type  {phrase}  to continue: ");
+        if plan.class() != Class::C {
+            return confirm::ask_for(&question, &phrase);
+        }
+        let warning = account::plan_warning(&made.loss);
+        let warning = output::danger(warning.unwrap_or_else(|| admin::class_text(plan).to_owned()));
+        confirm::ask_for(&output::lines([warning.to_string(), question]), &phrase)
+    }
+
+    /// Reports why a plan was not applied, with the step that leads on from it.
+    fn refuse(&mut self, hash: &str, made: &AdminPlan, error: OpError) -> Result<Exit, OpError> {
+        if !self.json {
+            return Err(error);
+        }
+        let is_stale = error.code == ErrorCode::PlanStale;
+        let again = |it| self.live.run(trial(self.context, &self.live.client, it));
+        let next = if self.request.filter(|_| is_stale).and_then(again).is_some() {
+            let code = Some(error.code.name());
+            step(self.context, "make the plan again", &self.arguments, code)
+        } else {
+            Proposal::outside(&error).shown
         };
-        confirm::ask_for(&format!("{warning}Type  {phrase}  to continue: "), &phrase)
+        let summary = Summary {
+            plan: Some(hash.to_owned()),
+            stored: self.context.forbidden().is_none(),
+            advice: Advice::of(&next, Some(&made.loss)),
+            ..Summary::empty()
+        };
+        JsonReport::new(self.out).end_with_refusal(&error, None, summary)?;
+        self.out.flush()?;
+        let _ = error.write(&mut output::stderr());
+        Ok(error.exit)
     }
 
     fn apply(
         &mut self,
         hash: &str,
-        plan: &LivePlan,
+        made: &AdminPlan,
         confirmed: Confirmed,
     ) -> Result<Exit, OpError> {
+        let (plan, words) = (&made.plan, self.words());
         let equivalent = kafka_equivalent(self.context, &self.live.client, plan);
         let apply = LiveApply {
             context: self.context,
@@ -140,7 +197,7 @@ impl AdminRun<'_> {
             hash,
             plan,
             confirmed,
-            words: &self.arguments,
+            words: &words,
             line: &equivalent,
         };
         // Write errors are ignored: the broker continues the move either way.
@@ -160,30 +217,31 @@ impl AdminRun<'_> {
         };
         let done = match self.live.run(apply.run(MoveEnd::Follow(&mut on_progress))) {
             Ok(done) => done,
-            Err(error) if error.exit == Exit::Refused => return Err(error),
+            Err(error) if error.exit == Exit::Refused => return self.refuse(hash, made, error),
             Err(error) => {
                 let _ = error.write(&mut output::stderr());
-                return self.finish(
-                    hash,
-                    plan,
-                    error.exit,
-                    Some(error.to_string()),
-                    Some(error.code),
-                );
+                let (next, cause) = (Proposal::outside(&error).shown, Some(error.to_string()));
+                return self.finish((hash, made), error.exit, &next, cause, Some(error.code));
             }
         };
         self.applied = Some(AppliedChange::of(plan, &done));
         if !self.json {
-            self.write_result(plan, &done)?;
+            self.write_result(made, &done)?;
         }
+        // A restore is no command to run now: it would undo the change before that has had its effect.
+        let next = self.restore_command(plan).map_or(NextStep::NOTHING, |it| {
+            NextStep::outside(None, format!("{RESTORE_LATER} {it}"))
+        });
         if done.left.is_empty() {
-            self.finish(hash, plan, Exit::Ok, None, None)
+            self.finish((hash, made), Exit::Ok, &next, None, None)
         } else {
-            self.finish(hash, plan, Exit::Findings, Some(done.left.join("; ")), None)
+            let cause = Some(done.left.join("; "));
+            self.finish((hash, made), Exit::Findings, &next, cause, None)
         }
     }
 
-    fn write_plan(&mut self, hash: &str, plan: &LivePlan) -> Result<(), OpError> {
+    fn write_plan(&mut self, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
+        let plan = &made.plan;
         let options = client_options(self.context, &self.live.client);
         if self.json {
             let line = LivePlanLine::of(hash, plan, plan.kafka_command(&options));
@@ -191,27 +249,33 @@ impl AdminRun<'_> {
         }
         let name = output::heading(format!("Plan {}:", short_hash(hash)));
         output::paragraph(self.out, 0, format!("{name} {}", plan_title(plan)))?;
-        let style = match plan.class() {
-            Class::A => Style::Good,
-            Class::B => Style::Warning,
-            Class::C => Style::Danger,
+        let tone = match plan.class() {
+            Class::A => Tone::Good,
+            Class::B => Tone::Warn,
+            Class::C => Tone::Danger,
         };
+        let plain = |(label, text): (&'static str, String)| line(label, Tone::Plain, text);
         let risk = format!("{} (class {:?})", admin::risk_label(plan), plan.class());
-        let mut rows = vec![("Risk", style.paint(risk).to_string())];
-        rows.extend(changed_values(plan).into_iter().map(|it| ("Changes", it)));
-        rows.extend(plan_effects(plan));
+        let mut rows = vec![line("Risk", tone, risk)];
+        rows.extend(
+            changed_values(plan)
+                .into_iter()
+                .map(|it| plain(("Changes", it))),
+        );
+        rows.extend(if output::verbose() && !made.loss.is_empty() {
+            account::detail_lines(&made.loss)
+        } else {
+            account::admin_lines(&made.loss)
+        });
+        rows.extend(plan_effects(plan).into_iter().map(plain));
         if plan.can_be_restored() {
             let text = "krescue saves the previous value, and --restore sets it again.";
-            rows.push(("Undo", text.to_owned()));
+            rows.push(line("Undo", Tone::Plain, text));
         }
         let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
-        rows.push(("Cluster", cluster.escape_debug().to_string()));
-        let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-        for (label, text) in rows {
-            table.row(vec![label.to_owned(), text]);
-        }
+        rows.push(plain(("Cluster", cluster.escape_debug().to_string())));
         writeln!(self.out)?;
-        table.write(self.out)?;
+        write_lines(self.out, &rows)?;
         writeln!(self.out)?;
         // With `--yes HASH`, the operator has seen these commands before.
         if self.answers.stored().is_none() {
@@ -226,28 +290,44 @@ impl AdminRun<'_> {
         Ok(())
     }
 
-    /// Writes the command that applies the plan, or the reason why it would be refused.
-    fn write_next_step(&mut self, hash: &str, plan: &LivePlan) -> io::Result<()> {
-        let Some(refusal) = known_refusal(self.context, &self.live.client, plan) else {
-            let command = self.apply_command(hash);
-            return output::next_command(
-                self.out,
-                "Nothing was changed. To apply the plan:",
-                command,
-            );
-        };
-        let label = output::warning("This plan cannot be applied:");
-        output::paragraph(self.out, 0, format!("{label} {}.", refusal.in_one_line()))?;
-        let mut hints = refusal.hints.iter();
-        hints.try_for_each(|hint| output::next(self.out, hint))
+    /// Returns the step that applies the plan, or the reason why it would be refused. Text output gets the same.
+    fn offer(&mut self, hash: &str, plan: &LivePlan) -> io::Result<NextStep> {
+        let checked = self.live.run(self.gate(plan).check(Confirmed::ByHash));
+        let command = self.apply_command(hash);
+        let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
+        match checked {
+            Ok(()) if changes_nothing(plan) => {
+                writeln!(
+                    out,
+                    "There is nothing to apply: the cluster is in this state already."
+                )?;
+                Ok(NextStep::NOTHING)
+            }
+            Ok(()) => {
+                output::next_command(out, "Nothing was changed. To apply the plan:", command)?;
+                Ok(step(self.context, "apply this plan", &self.arguments, None))
+            }
+            Err(refusal) => {
+                let label = output::warning("This plan cannot be applied:");
+                output::paragraph(out, 0, format!("{label} {}.", refusal.in_one_line()))?;
+                let mut hints = refusal.hints.iter();
+                hints.try_for_each(|hint| output::next(out, hint))?;
+                Ok(Proposal::outside(&refusal).shown)
+            }
+        }
     }
 
     fn apply_command(&self, hash: &str) -> String {
-        let arguments = format!("{} --apply --yes {}", self.arguments, short_hash(hash));
+        let arguments = format!("{} --apply --yes {}", self.words(), short_hash(hash));
         krescue_command(self.context, &arguments)
     }
 
-    fn write_result(&mut self, plan: &LivePlan, done: &ApplyResult) -> io::Result<()> {
+    fn restore_command(&self, plan: &LivePlan) -> Option<String> {
+        let arguments = format!("{} --apply", admin::restore_arguments(plan));
+        (plan.can_be_restored()).then(|| krescue_command(self.context, &arguments))
+    }
+
+    fn write_result(&mut self, made: &AdminPlan, done: &ApplyResult) -> io::Result<()> {
         if done.left.is_empty() {
             writeln!(self.out, "{}", output::good("Applied."))?;
         } else {
@@ -256,10 +336,12 @@ impl AdminRun<'_> {
         for line in done.left.iter().chain(&done.lines) {
             output::paragraph(self.out, 2, sentence(line))?;
         }
-        if plan.can_be_restored() {
-            let arguments = format!("{} --apply", admin::restore_arguments(plan));
-            let command = krescue_command(self.context, &arguments);
-            output::next_command(self.out, "To restore the previous value later:", command)?;
+        output::paragraph(self.out, 2, account::result_text(&made.loss))?;
+        for line in account::offline_lines(&made.loss) {
+            output::paragraph(self.out, 2, output::warning(line.text))?;
+        }
+        if let Some(command) = self.restore_command(&made.plan) {
+            output::next_command(self.out, RESTORE_LATER, command)?;
         }
         Ok(())
     }
@@ -267,19 +349,20 @@ impl AdminRun<'_> {
     /// Writes the JSON summary, and returns `exit`.
     fn finish(
         &mut self,
-        hash: &str,
-        plan: &LivePlan,
+        (hash, made): (&str, &AdminPlan),
         exit: Exit,
+        next: &NextStep,
         cause: Option<String>,
         code: Option<ErrorCode>,
     ) -> Result<Exit, OpError> {
         if self.json {
             let line = LiveSummaryLine {
                 plan: hash.to_owned(),
-                class: plan.class(),
+                class: made.plan.class(),
                 exit: exit.code(),
                 error_code: code.map(ErrorCode::name),
                 cause,
+                advice: Advice::of(next, Some(&made.loss)),
             };
             JsonReport::new(self.out).line(&Line::LiveSummary(line))?;
         }

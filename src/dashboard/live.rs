@@ -6,12 +6,16 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::state::TemporaryChange;
+use crate::app::state::forms::{AdminCheck, FormReply};
 use crate::app::{Event, Level};
 use crate::engine::{Confirmed, LiveStore};
+use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::FROM_DASHBOARD;
 use crate::ops::admin::freed::{AppliedChange, FreedWatch};
+use crate::ops::admin::gate::Gate;
+use crate::ops::admin::plan::plan_request;
 use crate::ops::admin::workflow::{find_live_plan, kafka_equivalent, store_live_plan};
-use crate::ops::admin::{LiveApply, MoveEnd, make_live_plan};
+use crate::ops::admin::{LiveApply, MoveEnd};
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::cluster::connection::runtime;
 use crate::ops::cluster::{LiveClient, live_client};
@@ -34,11 +38,11 @@ pub(super) fn plan_live(
     request: AdminRequest,
     messages: &UnboundedSender<Message>,
 ) {
-    let context = Arc::clone(context);
+    let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let made = with_cluster(&context, candidate, async |live| {
-            let plan = make_live_plan(&context, &live.client, &request).await?;
-            planned(&context, live, plan)
+            let made = plan_request(&context, &live.client, &request).await?;
+            planned(&context, live, made, &listener).await
         });
         made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
     });
@@ -50,17 +54,40 @@ pub(super) fn plan_failover(
     request: FailoverRequest,
     messages: &UnboundedSender<Message>,
 ) {
-    let context = with_current_time(context);
+    let (context, listener) = (with_current_time(context), messages.clone());
     spawn_event(messages, move || {
         make_failover_plan(&context, &request)
-            .and_then(|plan| planned(&context, &client_for(&context, None, &plan)?, plan))
+            .and_then(|plan| {
+                let live = client_for(&context, None, &plan)?;
+                block_on(planned(&context, &live, plan.into(), &listener))?
+            })
             .unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
     });
 }
 
-/// Stores a plan unless the session is read-only, and returns the event that shows it.
-fn planned(context: &Context, live: &LiveClient, plan: LivePlan) -> Result<Event, OpError> {
-    let hash = store_live_plan(context, &plan)?;
+/// Stores a plan unless the session is read-only, reports its account and the gate's answer, and returns the event that
+/// shows it.
+async fn planned(
+    context: &Context,
+    live: &LiveClient,
+    made: AdminPlan,
+    messages: &UnboundedSender<Message>,
+) -> Result<Event, OpError> {
+    let hash = store_live_plan(context, &made)?;
+    let AdminPlan { plan, loss } = made;
+    let gate = Gate {
+        context,
+        client: &live.client,
+        plan: &plan,
+        words: None,
+    };
+    let refusal = gate.check(Confirmed::Typed).await.err();
+    let check = FormReply::Admin(AdminCheck {
+        hash: hash.clone(),
+        loss,
+        refusal: refusal.map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
+    });
+    let _ = messages.send(Message::Event(Event::FormRead(Box::new(check))));
     Ok(Event::LivePlanned {
         line: kafka_equivalent(context, &live.client, &plan),
         plan: Arc::new(plan),

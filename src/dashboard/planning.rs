@@ -314,7 +314,7 @@ impl Observer for Progress<'_> {
             if matches!(it.ask, CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_)));
         let warnings = read.warnings.iter().filter(|_| is_by_retention).cloned();
         let volumes = StartupSpace::measure(&made.made.plan, read.dirs());
-        let too_full = volumes.iter().filter_map(StartupSpace::warning_for_plan);
+        let too_full = volumes.iter().filter_map(|it| it.warning_for_plan(""));
         for text in warnings.chain(too_full.map(|it| it.text)) {
             let level = Level::Warn;
             self.0.emit(Event::Notice { level, text });

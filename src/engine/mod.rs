@@ -78,6 +78,7 @@ pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_
 pub(crate) use read::replica_ends::read_replica_ends;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
+pub(crate) use store::live_store::audit_admin;
 pub use store::live_store::{ActiveChange, LiveStore, audit_live};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};

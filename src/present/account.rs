@@ -41,6 +41,7 @@ pub(crate) fn entry_text(entry: &LossEntry) -> String {
         }
         (RecordState::Damaged, _) => Some("corrupt".to_owned()),
         (RecordState::Expired, _) => Some("expired".to_owned()),
+        (RecordState::Uncommitted, _) => Some("uncommitted".to_owned()),
         _ => None,
     };
     let size = (entry.bytes > 0).then(|| text::bytes(entry.bytes));
@@ -52,6 +53,7 @@ pub(crate) fn entry_text(entry: &LossEntry) -> String {
     let name = &entry.partition;
     let what = match (entry.state, entry.count) {
         (RecordState::Replica, _) => format!("this broker's replica of {name}"),
+        (RecordState::Uncommitted, _) => format!("the open transaction's records of {name}"),
         (RecordState::Incomplete, Count::Unknown) => format!("the incomplete last batch of {name}"),
         (_, count) => format!("{} of {name}", count_text(count)),
     };
@@ -109,6 +111,9 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
         let text = "The host lost writes, so other partitions can lack their newest records too.";
         lines.push(line("Unknown", Tone::Warn, text));
     }
+    let of_config = [Unchecked::Config, Unchecked::RecordSizes].into_iter();
+    let of_config = of_config.filter(|it| account.unchecked.contains(it));
+    lines.extend(of_config.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
     lines
 }
 
@@ -125,13 +130,65 @@ pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
             Cause::OtherBrokers => continue,
             Cause::Plan | Cause::AlreadyLost => format!("{what}."),
             Cause::StartupRecovery => format!("{what}, at the next startup."),
-            Cause::StartupTruncation => format!("{what}, which the leader does not have."),
+            Cause::StartupTruncation => format!("{what}, to follow the leader after startup."),
             Cause::StartupRetention => format!("{what}, soon after the next startup."),
         };
         lines.push(line(label(cause), tone(&entries), text));
     }
     lines.extend(copies_line(account));
+    lines.extend(offline_lines(account));
     lines
+}
+
+/// Returns the lines of a change to the running cluster, which also say if it deletes nothing.
+pub(crate) fn admin_lines(account: &LossAccount) -> Vec<PlanLine> {
+    if account.is_empty() {
+        return vec![line(label(Cause::Plan), Tone::Good, "No record.")];
+    }
+    lines(account)
+}
+
+/// Returns what a plan deletes, as a phrase.
+pub(crate) fn deleted_text(account: &LossAccount) -> Option<String> {
+    let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
+    (!deleted.is_empty()).then(|| entries_text(&deleted))
+}
+
+/// Returns a line for each broker on which a change to the running cluster frees nothing.
+pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
+    let replicas = account.entries.iter().flat_map(|it| &it.offline_replicas);
+    let lines = BTreeSet::from_iter(replicas).into_iter().map(|replica| {
+        let broker = replica.broker;
+        let dir = match replica.log_dirs.as_slice() {
+            _ if !replica.broker_running => {
+                let text = format!(
+                    "Broker {broker} is down, so this frees nothing there until it runs again."
+                );
+                return line("Not freed", Tone::Warn, text);
+            }
+            [dir] => format!("Log dir {dir}"),
+            _ => "A log dir".to_owned(),
+        };
+        let text = format!(
+            "{dir} of broker {broker} is offline. Kafka runs no retention there, so this frees nothing in it. \
+             The other brokers still delete the records."
+        );
+        line("Not freed", Tone::Danger, text)
+    });
+    lines.collect()
+}
+
+fn unchecked_text(unchecked: Unchecked) -> &'static str {
+    match unchecked {
+        Unchecked::Batches => "What startup cuts from partitions that were not read.",
+        Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
+        Unchecked::Leader => "Where replicas will truncate to their leaders.",
+        Unchecked::Retention => "What retention deletes from topics with unknown settings.",
+        Unchecked::Config => "How much the new config deletes. It may delete nothing.",
+        Unchecked::RecordSizes => {
+            "The exact offsets. Kafka deletes more records if the oldest are smaller than average."
+        }
+    }
 }
 
 /// Returns one line for each entry, and one for each kind of loss that was not checked.
@@ -139,6 +196,7 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
     let entries = account.entries.iter().map(|entry| {
         let copies = match entry.other_copies {
             _ if entry.cause == Cause::OtherBrokers => "The other replicas can delete them too.",
+            _ if entry.on_all_replicas => "All replicas delete them.",
             Copies::Proved => "The leader has them.",
             Copies::None => "No other copy remains.",
             Copies::Unknown => "Other copies are unknown.",
@@ -147,16 +205,9 @@ pub(crate) fn detail_lines(account: &LossAccount) -> Vec<PlanLine> {
         let text = format!("{}. {copies}{groups}", capitalized(&entry_text(entry)));
         line(label(entry.cause), tone(&[entry]), text)
     });
-    let unchecked = account.unchecked.iter().map(|unchecked| {
-        let text = match unchecked {
-            Unchecked::Batches => "What startup cuts from partitions that were not read.",
-            Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
-            Unchecked::Leader => "Where replicas will truncate to their leaders.",
-            Unchecked::Retention => "What retention deletes from topics with unknown settings.",
-        };
-        line("Unknown", Tone::Plain, text)
-    });
-    entries.chain(unchecked).collect()
+    let unchecked = account.unchecked.iter();
+    let unchecked = unchecked.map(|it| line("Unknown", Tone::Plain, unchecked_text(*it)));
+    (entries.chain(offline_lines(account)).chain(unchecked)).collect()
 }
 
 /// Returns the entries that an operator must weigh: all but expired records and repeats.
@@ -170,8 +221,9 @@ fn copies_line(account: &LossAccount) -> Option<PlanLine> {
     let spreading: BTreeSet<&str> = spread.iter().map(|it| it.partition.as_str()).collect();
     let with = |copies: Copies| -> Vec<&LossEntry> {
         let matching = weighed(account).filter(|it| it.other_copies == copies);
-        let is_said =
-            |it: &&LossEntry| copies == Copies::None && spreading.contains(&*it.partition);
+        let is_said = |it: &&LossEntry| {
+            it.on_all_replicas || copies == Copies::None && spreading.contains(&*it.partition)
+        };
         matching.filter(|it| !is_said(it)).collect()
     };
     let (none, unknown, proved) = (
@@ -179,7 +231,9 @@ fn copies_line(account: &LossAccount) -> Option<PlanLine> {
         with(Copies::Unknown),
         with(Copies::Proved),
     );
-    let tone = if none.is_empty() && unknown.is_empty() && spread.is_empty() {
+    let everywhere: Vec<_> = weighed(account).filter(|it| it.on_all_replicas).collect();
+    let lossy = [&none, &unknown, &spread, &everywhere];
+    let tone = if lossy.iter().all(|it| it.is_empty()) {
         Tone::Good
     } else {
         Tone::Danger
@@ -188,6 +242,9 @@ fn copies_line(account: &LossAccount) -> Option<PlanLine> {
         (!entries.is_empty()).then(|| text(partitions_of(entries)))
     };
     let sentences = [
+        sentence(&everywhere, |of| {
+            format!("All replicas of {of} delete these records, so no other copy remains.")
+        }),
         sentence(&none, |of| {
             format!("No other copy of {of} has these records.")
         }),
@@ -267,6 +324,10 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
     let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
     let by_plan = match deleted.as_slice() {
         [] => "This plan deleted no record.".to_owned(),
+        // The brokers may delete the segments only at their next retention check.
+        entries if entries.iter().all(|it| it.on_all_replicas) => {
+            format!("All replicas delete {}.", entries_text(entries))
+        }
         entries => format!("This plan deleted {}.", entries_text(entries)),
     };
     let others = outlook(account).into_iter().map(|it| text::sentence(&it));

@@ -223,11 +223,14 @@ impl Confirmation {
         Self::new(text, Phrase::of(plan, host))
     }
 
-    pub(crate) fn of_live(plan: &LivePlan, host: &str) -> Self {
+    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount, host: &str) -> Self {
+        let size: u64 = loss.entries.iter().map(|it| it.bytes).sum();
         // The loss of a config change is estimated from bytes; that of a deletion is an exact offset range.
-        let is_deletion = matches!(plan.act, LiveAction::DeleteRecords { .. });
-        let by_records = plan.loss.records.filter(|_| is_deletion).map(records);
-        let amount = by_records.or_else(|| plan.loss.bytes.map(text::bytes));
+        let amount = match (&plan.act, Count::total(&loss.entries).number()) {
+            (LiveAction::DeleteRecords { .. }, Some(count)) => Some(records(count)),
+            (_, Some(count)) if size > 0 || count == 0 => Some(text::bytes(size)),
+            _ => None,
+        };
         let text = (plan.class() == Class::C).then(|| {
             format!(
                 "{} {}",

@@ -1,35 +1,29 @@
 //! The dialog text of a plan that changes the running cluster.
 
+use crate::plan::loss::LossAccount;
 use crate::plan::{Class, LiveAction, LivePlan};
 use crate::present::command_line::short_hash;
-use crate::present::{admin, text};
+use crate::present::{account, admin, text};
 
 use super::{PlanLine, PlanText, Tone, first_few, line};
 use crate::present::text::with_period;
 
 impl PlanText {
-    pub(crate) fn of_live(plan: &LivePlan, hash: &str) -> Self {
+    pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount, hash: &str) -> Self {
         let risk_tone = match plan.class() {
             Class::A => Tone::Good,
             Class::B => Tone::Warn,
             Class::C => Tone::Danger,
         };
-        let loss_tone = if plan.loses_nothing() && plan.loss.records.unwrap_or(0) == 0 {
-            Tone::Good
-        } else {
-            risk_tone
-        };
-        let mut effect = vec![
-            line("Changes", Tone::Plain, plan.description()),
-            line("Deletes", loss_tone, admin::loss(plan)),
-        ];
+        let mut effect = vec![line("Changes", Tone::Plain, plan.description())];
+        effect.extend(account::admin_lines(loss));
         let risks = [
-            ("Consumers", admin::group_risks(plan)),
-            ("Mirrors", admin::mirror_risks(&plan.mirrors)),
+            ("Groups", Tone::Warn, admin::unchecked_groups(plan)),
+            ("Mirrors", Tone::Danger, admin::mirror_risks(&plan.mirrors)),
         ];
-        for (label, risks) in risks.iter().filter(|(_, risks)| !risks.is_empty()) {
+        for (label, tone, risks) in risks.iter().filter(|it| !it.2.is_empty()) {
             let sentences: Vec<_> = risks.iter().map(|risk| with_period(risk)).collect();
-            effect.push(line(label, Tone::Danger, first_few(&sentences, 2)));
+            effect.push(line(label, *tone, first_few(&sentences, 2)));
         }
         let moves: Vec<_> = admin::moves(plan)
             .iter()
@@ -37,7 +31,7 @@ impl PlanText {
             .collect();
         effect
             .extend((!moves.is_empty()).then(|| line("Moves", Tone::Plain, first_few(&moves, 3))));
-        effect.push(undo(plan));
+        effect.push(undo(plan, loss));
         let notes = admin::notes(plan).into_iter();
         let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
         Self {
@@ -77,15 +71,13 @@ fn title(plan: &LivePlan) -> String {
     }
 }
 
-fn undo(plan: &LivePlan) -> PlanLine {
+fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
     let command = admin::restore_arguments(plan);
     let (tone, text) = match &plan.act {
-        LiveAction::DeleteRecords { .. } => (
-            Tone::Danger,
-            "Not possible. All replicas delete the records, and there is no backup.".to_owned(),
-        ),
-        LiveAction::AbortTransaction(_) => (Tone::Danger, "Not possible.".to_owned()),
-        LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !plan.loses_nothing() => (
+        LiveAction::DeleteRecords { .. } | LiveAction::AbortTransaction(_) => {
+            (Tone::Danger, "Not possible. There is no backup.".to_owned())
+        }
+        LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => (
             Tone::Warn,
             format!("Deleted records do not come back. To restore the config: krescue {command}"),
         ),
@@ -99,12 +91,13 @@ fn undo(plan: &LivePlan) -> PlanLine {
 }
 
 /// Returns everything that is known about the plan, for the unfolded details.
-pub(crate) fn details(plan: &LivePlan) -> Vec<PlanLine> {
-    let groups = admin::group_risks(plan).into_iter();
+pub(crate) fn details(plan: &LivePlan, loss: &LossAccount) -> Vec<PlanLine> {
+    let groups = admin::unchecked_groups(plan).into_iter();
     let mirrors = admin::mirror_risks(&plan.mirrors).into_iter();
     let offsets = admin::offset_changes(plan).into_iter();
     let mut lines = vec![line("Risk", Tone::Plain, admin::class_text(plan))];
-    lines.extend(groups.map(|text| line("Group", Tone::Warn, text)));
+    lines.extend(account::detail_lines(loss));
+    lines.extend(groups.map(|text| line("Groups", Tone::Warn, text)));
     lines.extend(mirrors.map(|text| line("Mirror", Tone::Warn, text)));
     lines.extend(offsets.map(|text| line("Offset", Tone::Plain, text)));
     lines.extend(

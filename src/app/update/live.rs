@@ -57,11 +57,12 @@ fn dialog(plan: Arc<LivePlan>, hash: String) -> LiveDialog {
 }
 
 fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Vec<Effect>) {
+    let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
     let content = Review {
-        text: PlanText::of_live(&dialog.plan, &dialog.hash),
-        details: plan_text::live::details(&dialog.plan).into(),
+        text: PlanText::of_live(&dialog.plan, &loss, &dialog.hash),
+        details: plan_text::live::details(&dialog.plan, &loss).into(),
         command,
-        confirmation: Confirmation::of_live(&dialog.plan, &state.setup.host),
+        confirmation: Confirmation::of_live(&dialog.plan, &loss, &state.setup.host),
         is_recovery: false,
         unfolded: Unfolded::Nothing,
         write_mode: None,
@@ -85,6 +86,15 @@ pub(super) fn obstacle(state: &State, dialog: &LiveDialog) -> Option<String> {
         .session
         .refusal()
         .or_else(|| live_actions::busy(state))
+        .or_else(|| {
+            state
+                .view
+                .dialogs
+                .admin_checks
+                .get(&dialog.hash)?
+                .refusal
+                .clone()
+        })
 }
 
 /// Sends the confirmed plan to the brokers.
@@ -196,5 +206,6 @@ pub(super) fn outcome_len(state: &State) -> Option<usize> {
     };
     let done = dialog.outcome.as_ref()?.as_ref().ok()?;
     let freeing = state.freeing(&dialog.hash);
-    Some(admin::outcome_lines(&dialog.plan, done, freeing, state.now).len())
+    let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
+    Some(admin::result_lines((&dialog.plan, &loss), done, freeing, state.now).len())
 }

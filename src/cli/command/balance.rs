@@ -37,7 +37,8 @@ pub(in crate::cli) fn balance(
         live: &live,
         answers: &args.answers,
         json: args.json,
-        arguments: request.command_text(),
+        arguments: request.arguments(),
+        request: Some(&request),
         out,
         applied: None,
     };
@@ -51,7 +52,7 @@ pub(in crate::cli) fn balance(
             if !args.json {
                 writeln!(run.out)?;
             }
-            run.show(&plan)
+            run.show(&plan.into())
         }
         None => Ok(end_without_moves(run.out, &report, args.json)?),
     }

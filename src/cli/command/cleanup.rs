@@ -7,7 +7,7 @@ use super::plan_run::PlanRun;
 use crate::cli::args::CleanupArgs;
 use crate::cli::output;
 use crate::cli::report::cleanup::write_json;
-use crate::cli::report::cleanup_text::{CleanupText, with_options};
+use crate::cli::report::cleanup_text::CleanupText;
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::CleanupDraft;
 use crate::log::{Finding, FindingCode, Severity};
@@ -69,8 +69,7 @@ fn write_offer(
     let options = planning_options(run.context);
     let volumes = StartupSpace::measure(&made.made.plan, cleanup.dirs());
     let too_full = volumes.iter().filter_map(|volume| {
-        let mut finding = volume.warning_for_plan()?;
-        finding.next = with_options(&finding.next, &options);
+        let finding = volume.warning_for_plan(&options)?;
         Some((volume.dir.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
@@ -128,9 +127,9 @@ pub(super) fn warn_if_still_full(
         return Ok(());
     };
     let volumes = StartupSpace::measure(plan, &dirs_of_volume(inspection, request.on.as_deref())?);
-    for finding in volumes.iter().filter_map(StartupSpace::warning_now) {
-        let next = with_options(&finding.next, &planning_options(run.context));
-        run.note(&format!("{} {next}", finding.text))?;
+    let options = planning_options(run.context);
+    for finding in volumes.iter().filter_map(|it| it.warning_now(&options)) {
+        run.note(&format!("{} {}", finding.text, finding.next))?;
     }
     Ok(())
 }

@@ -62,7 +62,7 @@ impl CleanupText<'_> {
             TextReport::new(out).finding(None, None, finding)?;
         }
         for note in &offer.notes {
-            let note = with_options(&sentence(note), self.options);
+            let note = sentence(note);
             output::hanging(out, format!("{} ", output::warning("Warning:")), note)?;
         }
         output::detail(
@@ -78,10 +78,10 @@ impl CleanupText<'_> {
             .iter()
             .map(|it| (sentence(&it.text), it.next.clone()));
         let ways = offer.ways.iter().map(|way| {
-            let (what, command) = cleanup::way(way);
+            let (what, command) = cleanup::way_with_options(way, self.options);
             let risk = risk_style(way.class).paint(class_word(Some(way.class)));
             let text = format!("Free {}: {what} ({risk}).", bytes(way.freed));
-            (text, with_options(&command, self.options))
+            (text, command)
         });
         for (index, (text, command)) in harmless.chain(ways).enumerate() {
             if index == 0 {
@@ -92,12 +92,6 @@ impl CleanupText<'_> {
         }
         Ok(())
     }
-}
-
-/// Adds the global `options` to the `cleanup` and `move` commands in `text`, so that they find the same broker.
-pub(crate) fn with_options(text: &str, options: &str) -> String {
-    let text = text.replace("krescue cleanup ", &format!("krescue{options} cleanup "));
-    text.replace("krescue move ", &format!("krescue{options} move "))
 }
 
 fn risk_style(class: Class) -> Style {

@@ -8,9 +8,10 @@ use super::line::{
     SummaryLine, Totals, path, time,
 };
 use super::range_line::range_lines;
-use super::{Detail, PartitionState, Parts, Report, Summary};
+use super::{Advice, Detail, PartitionState, Parts, Report, Summary};
 use crate::disk::{RealStorage, Storage as _};
 use crate::log::Finding;
+use crate::ops::next_step::Proposal;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::plan::{
@@ -327,7 +328,11 @@ impl JsonReport<'_> {
 
     /// Prints the summary of a run that ended with `error`.
     pub(crate) fn end_with_error(&mut self, error: &OpError) -> io::Result<()> {
-        self.end_with_refusal(error, None, Summary::empty())
+        let mut summary = Summary::empty();
+        if error.exit == Exit::Refused {
+            summary.advice = Advice::of(&Proposal::outside(error).shown, None);
+        }
+        self.end_with_refusal(error, None, summary)
     }
 
     /// Like [`Self::end_with_error`], with the plan that was refused and the rest of its `summary`.

@@ -2,10 +2,12 @@
 
 use serde::Serialize;
 
+use super::Advice;
 use crate::client::Quorum;
 use crate::observe::cluster::{Cause, ClusterSample, InSyncIn, ReplicaRow};
 use crate::ops::Exit;
 use crate::plan::{Class, GroupBelow, LiveAction, LivePlan, MirrorBelow, TruncationCause};
+use crate::present::next_step::{NextFields, NextStep};
 use crate::present::replicas;
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport, ReplicaTotals};
@@ -268,10 +270,12 @@ pub(crate) struct ReplicasSummaryLine {
     pub(crate) hidden_partitions: Option<u64>,
     pub(crate) exit: u8,
     pub(crate) cause: Option<String>,
+    #[serde(flatten)]
+    pub(crate) next: NextFields,
 }
 
 impl ReplicasSummaryLine {
-    pub(crate) fn of(report: &ReplicaReport, exit: Exit) -> Self {
+    pub(crate) fn of(report: &ReplicaReport, exit: Exit, next: &NextStep) -> Self {
         let hidden = &report.hidden;
         let forecasts = report.rows.iter().filter_map(|row| report.forecast(row));
         Self {
@@ -283,6 +287,7 @@ impl ReplicasSummaryLine {
             hidden_partitions: (!hidden.may_be_more).then_some(hidden.partitions),
             exit: exit.code(),
             cause: replicas::hidden_text(hidden),
+            next: next.fields(),
         }
     }
 }
@@ -380,4 +385,6 @@ pub(crate) struct LiveSummaryLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) error_code: Option<&'static str>,
     pub(crate) cause: Option<String>,
+    #[serde(flatten)]
+    pub(crate) advice: Advice,
 }

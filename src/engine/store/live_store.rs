@@ -3,6 +3,7 @@
 //! | File | Lifetime |
 //! |---|---|
 //! | `STATE/live/plans/HASH.json` | from when the plan is shown until it is applied |
+//! | `STATE/live/losses/HASH.json` | the same; it holds the loss account that was shown with the plan |
 //! | `STATE/live/in-force/HASH.json` | from just before it is sent until it is rejected or its old values are restored |
 
 use std::fs::File;
@@ -14,8 +15,9 @@ use serde::{Deserialize, Serialize};
 
 use super::plan_store::{create_dirs, sync_dir};
 use crate::disk::{DiskAction, DiskError};
-use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
+use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, audit_line};
 use crate::engine::{Confirmed, EngineError, Who};
+use crate::plan::loss::LossAccount;
 use crate::plan::{LivePlan, ReplicaSize};
 use crate::terms::Timestamp;
 
@@ -62,6 +64,17 @@ impl LiveStore {
         let hash = plan.hash();
         write(&self.plans(), &hash, plan)?;
         Ok(hash)
+    }
+
+    /// Stores the loss account that was shown with a plan.
+    pub(crate) fn save_loss(&self, hash: &str, loss: &LossAccount) -> Result<(), EngineError> {
+        write(&self.losses(), hash, loss)
+    }
+
+    /// Returns the loss account of a plan. For one that was stored without it, that is what the plan alone shows.
+    pub(crate) fn loss_of(&self, hash: &str, plan: &LivePlan) -> LossAccount {
+        read(&self.losses().join(format!("{hash}.json")))
+            .unwrap_or_else(|_| LossAccount::of_admin_plan(plan))
     }
 
     /// Returns the full hash and the plan whose hash starts with `prefix`, which needs at least 8 digits.
@@ -147,6 +160,7 @@ impl LiveStore {
             self.drop_old_values(restored)?;
         }
         remove(&self.plans().join(format!("{hash}.json")))?;
+        remove(&self.losses().join(format!("{hash}.json")))?;
         self.keep_old_values((hash, plan), before, who, at)
     }
 
@@ -192,6 +206,10 @@ impl LiveStore {
         self.state_dir.join("live").join("plans")
     }
 
+    fn losses(&self) -> PathBuf {
+        self.state_dir.join("live").join("losses")
+    }
+
     fn active_dir(&self) -> PathBuf {
         self.state_dir.join("live").join("in-force")
     }
@@ -209,6 +227,18 @@ pub fn audit_live(
     confirmed: Confirmed,
     (line, outcome): (&str, &str),
 ) -> Result<(), EngineError> {
+    let plan = (hash, plan, None);
+    audit_admin(state_dir, (who, at), plan, confirmed, (line, outcome))
+}
+
+/// Like [`audit_live`], with the loss account if the entry ends an apply.
+pub(crate) fn audit_admin(
+    state_dir: &Path,
+    (who, at): (&Who, Timestamp),
+    (hash, plan, loss): (&str, &LivePlan, Option<&LossAccount>),
+    confirmed: Confirmed,
+    (line, outcome): (&str, &str),
+) -> Result<(), EngineError> {
     let entry = AuditEntry {
         at: at.rfc3339(),
         who: who.into(),
@@ -222,7 +252,11 @@ pub fn audit_live(
             outcome: outcome.to_owned(),
         },
     };
-    audit_line(state_dir, &entry)
+    let record = AuditRecord {
+        entry,
+        loss_account: loss.cloned(),
+    };
+    audit_line(state_dir, &record)
 }
 
 /// Writes a value as JSON, atomically and durably.

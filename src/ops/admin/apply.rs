@@ -1,15 +1,13 @@
 //! Applies a plan to the running cluster: checks it, saves the old values, makes the change, reads it back and audits
 //! it.
 
-use super::facts::{
-    MoveOutcome, follow_move, own_value, replica_sizes, retention_check_interval, topic_values,
-};
-use super::plan::{is_recreated, topic_id};
-use super::workflow::{krescue_command, policy_refusal};
+use super::facts::{MoveOutcome, follow_move, own_value, replica_sizes, retention_check_interval};
+use super::gate::Gate;
+use super::workflow::krescue_command;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Recipient};
-use crate::engine::{Confirmed, LiveStore, audit_live, audit_refusal};
-use crate::ops::cluster::connection::confirm_cluster;
-use crate::ops::{Context, ErrorCode, OpError, clock};
+use crate::engine::{Confirmed, LiveStore, audit_admin};
+use crate::ops::{Context, OpError, clock};
+use crate::plan::loss::LossAccount;
 use crate::plan::{CORDONED_LOG_DIRS, LiveAction, LivePlan, ReplicaSize};
 use crate::present::admin;
 use crate::terms::Timestamp;
@@ -95,8 +93,7 @@ impl LiveApply<'_> {
     /// The plan was refused before any change, or the brokers failed. The audit log records failures and refusals by
     /// policy.
     pub async fn run(&self, end: MoveEnd<'_>) -> Result<ApplyResult, OpError> {
-        self.check_policy()?;
-        self.check_unchanged().await?;
+        self.gate().pass(self.confirmed).await?;
         let mut before = match &self.plan.act {
             LiveAction::TopicConfigs { topic, .. } => replica_sizes(self.client, topic).await,
             LiveAction::DeleteRecords { partition, .. } => {
@@ -110,20 +107,25 @@ impl LiveApply<'_> {
         let who = self.context.who();
         let state_dir = &self.context.state_dir()?.value;
         let (store, plan) = (LiveStore::new(state_dir), (self.hash, self.plan));
-        let audit = |outcome: &str| {
-            let by = (&who, clock::now());
-            audit_live(state_dir, by, plan, self.confirmed, (self.line, outcome))
+        let loss = store.loss_of(self.hash, self.plan);
+        let audit = |outcome: &str, loss: Option<&LossAccount>| {
+            let (by, plan) = ((&who, clock::now()), (self.hash, self.plan, loss));
+            audit_admin(state_dir, by, plan, self.confirmed, (self.line, outcome))
         };
         // The audit entry and the old values are written first, because the answer may never come or krescue may be
         // killed.
-        audit("begun")?;
+        audit("begun", None)?;
         store.keep_old_values(plan, &before, &who, clock::now())?;
         let mut done = match self.send_change(end).await {
             Ok(done) => done,
             Err(error) => {
+                // A refusal may be the answer to a retry whose first attempt succeeded.
+                let is_unchanged =
+                    error.is_definite() && self.gate().check_unchanged().await.is_ok();
+                let outcome = format!("failed: {}", error.in_one_line());
                 // The brokers' error matters more than a failure to audit it.
-                let _ = audit(&format!("failed: {}", error.in_one_line()));
-                return Err(self.handle_failure(&store, error).await);
+                let _ = audit(&outcome, (!is_unchanged).then_some(&loss));
+                return Err(self.handle_failure(&store, error, is_unchanged));
             }
         };
         // Groups are restored one by one, so their old offsets stay saved until all are restored.
@@ -133,7 +135,7 @@ impl LiveApply<'_> {
         } else {
             store.mark_applied(plan, &before, &who, clock::now())
         };
-        if let Err(error) = audit(&done.outcome()).and(noted) {
+        if let Err(error) = audit(&done.outcome(), Some(&loss)).and(noted) {
             let error = OpError::from(error).in_one_line();
             done.left.push(format!(
                 "the audit log could not record the result: {error}"
@@ -144,9 +146,8 @@ impl LiveApply<'_> {
 
     /// Deletes the saved values if it is certain that nothing changed. Otherwise warns that the change may be in
     /// effect.
-    async fn handle_failure(&self, store: &LiveStore, error: ClientError) -> OpError {
-        // A refusal may be the answer to a retry whose first attempt succeeded.
-        if error.is_definite() && self.check_unchanged().await.is_ok() {
+    fn handle_failure(&self, store: &LiveStore, error: ClientError, is_unchanged: bool) -> OpError {
+        if is_unchanged {
             // If this fails, a later restore only sets the current values again.
             let _ = store.drop_old_values(self.hash);
             return error.into();
@@ -162,87 +163,13 @@ impl LiveApply<'_> {
         ))
     }
 
-    fn replan_hint(&self) -> String {
-        if self.words == FROM_DASHBOARD {
-            return "Nothing was changed. Create the plan again.".to_owned();
+    fn gate(&self) -> Gate<'_> {
+        Gate {
+            context: self.context,
+            client: self.client,
+            plan: self.plan,
+            words: (self.words != FROM_DASHBOARD).then(|| self.words.to_owned()),
         }
-        let command = krescue_command(self.context, self.words);
-        format!("Nothing was changed. Create a new plan: {command}")
-    }
-
-    /// Refuses if the session is read-only or the host's policy forbids the plan.
-    fn check_policy(&self) -> Result<(), OpError> {
-        let Some(why) = policy_refusal(self.context, self.plan, self.confirmed) else {
-            return Ok(());
-        };
-        if let Some(dir) = &self.context.settings.state_dir {
-            // The refusal applies even if it cannot be audited.
-            let who = self.context.who();
-            let _ = audit_refusal(&dir.value, (&who, clock::now()), self.words, &why);
-        }
-        Err(OpError::refused(why).code(ErrorCode::ReadOnly))
-    }
-
-    /// Refuses if the cluster, the topic or the values to change differ from those that the plan was made for.
-    async fn check_unchanged(&self) -> Result<(), OpError> {
-        let client = self.client;
-        let metadata = client.metadata(Some(&[])).await?;
-        let planned = self.plan.cluster_id.as_deref();
-        confirm_cluster(client, planned, metadata.cluster_id.as_deref())?;
-        let changed = |what: &str| {
-            Err(
-                OpError::refused(format!("{what} was changed since the plan was made"))
-                    .code(ErrorCode::PlanStale)
-                    .hint(self.replan_hint()),
-            )
-        };
-        if let Some(topic) = self.plan.topic() {
-            let id = topic_id(client, topic).await?;
-            if id.is_none() && self.plan.topic_id.is_some() {
-                return Err(OpError::refused(format!("topic {topic} no longer exists"))
-                    .code(ErrorCode::PlanStale)
-                    .hint("Nothing was changed."));
-            }
-            if is_recreated(self.plan, id.as_ref()) {
-                let text =
-                    format!("topic {topic} was deleted and recreated since the plan was made");
-                return Err(OpError::refused(text)
-                    .code(ErrorCode::PlanStale)
-                    .hint(self.replan_hint()));
-            }
-        }
-        match &self.plan.act {
-            LiveAction::TopicConfigs { topic, changes } => {
-                let now = topic_values(client, topic).await?;
-                for change in changes {
-                    if own_value(&now, &change.key) != change.before {
-                        return changed(&change.key);
-                    }
-                }
-            }
-            LiveAction::ProducerQuota {
-                client_id, before, ..
-            } => {
-                let now = client.producer_quota(client_id.as_deref()).await?;
-                if now != *before {
-                    return changed("the quota");
-                }
-            }
-            LiveAction::Cordon { broker, before, .. } => {
-                if super::plan::cordoned(client, *broker).await? != *before {
-                    return changed(CORDONED_LOG_DIRS);
-                }
-            }
-            LiveAction::GroupPositions(positions) => {
-                if let Some(what) = super::groups::first_difference(client, positions).await? {
-                    return changed(&what);
-                }
-            }
-            LiveAction::AbortTransaction(abort) => super::abort::check(client, abort).await?,
-            LiveAction::Balance(moves) => super::balance::check(client, moves).await?,
-            LiveAction::DeleteRecords { .. } | LiveAction::MoveReplica { .. } => {}
-        }
-        Ok(())
     }
 
     async fn send_change(&self, end: MoveEnd<'_>) -> Result<ApplyResult, ClientError> {

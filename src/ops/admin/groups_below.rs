@@ -3,6 +3,7 @@
 use super::loss::DeletedRanges;
 use crate::client::{Client, ClientError};
 use crate::plan::GroupBelow;
+use crate::plan::cleanup::GroupCommits;
 use crate::terms::TopicPartition;
 
 /// The most groups that are checked on one broker.
@@ -40,45 +41,65 @@ pub(crate) async fn groups_below(
     if partitions.is_empty() {
         return Ok(found);
     }
+    let commits = group_commits(client, &partitions).await?;
+    for (partition, groups) in commits.committed {
+        let cut = cuts.get(&partition).map(|(_, cut)| *cut);
+        let below = groups.into_iter().filter(|(_, at)| Some(*at) < cut);
+        found
+            .below
+            .extend(below.map(|(group, committed)| GroupBelow {
+                group,
+                partition: partition.clone(),
+                committed,
+            }));
+    }
+    found.below.sort();
+    found.unchecked = commits.unread;
+    Ok(found)
+}
+
+/// Returns what the groups of all brokers have committed in `partitions`. They are all known if `unread` is empty.
+///
+/// # Errors
+///
+/// No broker answers.
+pub(crate) async fn group_commits(
+    client: &Client,
+    partitions: &[TopicPartition],
+) -> Result<GroupCommits, ClientError> {
+    let mut found = GroupCommits::default();
     let metadata = client.metadata(Some(&[OFFSETS_TOPIC.to_owned()])).await?;
     let leaderless = metadata.partitions.iter();
     let leaderless = leaderless.filter(|(_, known)| known.leader.is_none());
-    found.unchecked.extend(
+    found.unread.extend(
         leaderless
             .map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")),
     );
-    found.unchecked.extend(client.groups_may_be_hidden().await);
+    found.unread.extend(client.groups_may_be_hidden().await);
     for broker in client.brokers() {
         let groups = match client.groups(broker).await {
             Ok(groups) => groups,
             Err(error) => {
-                found.unchecked.push(error.in_one_line());
+                found.unread.push(error.in_one_line());
                 continue;
             }
         };
         if groups.len() > MAX_GROUPS {
             let more = groups.len() - MAX_GROUPS;
             let text = format!("broker {broker} has {more} more groups that were not checked");
-            found.unchecked.push(text);
+            found.unread.push(text);
         }
         for group in groups.into_iter().take(MAX_GROUPS) {
-            match client.commits(broker, &group.id, Some(&partitions)).await {
+            match client.commits(broker, &group.id, Some(partitions)).await {
                 Ok(commits) => {
-                    let below = commits.into_iter().filter(|committed| {
-                        let cut = cuts.get(&committed.partition);
-                        cut.is_some_and(|(_, cut)| committed.offset < *cut)
-                    });
-                    found.below.extend(below.map(|committed| GroupBelow {
-                        group: group.id.clone(),
-                        partition: committed.partition,
-                        committed: committed.offset,
-                    }));
+                    for commit in commits {
+                        let groups = found.committed.entry(commit.partition).or_default();
+                        groups.insert(group.id.clone(), commit.offset);
+                    }
                 }
-                Err(error) => found.unchecked.push(error.in_one_line()),
+                Err(error) => found.unread.push(error.in_one_line()),
             }
         }
     }
-    found.below.sort();
-    found.below.dedup();
     Ok(found)
 }

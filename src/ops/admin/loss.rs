@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::sizes;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, OffsetResult, OffsetSpec};
+use crate::plan::loss::DeletedHead;
 use crate::plan::{KeyChange, LiveLoss};
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -27,6 +28,10 @@ pub(crate) struct Loss {
     pub(crate) amount: LiveLoss,
     /// The deleted offset ranges, or `None` if they are unknown.
     pub(crate) ranges: Option<DeletedRanges>,
+    /// What each partition loses. Some can be known even if `ranges` is not.
+    pub(crate) heads: Vec<DeletedHead>,
+    /// Whether offsets were derived from a size.
+    pub(crate) is_estimated: bool,
     /// Warnings about configs that have no effect or an unexpected one.
     pub(crate) notes: Vec<String>,
 }
@@ -161,47 +166,57 @@ pub(crate) async fn loss_of(
     now: Timestamp,
 ) -> Result<Loss, ClientError> {
     let settings = Settings { values, changes };
+    // A partition without a leader loses an unknown amount once it has a leader again.
+    let mut deletions: BTreeMap<_, Option<Deletion>> =
+        metadata.partitions.keys().map(|it| (it, None)).collect();
     let mut found = Loss {
         notes: settings.notes(),
         ..Loss::default()
     };
-    let (time, size) = match settings.limits() {
+    let is_predicted = match settings.limits() {
         // Brokers do not report the size of the data in remote storage.
-        Limits::Tighter { size: Some(_), .. } if settings.is_tiered() => return Ok(found),
-        Limits::Unknown => return Ok(found),
-        Limits::Same => (None, None),
-        Limits::Tighter { time, size } => (time, size),
-    };
-    let mut cuts = DeletedRanges::new();
-    let mut sum = LiveLoss {
-        bytes: Some(0),
-        records: Some(0),
-    };
-    if time.is_some() || size.is_some() {
-        let since = time.map(|ms| now.0 - ms);
-        for (leader, partitions) in by_leader(metadata) {
-            let answers =
-                LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
-            let answers = answers.await?;
-            for partition in &partitions {
-                let Some(deleted) = answers.deletion(partition, since, size) else {
-                    return Ok(found);
-                };
-                let cut = Offset(deleted.start.0.saturating_add_unsigned(deleted.records));
-                cuts.insert(partition.clone(), (deleted.start, cut));
-                let add = |a: u64, b: u64| a.saturating_add(b);
-                sum.bytes = sum.bytes.zip(deleted.bytes).map(|(a, b)| add(a, b));
-                sum.records = sum.records.map(|records| add(records, deleted.records));
+        Limits::Tighter { size: Some(_), .. } if settings.is_tiered() => false,
+        Limits::Unknown => false,
+        Limits::Same => {
+            deletions.clear();
+            true
+        }
+        Limits::Tighter { time, size } => {
+            let since = time.map(|ms| now.0 - ms);
+            for (leader, partitions) in by_leader(metadata) {
+                let answers =
+                    LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
+                let answers = answers.await?;
+                for partition in &partitions {
+                    if let Some(deletion) = deletions.get_mut(partition) {
+                        *deletion = answers.deletion(partition, since, size);
+                    }
+                }
             }
+            found.is_estimated = size.is_some();
+            true
         }
-        let mut leaderless = metadata.partitions.values();
-        if leaderless.any(|known| known.leader.is_none()) {
-            // A partition without a leader loses an unknown amount once it has a leader again.
-            return Ok(found);
-        }
+    };
+    let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
+        partition: (*partition).clone(),
+        range: deletion.map(Deletion::range_with_part),
+        bytes: deletion.and_then(|it| it.bytes),
+    });
+    found.heads = heads.collect();
+    let all = deletions.into_iter();
+    let all: Option<Vec<_>> = all.map(|(of, it)| Some((of, it?))).collect();
+    if let Some(all) = all.filter(|_| is_predicted) {
+        let add = |sum: u64, more: Option<u64>| Some(sum.saturating_add(more?));
+        let each = || all.iter().map(|(_, it)| it);
+        found.amount = LiveLoss {
+            bytes: each().map(|it| it.bytes).try_fold(0, add),
+            records: each().map(|it| Some(it.records)).try_fold(0, add),
+        };
+        let ranges = all
+            .iter()
+            .map(|(of, it)| ((*of).clone(), it.range(it.records)));
+        found.ranges = Some(ranges.collect());
     }
-    found.amount = sum;
-    found.ranges = Some(cuts);
     Ok(found)
 }
 
@@ -216,11 +231,24 @@ struct LeaderOffsets {
 }
 
 /// What is deleted from one partition.
+#[derive(Debug, Clone, Copy)]
 struct Deletion {
     start: Offset,
     records: u64,
     /// `None` for a tiered topic, whose data is partly in remote storage.
     bytes: Option<u64>,
+}
+
+impl Deletion {
+    fn range(self, records: u64) -> (Offset, Offset) {
+        let end = self.start.0.saturating_add_unsigned(records);
+        (self.start, Offset(end))
+    }
+
+    /// Returns the deleted offsets. Fewer bytes than one average record count as a record.
+    fn range_with_part(self) -> (Offset, Offset) {
+        self.range(self.records.max(u64::from(self.bytes > Some(0))))
+    }
 }
 
 impl LeaderOffsets {

@@ -1,15 +1,18 @@
 //! Plans and applies changes to the running cluster through the Kafka protocol.
 
 mod abort;
+pub(crate) mod account;
 pub(crate) mod apply;
 pub(crate) mod balance;
 pub(crate) mod facts;
 pub(crate) mod freed;
+pub(crate) mod gate;
 pub(crate) mod groups;
 pub(crate) mod groups_below;
 pub(crate) mod loss;
 pub(crate) mod mirrors;
 pub(crate) mod move_route;
+pub(crate) mod next_step;
 pub(crate) mod plan;
 pub(crate) mod workflow;
 

@@ -1,20 +1,25 @@
-//! The steps between making a plan and applying it: storing it, finding it again, and checking that it may be applied.
+//! The steps between making a plan and applying it: storing it, finding it again, and naming its commands.
 
+use super::account::AdminPlan;
 use crate::client::Client;
-use crate::engine::{Confirmed, LiveStore};
-use crate::ops::cluster::connection::{bootstrap_list, confirm_cluster};
+use crate::engine::LiveStore;
+use crate::ops::cluster::connection::bootstrap_list;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::LivePlan;
 use crate::present::command_line::short_hash;
 use crate::terms::shell;
 
-/// Stores a plan so that its hash can apply it, and returns the hash. A read-only session stores nothing.
-pub(crate) fn store_live_plan(context: &Context, plan: &LivePlan) -> Result<String, OpError> {
+/// Stores a plan with its account so that its hash can apply it, and returns the hash. A read-only session stores
+/// nothing.
+pub(crate) fn store_live_plan(context: &Context, made: &AdminPlan) -> Result<String, OpError> {
     if context.forbidden().is_some() {
-        return Ok(plan.hash());
+        return Ok(made.plan.hash());
     }
-    Ok(LiveStore::new(&context.state_dir()?.value).keep(plan)?)
+    let store = LiveStore::new(&context.state_dir()?.value);
+    let hash = store.keep(&made.plan)?;
+    store.save_loss(&hash, &made.loss)?;
+    Ok(hash)
 }
 
 /// Returns the stored plan whose hash starts with `prefix`, and its full hash.
@@ -25,16 +30,17 @@ pub(crate) fn find_live_plan(
     Ok(LiveStore::new(&context.state_dir()?.value).find(prefix)?)
 }
 
-/// Returns a stored plan like [`find_live_plan`], but fails if it does something other than the command `arguments`.
+/// Returns a stored plan with its account, but fails if it does something other than the command `arguments`.
 pub(crate) fn find_matching_plan(
     context: &Context,
     prefix: &str,
     arguments: &str,
     matches_command: impl Fn(&LivePlan) -> bool,
-) -> Result<(String, LivePlan), OpError> {
+) -> Result<(String, AdminPlan), OpError> {
     let (hash, plan) = find_live_plan(context, prefix)?;
     if matches_command(&plan) {
-        return Ok((hash, plan));
+        let loss = LiveStore::new(&context.state_dir()?.value).loss_of(&hash, &plan);
+        return Ok((hash, AdminPlan { plan, loss }));
     }
     let message = format!(
         "plan {} belongs to a different command ({})",
@@ -47,33 +53,6 @@ pub(crate) fn find_matching_plan(
             "Nothing was changed. Show this command's own plan and hash: {}",
             krescue_command(context, arguments)
         )))
-}
-
-/// Returns why the session or the host's policy forbids applying `plan`, if it does.
-pub(super) fn policy_refusal(
-    context: &Context,
-    plan: &LivePlan,
-    confirmed: Confirmed,
-) -> Option<String> {
-    let (policy, class) = (&context.settings.policy, plan.class());
-    let yes_to_all = policy.forbids_yes_to_all();
-    let rule = policy.no_classes.iter().find(|rule| rule.value == class);
-    context
-        .forbidden()
-        .or(yes_to_all.filter(|_| confirmed == Confirmed::YesToAll))
-        .or_else(|| Some(format!("class {class:?} is forbidden ({})", rule?.place)))
-}
-
-/// Returns the refusal that applying a new plan by its hash is certain to meet, if any. This sends no request.
-pub(crate) fn known_refusal(
-    context: &Context,
-    client: &Client,
-    plan: &LivePlan,
-) -> Option<OpError> {
-    let cluster_id = plan.cluster_id.as_deref();
-    policy_refusal(context, plan, Confirmed::ByHash)
-        .map(|why| OpError::refused(why).code(ErrorCode::ReadOnly))
-        .or_else(|| confirm_cluster(client, cluster_id, cluster_id).err())
 }
 
 /// Returns the command of Kafka's own tools that makes the same change as `plan`.

@@ -278,6 +278,11 @@ impl Inspection {
         self.cluster.is_some()
     }
 
+    /// Returns the running cluster's answer to [`Self::ask_cluster`].
+    pub(crate) fn cluster(&self) -> Option<&ClusterEvidence> {
+        self.cluster.as_deref()
+    }
+
     /// Returns a lookup of the other brokers that each partition is assigned to, and of the evidence about them.
     pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
         let (node_id, replicas) = (self.node_id(), self.replicas());

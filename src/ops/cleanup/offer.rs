@@ -8,6 +8,7 @@ use crate::engine::{CleanupDraft, volume_facts};
 use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::offline::planning_options;
 use crate::plan::cleanup::{CleanupGoal, StaleProof};
 #[cfg(feature = "tui")]
 use crate::present::account::cleanup_copies_text;
@@ -38,7 +39,7 @@ impl CleanupInspection {
         notes.extend(shortfall_text(made));
         notes.extend(made.groups.gaps());
         if inspection.presence != Presence::Down && !spec.beside_broker {
-            notes.push(running_broker_text(dir, target));
+            notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
         let space = volume_facts(&[dir.to_owned()]);
         let volumes = StartupSpace::measure(&made.made.plan, &spec.on);
@@ -109,12 +110,12 @@ impl CleanupInspection {
     }
 }
 
-fn running_broker_text(dir: &Path, target: Option<u64>) -> String {
+fn running_broker_text(dir: &Path, target: Option<u64>, options: &str) -> String {
     let stop = "The broker is running. Stop it to apply this plan.";
     match target {
         None => stop.to_owned(),
         Some(target) => format!(
-            "{stop} For a log dir that the broker took offline, run: krescue cleanup --free {target} --on {} --beside-broker",
+            "{stop} For a log dir that the broker took offline, run: krescue{options} cleanup --free {target} --on {} --beside-broker",
             shell::quote(dir.as_os_str())
         ),
     }

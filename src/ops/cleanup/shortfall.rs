@@ -57,20 +57,21 @@ impl StartupSpace {
         )
     }
 
-    /// Returns a warning if the plan frees too little.
-    pub(crate) fn warning_for_plan(&self) -> Option<Finding> {
-        self.warning(self.missing_after_plan()?, "After this cleanup")
+    /// Returns a warning if the plan frees too little. Its command has the global `options`, each after a space.
+    pub(crate) fn warning_for_plan(&self, options: &str) -> Option<Finding> {
+        self.warning(self.missing_after_plan()?, "After this cleanup", options)
     }
 
     /// Returns a warning if too little space is free now.
-    pub(crate) fn warning_now(&self) -> Option<Finding> {
+    pub(crate) fn warning_now(&self, options: &str) -> Option<Finding> {
         self.warning(
             self.needed.saturating_sub(self.free?),
             "Do not start the broker yet:",
+            options,
         )
     }
 
-    fn warning(&self, missing: u64, lead: &str) -> Option<Finding> {
+    fn warning(&self, missing: u64, lead: &str, options: &str) -> Option<Finding> {
         let text = format!(
             "{lead} the volume of {} is still {} short. Kafka needs about {} of free space to start.",
             self.dir.display(),
@@ -78,7 +79,7 @@ impl StartupSpace {
             bytes(self.needed)
         );
         let next = format!(
-            "Enlarge the volume, or free more: krescue cleanup --free {missing} --on {}",
+            "Enlarge the volume, or free more: krescue{options} cleanup --free {missing} --on {}",
             shell::quote(&self.dir)
         );
         (missing > 0).then(|| {

@@ -2,14 +2,14 @@
 //!
 //! The prediction compares the local files with the leaders' answers to `OffsetForLeaderEpoch`, as a follower does.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::HostBroker;
-use crate::client::{Client, EpochRequest};
+use crate::client::{Client, ClusterMetadata, EpochRequest};
 use crate::disk::RealStorage;
-use crate::engine::read_follower_logs;
+use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::observe::cluster::ClusterSample;
-use crate::plan::{LeaderAnswer, LeaderLog, TruncationSearch};
+use crate::plan::{LeaderAnswer, LeaderLog, TruncationForecast, TruncationSearch};
 use crate::present::replicas::facts::ReplicaForecast;
 use crate::terms::TopicPartition;
 
@@ -17,10 +17,9 @@ use crate::terms::TopicPartition;
 const MAX_ROUNDS: usize = 1000;
 
 /// The search for one replica's truncation point, and the leader that answers it.
-struct PendingSearch {
-    leader: i32,
-    search: TruncationSearch,
-    is_recovered: bool,
+pub(crate) struct PendingSearch {
+    pub(crate) leader: i32,
+    pub(crate) search: TruncationSearch,
 }
 
 /// Predicts the truncation of each log of `host`. A log whose leader does not answer is left out.
@@ -31,31 +30,22 @@ pub async fn forecast_truncations(
     sample: &ClusterSample,
     host: &HostBroker,
 ) -> BTreeMap<TopicPartition, ReplicaForecast> {
-    let mut forecasts = BTreeMap::new();
     let serves = sample
         .metadata
         .brokers
         .iter()
         .any(|broker| broker.id == host.node_id);
     if serves || host.cluster_id.is_none() || host.cluster_id != sample.metadata.cluster_id {
-        return forecasts;
+        return BTreeMap::new();
     }
+    let mut recovered = BTreeSet::new();
     let mut open: BTreeMap<TopicPartition, PendingSearch> = BTreeMap::new();
     for (partition, local) in read_follower_logs(&RealStorage, &host.log_dirs) {
         let Some(known) = sample.metadata.partitions.get(&partition) else {
             continue;
         };
-        // If the topic was recreated, Kafka treats this log as a stray at startup and never follows a leader with it.
-        let ids = local
-            .topic_id
-            .zip(sample.metadata.topic_ids.get(&partition.topic));
-        if ids.is_some_and(|(ours, theirs)| ours != *theirs) {
-            continue;
-        }
-        let Some(leader) = known
-            .leader
-            .filter(|_| known.replicas.contains(&host.node_id))
-        else {
+        let follows = !is_stray(&sample.metadata, host.node_id, &partition, &local);
+        let Some(leader) = known.leader.filter(|_| follows) else {
             continue;
         };
         let replica = sample.replicas.get(&(partition.clone(), leader));
@@ -66,25 +56,47 @@ pub async fn forecast_truncations(
             })
         });
         let Some(log) = log else { continue };
-        let search = PendingSearch {
-            leader,
-            search: TruncationSearch::new(local.log, log),
-            is_recovered: local.is_recovered,
-        };
-        open.insert(partition, search);
+        recovered.extend(local.is_recovered.then(|| partition.clone()));
+        let search = TruncationSearch::new(local.log, log);
+        open.insert(partition, PendingSearch { leader, search });
     }
+    let forecasts = finish_searches(client, open).await.into_iter();
+    let forecasts = forecasts.map(|(partition, forecast)| {
+        let forecast = ReplicaForecast {
+            forecast,
+            is_recovered: recovered.contains(&partition),
+        };
+        (partition, forecast)
+    });
+    forecasts.collect()
+}
+
+/// Checks whether Kafka treats a log as a stray at startup, and so never follows a leader with it: its topic was
+/// recreated, or the partition was moved to other brokers.
+pub(crate) fn is_stray(
+    metadata: &ClusterMetadata,
+    node_id: i32,
+    partition: &TopicPartition,
+    local: &ReplicaOnDisk,
+) -> bool {
+    let ids = local.topic_id.zip(metadata.topic_ids.get(&partition.topic));
+    let known = metadata.partitions.get(partition);
+    ids.is_some_and(|(ours, theirs)| ours != *theirs)
+        || known.is_some_and(|it| !it.replicas.contains(&node_id))
+}
+
+/// Runs the searches to their end, with one request for each leader and round. One without an answer is left out.
+pub(crate) async fn finish_searches(
+    client: &Client,
+    mut open: BTreeMap<TopicPartition, PendingSearch>,
+) -> BTreeMap<TopicPartition, TruncationForecast> {
+    let mut forecasts = BTreeMap::new();
     for _ in 0..MAX_ROUNDS {
         let (asking, done): (BTreeMap<_, _>, BTreeMap<_, _>) = std::mem::take(&mut open)
             .into_iter()
             .partition(|(_, search)| search.search.question().is_some());
-        let finished = done.into_iter().map(|(partition, search)| {
-            let forecast = ReplicaForecast {
-                forecast: search.search.forecast(),
-                is_recovered: search.is_recovered,
-            };
-            (partition, forecast)
-        });
-        forecasts.extend(finished);
+        let done = done.into_iter();
+        forecasts.extend(done.map(|(partition, it)| (partition, it.search.forecast())));
         if asking.is_empty() {
             break;
         }

@@ -22,7 +22,9 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(4);
 /// The cluster's partitions and the log end offsets of the other brokers, at one point in time.
 #[derive(Debug)]
 pub(crate) struct ClusterEvidence {
-    metadata: ClusterMetadata,
+    pub(crate) metadata: ClusterMetadata,
+    /// The addresses through which the cluster answered.
+    bootstrap: Vec<Address>,
     /// The log end offset that each other broker reported for its replica.
     ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
     /// The time of the answer.
@@ -133,6 +135,28 @@ impl ClusterEvidence {
         }
     }
 
+    /// Runs `ask` with a new client of the same cluster. Returns `None` if the cluster no longer answers.
+    pub(crate) fn ask_again<F: Future<Output: Send>>(
+        &self,
+        context: &Context,
+        ask: impl FnOnce(Arc<Client>) -> F + Send,
+    ) -> Option<F::Output> {
+        let properties = context.command_config.as_ref();
+        let properties = properties.map(|path| read_client_properties(path));
+        let properties = properties.transpose().ok()?;
+        let client = client_of(self.bootstrap.clone(), properties.as_ref()).ok()?;
+        let client = Arc::new(client.restricted_to(self.metadata.cluster_id.clone()?));
+        let run = || {
+            runtime().ok()?.block_on(async {
+                // The answer tells the client the addresses of the brokers.
+                client.metadata(Some(&[])).await.ok()?;
+                Some(ask(client).await)
+            })
+        };
+        // The caller may be a task of another runtime, whose thread must not block on this one.
+        std::thread::scope(|scope| scope.spawn(run).join().ok()?)
+    }
+
     /// Returns the replicas of a partition as evidence for `broker`, or `None` if the cluster does not have the
     /// partition.
     pub(crate) fn replicas(
@@ -241,5 +265,10 @@ async fn query_log_ends(
             }
         }
     }
-    ClusterEvidence { metadata, ends, at }
+    ClusterEvidence {
+        metadata,
+        bootstrap: client.config().bootstrap.clone(),
+        ends,
+        at,
+    }
 }

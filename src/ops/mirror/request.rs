@@ -46,20 +46,16 @@ impl MirrorSources {
         words
     }
 
-    /// Returns the quoted arguments of `krescue` that run a `mirror` subcommand on the same sources.
-    pub(crate) fn arguments(&self, subcommand: &[&str]) -> String {
-        let own = self.words();
-        let words = subcommand
-            .iter()
-            .copied()
-            .chain(own.iter().map(String::as_str));
-        let words: Vec<String> = words.map(shell::quote).collect();
-        format!("mirror {}", words.join(" "))
+    /// Returns the arguments of `krescue` that run a `mirror` subcommand on the same sources.
+    pub(crate) fn arguments(&self, subcommand: &[&str]) -> Vec<String> {
+        let words = ["mirror"].iter().chain(subcommand);
+        let words = words.map(|word| (*word).to_owned());
+        words.chain(self.words()).collect()
     }
 
     /// Returns a shell command that runs a `mirror` subcommand on the same sources, with the same client settings.
     pub(crate) fn command(&self, context: &Context, subcommand: &[&str]) -> String {
-        let arguments = self.arguments(subcommand);
+        let arguments = shell::join(self.arguments(subcommand));
         format!("krescue{} {arguments}", command_config_option(context))
     }
 }

@@ -45,7 +45,7 @@ impl From<NextStep> for Proposal {
 
 impl Proposal {
     /// Returns the step that an error names, which is outside krescue.
-    fn outside(error: &OpError) -> Self {
+    pub(crate) fn outside(error: &OpError) -> Self {
         let mut sentences = vec![sentence(&error.to_string())];
         sentences.extend(error.hints.iter().cloned());
         NextStep::outside(Some(error.code.name()), sentences.join(" ")).into()

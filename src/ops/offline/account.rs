@@ -1,6 +1,6 @@
 //! Draws up the loss account of a stopped broker: for a start now, or for a start after a plan.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use crate::format::file_name::DirName;
 use crate::mirror::GROUPS_TOPIC;
@@ -11,6 +11,7 @@ use crate::ops::preflight::config::lost_partitions;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::{Unsure, read_host_logs};
 use crate::plan::RecoveryPlan;
+use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{
     AcceptedKind, Cause, Copies, Holders, LossAccount, LossEntry, Outlook, RecordState, Unchecked,
 };
@@ -19,13 +20,14 @@ use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::terms::{Offset, TopicPartition};
 
 use super::accept::Acceptances;
+use super::cluster_losses::{self, Truncations};
 
 /// How much an account may read beyond the plan and the facts that it is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effort {
     /// It reads nothing, so retention and consumer groups stay unknown.
     Given,
-    /// It also reads the ends of the indexes and the commits of consumer groups.
+    /// It also reads the ends of the indexes and the commits of consumer groups, and asks a cluster that has answered.
     Full,
 }
 
@@ -67,20 +69,36 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Batches);
         }
         account.merge(self.missing_files(&holders));
-        let logs = || self.facts.dirs.iter().flat_map(LogDirFacts::logs);
-        let mut partitions = logs().filter_map(|log| log.parsed.partition());
-        if partitions.any(|it| !holders(it).is_sole_replica()) {
+        let logs = self.facts.dirs.iter().flat_map(LogDirFacts::logs);
+        let replicated = logs.filter_map(|log| match &log.parsed {
+            DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
+            _ => None,
+        });
+        let replicated = Vec::from_iter(replicated.filter(|it| !holders(it).is_sole_replica()));
+        if !replicated.is_empty() {
             account.unchecked.insert(Unchecked::Leader);
         }
         if effort == Effort::Given {
             account.unchecked.insert(Unchecked::Retention);
             return account;
         }
+        let Truncations {
+            entries,
+            leader_ends,
+            is_complete,
+        } = cluster_losses::truncations(self.context, self.inspection, plan, &replicated);
+        account.merge(entries);
+        if is_complete {
+            account.unchecked.remove(&Unchecked::Leader);
+        }
         // Reading the commits is too slow to do it for retention alone, which is due at most startups.
         let needs_groups = !account.entries.is_empty();
         self.add_retention(&mut account, plan);
         if needs_groups {
-            self.name_groups(&mut account, plan);
+            let (commits, is_complete) = self.commits(&account);
+            let ends = offsets_of(plan, |log| log.log_end_offset);
+            let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
+            account.name_groups(&commits, is_complete, end_of);
         }
         account
     }
@@ -158,9 +176,27 @@ impl Books<'_> {
         account.merge(expired);
     }
 
-    fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
+    /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
+    fn commits(&self, account: &LossAccount) -> (GroupCommits, bool) {
         let inspection = self.inspection;
-        let commits = group_reader(self.context, inspection, inspection.presence.is_down())();
+        let names = account
+            .entries
+            .iter()
+            .map(|it| DirName::parse(&it.partition));
+        let partitions = BTreeSet::from_iter(names.filter_map(|it| it.partition().cloned()));
+        let partitions = Vec::from_iter(partitions);
+        let asked = match cluster_losses::commits(self.context, inspection, &partitions) {
+            Some(asked) if asked.unread.is_empty() => return (asked, true),
+            asked => asked.unwrap_or_default(),
+        };
+        let mut commits = group_reader(self.context, inspection, inspection.presence.is_down())();
+        for (partition, groups) in asked.committed {
+            commits
+                .committed
+                .entry(partition)
+                .or_default()
+                .extend(groups);
+        }
         let image = inspection.topics.image.as_ref();
         let image = image.filter(|_| inspection.topics.damage.is_none());
         // Another broker can have newer commits than this host's replicas, or all of them.
@@ -174,8 +210,7 @@ impl Books<'_> {
         let is_complete = is_alone
             && (has_no_groups || commits.gaps().is_none())
             && !account.entries.iter().any(is_damaged);
-        let ends = offsets_of(plan, |log| log.log_end_offset);
-        account.name_groups(&commits, is_complete, |name| ends.get(name).copied());
+        (commits, is_complete)
     }
 }
 

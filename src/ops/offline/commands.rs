@@ -12,7 +12,7 @@ use crate::settings::{Source, Sourced};
 use crate::terms::shell;
 
 /// Returns the global options of this run that another plan needs to come out the same.
-pub(super) fn global_arguments(context: &Context) -> Vec<String> {
+pub(crate) fn global_arguments(context: &Context) -> Vec<String> {
     let command_config = context.command_config.as_ref();
     let mut words = inspection_arguments(context);
     words.extend(given("--bootstrap", context.bootstrap.as_ref()));

@@ -1,11 +1,11 @@
 //! A requested change to a running cluster, before planning. The commands and the dashboard share it.
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 
 use super::plan::{LiveAction, LivePlan};
-use super::transaction::abort_arguments;
 use crate::terms::{Offset, Timestamp, TopicPartition, shell};
 
 /// A requested change. Planning it requires querying the cluster.
@@ -175,76 +175,76 @@ impl AdminRequest {
 
     /// Returns the krescue subcommand and arguments for this request.
     pub fn command_text(&self) -> String {
-        match self {
+        shell::join(self.arguments())
+    }
+
+    /// Returns the subcommand and the arguments of this request, unquoted.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        let on = |command: &str, object: &dyn Display| vec![command.to_owned(), object.to_string()];
+        let switch = |name: &str| vec![name.to_owned()];
+        // A value that looks like an option is joined to its name.
+        let option = |name: &str, value: &dyn Display| match value.to_string() {
+            value if value.starts_with('-') => vec![format!("{name}={value}")],
+            value => vec![name.to_owned(), value],
+        };
+        let parts = match self {
             Self::Configs { topic, set, reset } => {
-                let set = set.iter().map(|(key, value)| {
-                    format!(" --set {}", shell::quote(format!("{key}={value}")))
-                });
-                let reset = reset
+                let set = set
                     .iter()
-                    .map(|key| format!(" --reset {key}", key = shell::quote(key)));
-                let changes: String = set.chain(reset).collect();
-                format!("retention {topic}{changes}", topic = shell::quote(topic))
+                    .flat_map(|(key, value)| option("--set", &format!("{key}={value}")));
+                let reset = reset.iter().flat_map(|key| option("--reset", key));
+                vec![on("retention", topic), set.chain(reset).collect()]
             }
-            Self::Restore { topic } => {
-                format!("retention {topic} --restore", topic = shell::quote(topic))
+            Self::Restore { topic } => vec![on("retention", topic), switch("--restore")],
+            Self::DeleteRecords { partition, to } => {
+                let to = match to {
+                    RecordsTo::Offset(offset) => option("--to-offset", offset),
+                    RecordsTo::Time(time) => option("--to-time", &time.0),
+                    RecordsTo::Free(bytes) => option("--free", bytes),
+                };
+                vec![on("delete-records", partition), to]
             }
-            Self::DeleteRecords { partition, to } => match to {
-                RecordsTo::Offset(offset) => {
-                    format!(
-                        "delete-records {partition} --to-offset {offset}",
-                        partition = shell::quote_display(&partition)
-                    )
-                }
-                RecordsTo::Time(time) => format!(
-                    "delete-records {partition} --to-time {}",
-                    time.0,
-                    partition = shell::quote_display(&partition)
-                ),
-                RecordsTo::Free(bytes) => format!(
-                    "delete-records {partition} --free {bytes}",
-                    partition = shell::quote_display(&partition)
-                ),
-            },
             Self::Move {
                 partition,
                 broker,
                 to,
             } => {
-                let to = to.as_ref().map_or_else(
-                    || "--cancel".to_owned(),
-                    |dir| format!("--to {dir}", dir = shell::quote(dir)),
-                );
-                format!(
-                    "move {partition} {to} --broker {broker}",
-                    partition = shell::quote_display(&partition)
-                )
+                let to = to.as_ref();
+                let to = to.map_or_else(|| switch("--cancel"), |dir| option("--to", dir));
+                vec![on("move", partition), to, option("--broker", broker)]
             }
             Self::Quota { client_id, cap } => {
-                let client = client_id.as_ref().map_or_else(String::new, |id| {
-                    format!(" --client-id {id}", id = shell::quote(id))
-                });
-                match cap {
-                    QuotaLimit::Rate(rate) => format!("quota --producer-rate {rate}{client}"),
-                    QuotaLimit::None => format!("quota --none{client}"),
-                    QuotaLimit::Restore => format!("quota --restore{client}"),
-                }
+                let limit = match cap {
+                    QuotaLimit::Rate(rate) => option("--producer-rate", rate),
+                    QuotaLimit::None => switch("--none"),
+                    QuotaLimit::Restore => switch("--restore"),
+                };
+                let client = client_id.iter().flat_map(|id| option("--client-id", id));
+                vec![switch("quota"), limit, client.collect()]
             }
             Self::AbortTransaction {
                 partition,
                 start_offset,
-            } => abort_arguments(partition, *start_offset),
-            Self::Balance { broker, tolerance } => {
-                format!("balance --broker {broker} --tolerance {tolerance}")
+            } => vec![
+                switch("transactions"),
+                option("--abort", partition),
+                option("--start-offset", start_offset),
+            ],
+            Self::Balance { broker, tolerance } => vec![
+                switch("balance"),
+                option("--broker", broker),
+                option("--tolerance", tolerance),
+            ],
+            Self::Cordon {
+                broker,
+                dir,
+                on: is_on,
+            } => {
+                let lift = if *is_on { Vec::new() } else { switch("--lift") };
+                vec![on("cordon", dir), option("--broker", broker), lift]
             }
-            Self::Cordon { broker, dir, on } => {
-                let lift = if *on { "" } else { " --lift" };
-                format!(
-                    "cordon {dir} --broker {broker}{lift}",
-                    dir = shell::quote(dir)
-                )
-            }
-        }
+        };
+        parts.concat()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::request::AdminRequest;
 use crate::terms::{Offset, ProducerEpoch, ProducerId, TopicPartition, shell};
 
 /// An abort marker to write for a transaction that its coordinator will never end.
@@ -29,8 +30,11 @@ impl TransactionAbort {
 
 /// Returns the krescue subcommand that plans the abort of the transaction at `start_offset`.
 pub(crate) fn abort_arguments(partition: &TopicPartition, start_offset: Offset) -> String {
-    let partition = shell::quote_display(partition);
-    format!("transactions --abort {partition} --start-offset {start_offset}")
+    let request = AdminRequest::AbortTransaction {
+        partition: partition.clone(),
+        start_offset,
+    };
+    request.command_text()
 }
 
 /// Returns the command with which Kafka's own tools abort it. `options` are the connection options.

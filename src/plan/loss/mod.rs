@@ -4,6 +4,7 @@
 //! the account is stored beside its plan.
 
 mod accepted;
+mod of_admin;
 mod of_plan;
 
 use std::collections::BTreeSet;
@@ -11,7 +12,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses};
+pub(crate) use self::of_admin::DeletedHead;
 pub(crate) use self::of_plan::{Holders, Outlook, has_lost_tail};
+use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;
 use crate::terms::Offset;
@@ -48,6 +51,22 @@ pub(crate) struct LossEntry {
     pub(crate) groups_complete: bool,
     /// Whether an operator has accepted this loss.
     pub(crate) accepted: bool,
+    /// Whether every replica deletes the records, as after a change to the running cluster.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) on_all_replicas: bool,
+    /// The replicas that free no space, although the others delete the records.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) offline_replicas: Vec<OfflineReplica>,
+}
+
+/// A replica that Kafka does not serve, and so deletes no segment of.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct OfflineReplica {
+    pub(crate) broker: i32,
+    /// Whether the broker is running. If it is, the replica's log dir is offline.
+    pub(crate) broker_running: bool,
+    /// The log dirs that the broker reports as offline.
+    pub(crate) log_dirs: Vec<String>,
 }
 
 /// A number of records, and how certain it is.
@@ -173,6 +192,8 @@ pub(crate) enum RecordState {
     Expired,
     /// They are this broker's whole copy of a partition.
     Replica,
+    /// They belong to an open transaction, so no `read_committed` consumer has seen them.
+    Uncommitted,
 }
 
 /// Whether another broker keeps the records. A replica that will delete them too is not a copy.
@@ -214,6 +235,10 @@ pub(crate) enum Unchecked {
     Leader,
     /// The retention of some partitions is unknown.
     Retention,
+    /// What a topic's new config deletes could not be predicted.
+    Config,
+    /// The offsets are estimated from the average size of a record.
+    RecordSizes,
 }
 
 impl LossEntry {
@@ -239,6 +264,8 @@ impl LossEntry {
             groups: Vec::new(),
             groups_complete: false,
             accepted: false,
+            on_all_replicas: false,
+            offline_replicas: Vec::new(),
         }
     }
 
@@ -319,12 +346,25 @@ impl LossAccount {
                 continue;
             }
             let is_tail = entry.last_offset.is_none()
-                || entry.cause == Cause::StartupTruncation
                 || end_of(&entry.partition).is_some_and(|end| Some(end) <= entry.first_offset);
-            let new_end = entry.first_offset.filter(|_| is_tail);
+            let new_end = match entry.cause {
+                // Consumers read from the leader, whose log goes on.
+                Cause::StartupTruncation => end_of(&entry.partition),
+                _ => entry.first_offset.filter(|_| is_tail),
+            };
             entry.name_groups(commits, new_end);
         }
     }
+}
+
+/// Checks whether every offset of a log holds a record, as far as the settings and the scanned segments show.
+pub(crate) fn is_dense(log: &PartitionPlan) -> bool {
+    let mut segments = log.segments.iter();
+    !log.config.compact
+        && segments.all(|it| {
+            it.next_offset
+                .is_none_or(|end| span(it.base_offset, end) == it.records)
+        })
 }
 
 /// Returns the number of offsets in `first..end`.

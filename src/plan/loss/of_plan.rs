@@ -216,14 +216,8 @@ impl<'a> LogLosses<'a> {
         }
     }
 
-    /// Checks whether every offset of the log holds a record, as far as the settings and the scanned segments show.
     fn is_dense(&self) -> bool {
-        let mut segments = self.log.segments.iter();
-        !self.log.config.compact
-            && segments.all(|it| {
-                it.next_offset
-                    .is_none_or(|end| span(it.base_offset, end) == it.records)
-            })
+        super::is_dense(self.log)
     }
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {

@@ -8,8 +8,10 @@ pub use next_check::{next_check_countdown, next_check_text};
 
 use jiff::tz::TimeZone;
 
+use super::account;
 use super::balance::move_text;
 use super::confirm::class_word;
+use crate::plan::loss::LossAccount;
 use crate::plan::{BrokerFreed, Class, LiveAction, LiveMirrors, LivePlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::command_line::short_hash;
@@ -27,7 +29,9 @@ pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
         format!("PLAN {} · class {:?}", short_hash(hash), plan.class()),
         format!("  {}", plan.description()),
     ];
-    let mut rows = report::plan_effects(plan);
+    let loss = account::admin_lines(&LossAccount::of_admin_plan(plan));
+    let mut rows: Vec<_> = loss.into_iter().map(|it| (it.label, it.text)).collect();
+    rows.extend(report::plan_effects(plan));
     if plan.can_be_restored() {
         let text = format!(
             "the old value is saved: krescue {}",
@@ -41,22 +45,8 @@ pub fn plan_lines(hash: &str, plan: &LivePlan) -> Vec<String> {
     lines
 }
 
-/// Lists the consumer groups that may not have read the deleted records.
-pub(crate) fn group_risks(plan: &LivePlan) -> Vec<String> {
-    [groups_below(plan), unchecked_groups(plan)].concat()
-}
-
-fn groups_below(plan: &LivePlan) -> Vec<String> {
-    let groups = plan.groups.iter().map(|below| {
-        format!(
-            "{} has committed {} of {}, so it would miss records",
-            below.group, below.committed, below.partition
-        )
-    });
-    groups.collect()
-}
-
-fn unchecked_groups(plan: &LivePlan) -> Vec<String> {
+/// Lists the reasons why some consumer groups could not be checked.
+pub(crate) fn unchecked_groups(plan: &LivePlan) -> Vec<String> {
     let reasons = plan.groups_unasked.iter();
     reasons.map(|why| format!("Not checked: {why}")).collect()
 }
@@ -141,7 +131,11 @@ pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
         }
         _ => None,
     };
-    let own = recreated.into_iter().chain(of_action).map(str::to_owned);
+    let whole_segments = (plan.loss.bytes > Some(0)).then_some(
+        "Each replica frees at most this size, because Kafka deletes whole segments only.",
+    );
+    let own = recreated.into_iter().chain(whole_segments).chain(of_action);
+    let own = own.map(str::to_owned);
     plan.notes.iter().cloned().chain(own).collect()
 }
 
@@ -188,21 +182,7 @@ pub fn class_text(plan: &LivePlan) -> &'static str {
 
 /// Returns how much a plan deletes.
 pub fn loss(plan: &LivePlan) -> String {
-    if let LiveAction::AbortTransaction(_) = plan.act {
-        return "the transaction's records in this partition, which no read_committed consumer has seen".to_owned();
-    }
-    let records = plan.loss.records.filter(|count| *count > 0);
-    let records = records.map(|count| plural(count, "record", "records"));
-    match (plan.loss.bytes, records) {
-        (Some(0), None) => "nothing".to_owned(),
-        (Some(0) | None, Some(records)) => format!("up to {records}"),
-        (Some(size), Some(records)) => format!(
-            "up to {records}; at most {} on each replica (whole segments only)",
-            bytes(size)
-        ),
-        (Some(size), None) => format!("at most {} on each replica", bytes(size)),
-        (None, None) => "unknown: it depends on the values that take effect".to_owned(),
-    }
+    account::deleted_text(&LossAccount::of_admin_plan(plan)).unwrap_or_else(|| "nothing".to_owned())
 }
 
 /// Returns the text that follows the host name in the command line's confirmation of a loss.
@@ -310,10 +290,27 @@ pub fn outcome_lines(
     freeing: Option<&Freeing>,
     now: Timestamp,
 ) -> Vec<(OutcomeKind, &'static str, String)> {
+    result_lines(
+        (plan, &LossAccount::of_admin_plan(plan)),
+        done,
+        freeing,
+        now,
+    )
+}
+
+/// Like [`outcome_lines`], with the account that was shown with the plan.
+pub(crate) fn result_lines(
+    (plan, loss): (&LivePlan, &LossAccount),
+    done: &[String],
+    freeing: Option<&Freeing>,
+    now: Timestamp,
+) -> Vec<(OutcomeKind, &'static str, String)> {
     let mut lines = vec![
         (OutcomeKind::Act, "Changed", plan.description()),
-        (OutcomeKind::Act, "Deletes", loss(plan)),
+        (OutcomeKind::Act, "Records", account::result_text(loss)),
     ];
+    let offline = account::offline_lines(loss).into_iter();
+    lines.extend(offline.map(|it| (OutcomeKind::Stays, it.label, it.text)));
     // The countdown replaces the fixed line about the next retention check.
     let is_current = |line: &&String| freeing.is_none() || !next_check::is_next_check(line);
     let done = done.iter().filter(is_current);

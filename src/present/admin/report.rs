@@ -1,8 +1,8 @@
 //! The parts of a command's output about a change to the running cluster, or about a topic's retention config.
 
 use super::{
-    MAX_OFFSET_CHANGES, MAX_RISKS, groups_below, loss, mirrors_below, notes, offset_changes,
-    unchecked_groups, unchecked_mirrors,
+    MAX_OFFSET_CHANGES, MAX_RISKS, mirrors_below, notes, offset_changes, unchecked_groups,
+    unchecked_mirrors,
 };
 use crate::plan::{KeyChange, LiveAction, LivePlan};
 use crate::present::text::{bytes, duration, offset, rate, sentence};
@@ -98,12 +98,11 @@ pub(crate) fn readable_value(key: &str, value: &str) -> Option<String> {
     }
 }
 
-/// Returns the loss, the risks and the notes of a plan, each with a label. Long lists are cut short.
+/// Returns the risks and the notes of a plan, each with a label. Long lists are cut short.
 pub(crate) fn plan_effects(plan: &LivePlan) -> Vec<(&'static str, String)> {
-    let mut rows = vec![("Deletes", loss(plan))];
+    let mut rows = Vec::new();
     for (label, mut texts, limit) in [
-        ("Group", groups_below(plan), MAX_RISKS),
-        ("Group", unchecked_groups(plan), MAX_RISKS),
+        ("Groups", unchecked_groups(plan), MAX_RISKS),
         ("Mirror", mirrors_below(&plan.mirrors), MAX_RISKS),
         ("Mirror", unchecked_mirrors(&plan.mirrors), usize::MAX),
         ("Offset", offset_changes(plan), MAX_OFFSET_CHANGES),

@@ -140,6 +140,11 @@ pub fn groups(line: &FreeLine) -> Option<String> {
 
 /// Returns another way to free space, and its command.
 pub fn way(way: &Alternative) -> (String, String) {
+    way_with_options(way, "")
+}
+
+/// Like [`way`], with the global `options` in the command, each after a space.
+pub(crate) fn way_with_options(way: &Alternative, options: &str) -> (String, String) {
     match &way.act {
         AlternativeAction::Shorten { topic, limits } => {
             let ms = limits.retention_ms.unwrap_or_default().unsigned_abs();
@@ -149,7 +154,7 @@ pub fn way(way: &Alternative) -> (String, String) {
                     text::duration(ms / 1000)
                 ),
                 format!(
-                    "krescue cleanup --past-retention {topic} --what-if {limits}",
+                    "krescue{options} cleanup --past-retention {topic} --what-if {limits}",
                     topic = shell::quote_display(&topic)
                 ),
             )
@@ -157,7 +162,7 @@ pub fn way(way: &Alternative) -> (String, String) {
         AlternativeAction::Move { partition, to } => (
             format!("move {partition} to {}", to.display()),
             format!(
-                "krescue move {partition} --to {}",
+                "krescue{options} move {partition} --to {}",
                 shell::quote(to.as_os_str()),
                 partition = shell::quote_display(&partition)
             ),

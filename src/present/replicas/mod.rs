@@ -265,6 +265,16 @@ pub fn remedy(cause: &Cause) -> &'static str {
     }
 }
 
+/// Returns the remedy for a cause of `row`. A sole replica has no other broker to turn to.
+pub(crate) fn remedy_of(row: &ReplicaRow, cause: &Cause) -> &'static str {
+    match cause {
+        Cause::NoLeader if row.replicas.len() == 1 => {
+            "This is the only replica, so keep its files. The partition is offline until its broker serves it again."
+        }
+        _ => remedy(cause),
+    }
+}
+
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
@@ -313,7 +323,12 @@ pub fn advice(row: &ReplicaRow, forecast: Option<&ReplicaForecast>) -> Vec<(Stri
     let notes = partition_notes(row).into_iter().map(|it| fact(&it));
     let truncation = forecast.map(truncation_advice).unwrap_or_default();
     let causes = row.causes.iter();
-    let causes = causes.flat_map(|it| [fact(&cause(it)), (remedy(it).to_owned(), Advice::Next)]);
+    let causes = causes.flat_map(|it| {
+        [
+            fact(&cause(it)),
+            (remedy_of(row, it).to_owned(), Advice::Next),
+        ]
+    });
     let commands = leader_repair(row).into_iter().flatten();
     let commands = commands.map(|command| (command, Advice::Next));
     let all = notes.chain(truncation).chain(causes).chain(commands);

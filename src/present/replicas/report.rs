@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::cluster::hidden_cause;
 use super::facts::{ClusterFacts, ReplicaForecast};
-use super::{cause, missing_fact, partition_notes, remedy, truncation_note};
+use super::{cause, missing_fact, partition_notes, remedy_of, truncation_note};
 use crate::observe::cluster::{
     BrokerVolume, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow,
 };
@@ -169,7 +169,10 @@ impl ReplicaReport {
 
     /// Returns why a replica lags, what it will truncate, and the state of its partition.
     pub(crate) fn notes(&self, row: &ReplicaRow) -> Vec<ReplicaNote> {
-        let causes = row.causes.iter().map(|it| (cause(it), Some(remedy(it))));
+        let causes = row
+            .causes
+            .iter()
+            .map(|it| (cause(it), Some(remedy_of(row, it))));
         let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
         let truncation =

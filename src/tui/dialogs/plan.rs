@@ -87,7 +87,8 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
         }
         Some(Ok(done)) => {
             let freeing = state.freeing(&live.hash);
-            let lines = admin::outcome_lines(&live.plan, done, freeing, state.now);
+            let loss = state.view.dialogs.admin_loss(&live.hash, &live.plan);
+            let lines = admin::result_lines((&live.plan, &loss), done, freeing, state.now);
             for (kind, label, text) in lines {
                 let tone = match kind {
                     OutcomeKind::Act | OutcomeKind::Freed | OutcomeKind::Next => Tone::Plain,

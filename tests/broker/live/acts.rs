@@ -199,6 +199,7 @@ pub(super) fn becomes(trio: &mut Trio, question: &str, answer: &str) {
 fn records_are_deleted(trio: &mut Trio) {
     prepare(trio, 2);
     trio.admin.run("commit readers clicks 0 4000");
+    let old_start: i64 = trio.admin.run("offset clicks 0 earliest").parse().unwrap();
     let planned = trio
         .krescue(&[
             "delete-records",
@@ -229,6 +230,23 @@ fn records_are_deleted(trio: &mut Trio) {
     let is_freed = |line: &Value| line["kind"] == "freed" && line["topic"] == "clicks";
     assert!(applied.lines.iter().any(is_freed), "{}", applied.out);
     assert_eq!(trio.admin.run("offset clicks 0 earliest"), "4500");
+    let is_summary = |line: &&Value| line["kind"] == "summary";
+    let account = &applied.lines.iter().find(is_summary).unwrap()["loss_account"];
+    assert_eq!(*account, planned.lines.last().unwrap()["loss_account"]);
+    let [entry] = account["entries"].as_array().unwrap().as_slice() else {
+        panic!("{account}")
+    };
+    let start: i64 = trio.admin.run("offset clicks 0 earliest").parse().unwrap();
+    assert_eq!(entry["first_offset"], old_start, "{entry}");
+    assert_eq!(entry["last_offset"], start - 1, "{entry}");
+    assert_eq!(entry["records"], start - old_start, "{entry}");
+    assert_eq!(entry["groups"][0]["group"], "readers", "{entry}");
+    assert_eq!(entry["groups_complete"], true, "{entry}");
+    // The account says that no copy remains, so the followers must have dropped the records too.
+    assert_eq!(entry["other_copies"], "none", "{entry}");
+    for broker in 1..=3 {
+        assert_eq!(trio.replica("clicks", 0, broker)["log_start_offset"], start);
+    }
     trio.krescue(&["delete-records", "clicks-0", "--to-offset", "5001"])
         .exits(4);
     assert_audited(trio, 1);

@@ -11,15 +11,15 @@ use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 const TOPIC: &str = "forked";
 
-on_each_release!(truncations_are_predicted);
+on_each_release!(
+    truncations_are_predicted,
+    preflight_accounts_for_a_truncation
+);
 
 /// Broker 3 dies as the leader with unreplicated records: once in an epoch that the next leader knows, and once in an
 /// epoch that it does not.
 fn truncations_are_predicted(trio: &mut Trio) {
-    super::create_orders(trio);
-    trio.admin
-        .run(&format!("create {TOPIC} 3,1,2 min.insync.replicas=1"));
-    trio.admin.run(&format!("produce {TOPIC} 0 1000 1000"));
+    create_topics(trio);
     all_let_in(trio);
     let first = fork(trio, 500);
     // Broker 3 is the preferred leader, so it leads again in a new epoch.
@@ -42,19 +42,7 @@ fn truncations_are_predicted(trio: &mut Trio) {
 
 /// Makes broker 3 diverge, checks the prediction, and returns the number of truncated records.
 fn fork(trio: &mut Trio, records: u32) -> i64 {
-    let alone = format!("produce-one {TOPIC} 0");
-    all_follow_broker_3(trio);
-    trio.admin.run(&format!("{alone} 1 10"));
-    trio.signal(1, Signal::SIGSTOP);
-    trio.signal(2, Signal::SIGSTOP);
-    trio.admin.run(&format!("{alone} {records} 1000"));
-    trio.admin.run(&format!("{alone} {records} 1000"));
-    trio.broker(3).kill();
-    trio.signal(1, Signal::SIGCONT);
-    trio.signal(2, Signal::SIGCONT);
-    becomes_state(trio, "1 1,2");
-    trio.admin.run(&format!("produce {TOPIC} 0 300 1000"));
-
+    diverge(trio, records);
     let end = end_on_disk(trio, &format!("{TOPIC}-0"));
     let config = trio.broker(3).properties();
     let words = ["--config", config.to_str().unwrap(), "replicas", "--json"];
@@ -79,6 +67,68 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
     let others = ran.of_topic(TOPIC, 0, 2);
     assert!(others["will_cut_records"].is_null(), "{others}");
 
+    assert_eq!(truncated_to(trio), Some(to));
+    let ran = trio.krescue(&words);
+    assert!(ran.of_topic(TOPIC, 0, 3)["will_cut_records"].is_null());
+    cut
+}
+
+/// The loss account of `preflight` names the offsets that Kafka then truncates, and the groups of the whole cluster.
+fn preflight_accounts_for_a_truncation(trio: &mut Trio) {
+    create_topics(trio);
+    trio.admin.run(&format!("commit readers {TOPIC} 0 400"));
+    diverge(trio, 37);
+    let end = end_on_disk(trio, &format!("{TOPIC}-0"));
+    let config = trio.broker(3).properties();
+    let words = ["--config", config.to_str().unwrap(), "preflight", "--json"];
+    let ran = RunOutput::of(trio.command(&words).output().unwrap());
+    let account = &ran.lines.last().unwrap()["loss_account"];
+    let entries = account["entries"].as_array().unwrap().iter();
+    let entries: Vec<_> = entries
+        .filter(|it| it["cause"] == "startup_truncation")
+        .collect();
+    let [entry] = entries[..] else {
+        panic!("{}{}", ran.out, ran.err)
+    };
+    let unchecked = account["unchecked"].as_array().unwrap();
+    assert!(!unchecked.contains(&"leader".into()), "{account}");
+
+    let to = truncated_to(trio).unwrap();
+    assert!(end - to >= 37, "{entry}");
+    assert_eq!(entry["partition"], format!("{TOPIC}-0"));
+    assert_eq!(entry["first_offset"], to, "{entry}");
+    assert_eq!(entry["last_offset"], end - 1, "{entry}");
+    assert_eq!(entry["records"], end - to, "{entry}");
+    assert_eq!(entry["count"], "exact", "{entry}");
+    assert_eq!(entry["groups"][0]["group"], "readers", "{entry}");
+    assert_eq!(entry["groups_complete"], true, "{entry}");
+}
+
+fn create_topics(trio: &mut Trio) {
+    super::create_orders(trio);
+    trio.admin
+        .run(&format!("create {TOPIC} 3,1,2 min.insync.replicas=1"));
+    trio.admin.run(&format!("produce {TOPIC} 0 1000 1000"));
+}
+
+/// Kills broker 3 while it leads with at least `records` that no follower has, and lets the next leader append.
+fn diverge(trio: &mut Trio, records: u32) {
+    let alone = format!("produce-one {TOPIC} 0");
+    all_follow_broker_3(trio);
+    trio.admin.run(&format!("{alone} 1 10"));
+    trio.signal(1, Signal::SIGSTOP);
+    trio.signal(2, Signal::SIGSTOP);
+    trio.admin.run(&format!("{alone} {records} 1000"));
+    trio.admin.run(&format!("{alone} {records} 1000"));
+    trio.broker(3).kill();
+    trio.signal(1, Signal::SIGCONT);
+    trio.signal(2, Signal::SIGCONT);
+    becomes_state(trio, "1 1,2");
+    trio.admin.run(&format!("produce {TOPIC} 0 300 1000"));
+}
+
+/// Starts broker 3, and returns the offset to which its server.log says that it truncated.
+fn truncated_to(trio: &mut Trio) -> Option<i64> {
     trio.broker(3).start();
     trio.krescue(&[
         "replicas",
@@ -96,15 +146,12 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
         .filter_map(|line| line.split("Truncating to offset ").nth(1))
         .map(|rest| rest.split(' ').next().unwrap().parse().unwrap())
         .collect();
-    assert_eq!(cuts.last(), Some(&to), "{cuts:?}");
     // The metadata log may be truncated independently.
     let others = log.lines().filter(|line| {
         line.contains("Truncating to offset ") && !line.contains("__cluster_metadata")
     });
     assert_eq!(others.count(), cuts.len(), "no other log was truncated");
-    let ran = trio.krescue(&words);
-    assert!(ran.of_topic(TOPIC, 0, 3)["will_cut_records"].is_null());
-    cut
+    cuts.last().copied()
 }
 
 fn becomes_state(trio: &mut Trio, state: &str) {

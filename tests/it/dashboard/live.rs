@@ -52,7 +52,7 @@ fn deleted() -> LivePlan {
         act: LiveAction::DeleteRecords {
             partition: partition.clone(),
             before: Offset(48_000_000),
-            log_start: Offset(47_104_000),
+            log_start: Offset(36_552_000),
             found_by: None,
         },
         groups: vec![GroupBelow {
@@ -269,10 +269,12 @@ fn a_deletion_names_its_risks_and_is_confirmed_by_partition_and_records() {
     let mut session = at_orders();
     let hash = planned(&mut session, deleted());
     for text in [
-        "billing has committed 47900000 of orders-7, so it would miss records.",
+        "Up to 11,448,000 records of orders-7 (offsets 36,552,000 to 47,999,999, 38.0 GiB).",
+        "Not read yet by billing. Other groups are unknown.",
         "Not checked: the groups of broker 3: not authorized.",
         "so it may miss 49,899 offsets",
-        "All replicas delete the records, and there is no backup.",
+        "All replicas of orders-7 delete these records, so no other copy remains.",
+        "Not possible. There is no backup.",
         "cluster MkU3OEVBNTcwNTJENDM2Qg",
     ] {
         session.assert_readable(text);

@@ -12,6 +12,7 @@ use crate::support::program::{RunOutput, run};
 
 const LIST_OFFSETS: i16 = 2;
 const METADATA: i16 = 3;
+const OFFSET_FETCH: i16 = 9;
 const LIST_GROUPS: i16 = 16;
 const API_VERSIONS: i16 = 18;
 const DELETE_RECORDS: i16 = 21;
@@ -22,11 +23,13 @@ const MOVE: i16 = 34;
 const LOG_DIRS: i16 = 35;
 const ALTER_CONFIGS: i16 = 44;
 const QUOTAS: i16 = 48;
+const ALTER_QUOTAS: i16 = 49;
 const PARTITIONS: i16 = 75;
 /// The only supported version of each API. All of them use the flexible encoding.
-const SPOKEN: [(i16, i16); 12] = [
+const SPOKEN: [(i16, i16); 14] = [
     (LIST_OFFSETS, 6),
     (METADATA, 10),
+    (OFFSET_FETCH, 7),
     (LIST_GROUPS, 4),
     (ACLS, 2),
     (DELETE_RECORDS, 2),
@@ -36,6 +39,7 @@ const SPOKEN: [(i16, i16); 12] = [
     (LOG_DIRS, 2),
     (ALTER_CONFIGS, 1),
     (QUOTAS, 1),
+    (ALTER_QUOTAS, 1),
     (PARTITIONS, 0),
 ];
 
@@ -45,6 +49,7 @@ const UNKNOWN_TOPIC: i16 = 3;
 const TOPIC_DENIED: i16 = 29;
 const CLUSTER_DENIED: i16 = 31;
 const SECURITY_DISABLED: i16 = 54;
+const STORAGE_ERROR: i16 = 56;
 pub(crate) const NOT_LEADER: i16 = 6;
 pub(crate) const TIMED_OUT: i16 = 7;
 
@@ -62,7 +67,18 @@ pub(crate) struct Script {
     /// An empty id is sent as null.
     pub(crate) cluster_id: &'static str,
     pub(crate) topic_id: &'static str,
+    pub(crate) replicas: Vec<i32>,
     pub(crate) isr: Vec<i32>,
+    /// The broker whose log dir `/d1`, with its replica, is offline.
+    pub(crate) dir_offline: Option<i32>,
+    /// The total and the usable bytes of every volume. Brokers report them from Kafka 3.3 on.
+    pub(crate) space: Option<[i64; 2]>,
+    /// The groups that broker 2 coordinates, with their commits in `t-0`.
+    pub(crate) commits: Vec<(&'static str, i64)>,
+    /// The offset at which the leader ends epoch 0; `None` for an error.
+    pub(crate) epoch_end: Option<i64>,
+    /// The number of requests for the end of an epoch.
+    pub(crate) epoch_requests: u32,
     /// The log end offsets of brokers 2 and 3.
     pub(crate) ends: [i64; 2],
     /// The broker that accepts connections and answers nothing.
@@ -83,9 +99,13 @@ pub(crate) struct Script {
     pub(crate) describes_partitions: bool,
     /// The number of requests other than those for API versions and for the cluster id.
     pub(crate) reads: u32,
-    leader: i32,
-    log_start: i64,
-    retention: Option<&'static str>,
+    /// -1 means that there is no leader.
+    pub(crate) leader: i32,
+    pub(crate) log_start: i64,
+    /// The topic's own `retention.ms`.
+    pub(crate) retention: Option<&'static str>,
+    /// The default `producer_byte_rate`, as the bytes of a double.
+    quota: Option<[u8; 8]>,
     ports: [u16; 2],
 }
 
@@ -105,7 +125,13 @@ impl Scripted {
         let script = Arc::new(Mutex::new(Script {
             cluster_id: "MkU3OEVBNTcwNTJENDM2Qg",
             topic_id: TOPIC_ID,
+            replicas: vec![1, 2, 3],
             isr: vec![2, 3],
+            dir_offline: None,
+            space: None,
+            commits: Vec::new(),
+            epoch_end: Some(3900),
+            epoch_requests: 0,
             ends: [5000; 2],
             frozen: None,
             unanswered: 0,
@@ -119,6 +145,7 @@ impl Scripted {
             leader: 3,
             log_start: 0,
             retention: None,
+            quota: None,
             ports,
         }));
         for (id, listener) in (2..).zip(listeners) {
@@ -227,7 +254,11 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
                 let spoken = SPOKEN
                     .iter()
                     .filter(|(key, _)| *key != PARTITIONS || script.describes_partitions);
-                let apis = spoken.map(|&(key, it)| fields![short(key), short(it), short(it)]);
+                let apis = spoken.map(|&(key, it)| {
+                    let has_space = key == LOG_DIRS && script.space.is_some();
+                    let version = short(if has_space { 4 } else { it });
+                    fields![short(key), version, version]
+                });
                 fields![correlation, short(0), list(apis), int(0)]
             }
             // Every other response begins with its throttle time.
@@ -255,7 +286,18 @@ impl Script {
         self.reads += u32::from(named.as_ref().is_none_or(|names| !names.is_empty()));
         match key {
             METADATA => self.metadata(named),
-            LIST_GROUPS => [short(0), list([])].concat(),
+            LIST_GROUPS => {
+                let groups = self.commits.iter().filter(|_| id == 2);
+                let groups = groups.map(|it| fields![text(it.0), text("consumer"), text("Empty")]);
+                [short(0), list(groups)].concat()
+            }
+            OFFSET_FETCH => {
+                let mut commits = self.commits.iter();
+                let commit = commits.find(|it| body(request).starts_with(&text(it.0)));
+                let offset = long(commit.unwrap().1);
+                let partition = fields![int(0), offset, int(-1), text(""), short(0)];
+                [of_t(partition), short(0)].concat()
+            }
             ACLS if self.may_describe_cluster => {
                 [short(SECURITY_DISABLED), vec![0], list([])].concat()
             }
@@ -263,7 +305,7 @@ impl Script {
             LOG_DIRS if !self.may_describe_cluster => list([]),
             PARTITIONS if !self.may_describe_topics => [list([]), vec![0xff]].concat(),
             PARTITIONS => {
-                let partition = fields![self.partition(), list([int(1)]), list([]), list([])];
+                let partition = fields![self.partition(), self.down(), list([]), list([])];
                 [list([self.topic(partition)]), vec![0xff]].concat()
             }
             LIST_OFFSETS => {
@@ -274,8 +316,21 @@ impl Script {
                 };
                 of_t(fields![int(0), short(0), long(-1), long(offset), int(1)])
             }
-            EPOCH_END => of_t(fields![short(0), int(0), int(0), long(3900)]),
-            QUOTAS => [short(0), vec![0], list([])].concat(),
+            EPOCH_END => {
+                self.epoch_requests += 1;
+                let (code, end) = self.epoch_end.map_or((NOT_LEADER, -1), |end| (0, end));
+                of_t(fields![short(code), int(0), int(0), long(end)])
+            }
+            QUOTAS => {
+                let value = |rate: [u8; 8]| fields![text("producer_byte_rate"), rate];
+                let entry = |rate| fields![all_clients(), list([value(rate)])];
+                [short(0), vec![0], list(self.quota.map(entry))].concat()
+            }
+            ALTER_QUOTAS => {
+                let is_removed = tail(5)[0] == 1;
+                self.quota = tail(13).first_chunk().copied().filter(|_| !is_removed);
+                list([fields![short(self.change(id)), [0], all_clients()]])
+            }
             CONFIGS if is_cordon => {
                 let entry = fields![text(CORDONED), text(""), [0, 5, 0], list([]), [0, 0]];
                 list([fields![broker_settings, list([entry])]])
@@ -302,7 +357,7 @@ impl Script {
                 of_t(fields![int(0), long(self.log_start), short(code)])
             }
             MOVE => of_t(fields![int(0), short(self.change(id))]),
-            LOG_DIRS => self.log_dirs(),
+            LOG_DIRS => self.log_dirs(id),
             _ => panic!("API {key} was not offered"),
         }
     }
@@ -320,7 +375,7 @@ impl Script {
             if !self.may_describe_topics {
                 error(TOPIC_DENIED)
             } else if name == "t" {
-                self.topic(fields![self.partition(), list([int(1)])])
+                self.topic(fields![self.partition(), self.down()])
             } else {
                 error(UNKNOWN_TOPIC)
             }
@@ -340,31 +395,56 @@ impl Script {
 
     /// Returns error, number, leader, epoch, replicas and ISR.
     fn partition(&self) -> Vec<u8> {
-        let replicas = list([1, 2, 3].map(int));
+        let replicas = list(self.replicas.iter().copied().map(int));
         let isr = list(self.isr.iter().copied().map(int));
         [short(0), int(0), int(self.leader), int(1), replicas, isr].concat()
     }
 
-    fn log_dirs(&mut self) -> Vec<u8> {
+    /// Returns the replica of the broker that is down, if it has one.
+    fn down(&self) -> Vec<u8> {
+        list(self.replicas.contains(&1).then(|| int(1)))
+    }
+
+    fn log_dirs(&mut self, id: i32) -> Vec<u8> {
         let replica = |lag, future| of_t(fields![int(0), long(500_000), long(lag), [future]]);
-        let (first, second) = if self.changes.is_empty() {
+        let (first, second) = if self.changes.is_empty() || self.space.is_some() {
             (replica(0, 0), list([]))
         } else if self.moving.is_empty() {
             (list([]), replica(0, 0))
         } else {
             (replica(0, 0), replica(self.moving.remove(0), 1))
         };
-        list([
-            fields![short(0), text("/d1"), first],
-            fields![short(0), text("/d2"), second],
-        ])
+        let (code, first) = if self.dir_offline == Some(id) {
+            (STORAGE_ERROR, list([]))
+        } else {
+            (0, first)
+        };
+        let (no_error, space) = self
+            .space
+            .map(|it| (short(0), it.map(long).concat()))
+            .unwrap_or_default();
+        let dirs = list([
+            fields![short(code), text("/d1"), first, space],
+            fields![short(0), text("/d2"), second, space],
+        ]);
+        [no_error, dirs].concat()
     }
+}
+
+/// Returns the entity of the default quota.
+fn all_clients() -> Vec<u8> {
+    list([fields![text("client-id"), [0]]])
+}
+
+/// Returns a request without its header.
+fn body(request: &[u8]) -> &[u8] {
+    let client_id_len = usize::from(u16::from_be_bytes([request[8], request[9]]));
+    &request[10 + client_id_len + 1..]
 }
 
 /// Returns the topics that a metadata request names, or `None` if it asks for all.
 fn named_topics(request: &[u8]) -> Option<Vec<String>> {
-    let client_id_len = usize::from(u16::from_be_bytes([request[8], request[9]]));
-    let body = &request[10 + client_id_len + 1..];
+    let body = body(request);
     let count = body[0].checked_sub(1)?;
     let mut rest = &body[1..];
     let names = (0..count).map(|_| {

@@ -1,5 +1,6 @@
 //! The forms that lead to a plan, and the facts that they ask for.
 
+pub(crate) mod admin;
 pub(crate) mod recover;
 pub(crate) mod review;
 pub(crate) mod truncate;
@@ -12,6 +13,7 @@ use std::sync::Arc;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::terms::KafkaVersion;
 
+pub use self::admin::AdminCheck;
 use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
@@ -49,6 +51,8 @@ pub struct DialogsView {
     pub(crate) facts: Option<Arc<PlanFacts>>,
     /// The titles of applied plans, by hash.
     pub(crate) applied_titles: HashMap<String, String>,
+    /// What is known about the plans for the running cluster that this session has made, by hash.
+    pub(crate) admin_checks: HashMap<String, AdminCheck>,
 }
 
 impl DialogsView {
@@ -133,6 +137,8 @@ pub enum FormReply {
     },
     /// The requested plan could not be made, but another request leads on.
     Refused(Refused),
+    /// A plan for the running cluster was checked. The plan itself follows.
+    Admin(AdminCheck),
 }
 
 /// The result of a [`FormRequest`].

@@ -123,6 +123,10 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
     let dialogs = &mut state.view.dialogs;
     let (request, answer) = match reply {
         FormReply::AppliedTitles(titles) => return dialogs.applied_titles = titles,
+        FormReply::Admin(check) => {
+            dialogs.admin_checks.insert(check.hash.clone(), check);
+            return;
+        }
         FormReply::PlanFacts(facts) => return dialogs.facts = Some(facts),
         FormReply::Planning { done, total } => return dialogs.progress = Some((done, total)),
         FormReply::Refused(refused) => return on_refused(state, refused, effects),

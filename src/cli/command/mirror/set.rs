@@ -31,6 +31,7 @@ pub(super) fn set_offsets(
         answers: &args.answers,
         json,
         arguments: report.sources.arguments(&subcommand),
+        request: None,
         out: &mut *report.out,
         applied: None,
     };
@@ -55,5 +56,5 @@ pub(super) fn set_offsets(
         }
         return Ok(None);
     };
-    run.show(&plan).map(Some)
+    run.show(&plan.into()).map(Some)
 }

@@ -11,9 +11,11 @@ use crate::cli::report::{
     ReplicasSummaryLine,
 };
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::cluster::next_step::after_sample;
 use crate::ops::cluster::replicas::{inspect_replicas, wait_until_in_sync};
 use crate::ops::cluster::sampler::ReplicaScope;
 use crate::ops::{Context, Exit, OpError, clock};
+use crate::present::next_step::NextStep;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport};
 use crate::present::text::duration;
 
@@ -45,10 +47,11 @@ pub(in crate::cli) fn replicas(
     } else {
         Exit::Ok
     };
+    let next = live.run(after_sample(context, &live.client, &report, &scope));
     if args.json {
-        write_json(context, &live, &report, exit, out)?;
+        write_json(context, &live, &report, (exit, &next), out)?;
     } else {
-        write_report(context, &report, args.all, out)?;
+        write_report(&report, &next, args.all, out)?;
     }
     Ok(exit)
 }
@@ -95,7 +98,7 @@ fn write_json(
     context: &Context,
     live: &BlockingClient,
     report: &ReplicaReport,
-    exit: Exit,
+    (exit, next): (Exit, &NextStep),
     out: &mut dyn Write,
 ) -> Result<(), OpError> {
     let (sample, now) = (&report.sample, clock::now());
@@ -125,6 +128,6 @@ fn write_json(
         let replica = ReplicaLine::of(row, report.forecast(row), now);
         json.line(&Line::Replica(Box::new(replica)))?;
     }
-    let summary = ReplicasSummaryLine::of(report, exit);
+    let summary = ReplicasSummaryLine::of(report, exit, next);
     Ok(json.line(&Line::ReplicasSummary(summary))?)
 }

@@ -2,10 +2,11 @@
 
 use std::io::{self, Write};
 
+use crate::cli::command::findings::write_next_step;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::observe::cluster::ReplicaRow;
-use crate::ops::Context;
-use crate::ops::admin::workflow::krescue_command;
+use crate::ops::cluster::next_step::HIDDEN_TOPICS;
+use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{self, UNKNOWN};
 use crate::present::text::{count, plural, sentence};
@@ -37,8 +38,8 @@ const COLUMNS: [(&str, Align, Cell); 9] = [
 
 /// Writes the report. The table has the replicas that need attention, or every replica if `all` is set.
 pub(super) fn write_report(
-    context: &Context,
     report: &ReplicaReport,
+    next: &NextStep,
     all: bool,
     out: &mut dyn Write,
 ) -> io::Result<()> {
@@ -61,29 +62,11 @@ pub(super) fn write_report(
         count(sample.took_ms)
     );
     output::detail(out, provenance)?;
-    if !report.hidden.is_empty() {
+    if !report.hidden.is_empty() && next.code.as_deref() != Some(HIDDEN_TOPICS) {
         writeln!(out)?;
-        output::next(out, replicas::HIDDEN_TOPICS_REMEDY)?;
+        output::hanging(out, "Fix: ", replicas::HIDDEN_TOPICS_REMEDY)?;
     }
-    let stuck = rows
-        .iter()
-        .find_map(|row| row.leader.zip(replicas::leader_repair(row)));
-    if let Some((leader, [verify, salvage])) = stuck {
-        writeln!(out)?;
-        output::next_command(
-            out,
-            &format!("On the host of broker {leader}, verify the leader:"),
-            verify,
-        )?;
-        output::next_command(out, "Then plan its repair:", salvage)?;
-    }
-    if let Some(row) = rows.iter().find(|it| replicas::missing_fact(it).is_some()) {
-        let arguments = format!("replicas --broker {} --wait-in-sync 30s", row.broker);
-        let command = krescue_command(context, &arguments);
-        writeln!(out)?;
-        output::next_command(out, "Sample for longer to find the cause:", command)?;
-    }
-    Ok(())
+    write_next_step(out, next)
 }
 
 fn write_verdict(report: &ReplicaReport, out: &mut dyn Write) -> io::Result<()> {

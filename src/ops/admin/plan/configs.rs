@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use crate::client::{Client, ConfigEntry};
 use crate::engine::{ActiveChange, LiveStore};
+use crate::ops::admin::account::{AdminPlan, name_offline_replicas};
 use crate::ops::admin::facts::{key_change, topic_values};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::loss::loss_of;
 use crate::ops::admin::mirrors::mirrors_below;
 use crate::ops::{Context, ErrorCode, OpError, clock};
+use crate::plan::loss::{LossAccount, Unchecked};
 use crate::plan::{KeyChange, LiveAction, LivePlan};
 
 /// Plans to set the configs in `set` and to remove the topic's own values of those in `reset`.
@@ -17,7 +19,7 @@ pub(super) async fn set(
     topic: &str,
     set: &[(String, String)],
     reset: &[String],
-) -> Result<LivePlan, OpError> {
+) -> Result<AdminPlan, OpError> {
     let values = topic_values(client, topic).await?;
     let set = set
         .iter()
@@ -31,7 +33,7 @@ pub(super) async fn restore(
     context: &Context,
     client: &Client,
     topic: &str,
-) -> Result<LivePlan, OpError> {
+) -> Result<AdminPlan, OpError> {
     let kept = saved_topic_changes(context, topic);
     let cluster_id = client.metadata(Some(&[])).await?.cluster_id;
     // The newest change is the one in effect, so it is restored first.
@@ -61,17 +63,17 @@ async fn plan(
     values: &BTreeMap<String, ConfigEntry>,
     changes: Vec<KeyChange>,
     restores: Option<String>,
-) -> Result<LivePlan, OpError> {
+) -> Result<AdminPlan, OpError> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
     let lost = loss_of(client, &metadata, values, &changes, clock::now()).await?;
     let mirrors = mirrors_below(client, topic, lost.ranges.as_ref()).await?;
     let groups = groups_below(client, lost.ranges.as_ref()).await?;
-    Ok(LivePlan {
+    let plan = LivePlan {
         schema: 1,
         topic_id: None,
         made_anew: false,
-        cluster_id: metadata.cluster_id,
+        cluster_id: metadata.cluster_id.clone(),
         act: LiveAction::TopicConfigs {
             topic: topic.to_owned(),
             changes,
@@ -82,7 +84,17 @@ async fn plan(
         groups_unasked: groups.unchecked,
         notes: lost.notes,
         mirrors,
-    })
+    };
+    let mut loss = LossAccount::of_heads(&plan, &lost.heads);
+    if lost.is_estimated && !loss.entries.is_empty() {
+        loss.unchecked.insert(Unchecked::RecordSizes);
+    }
+    // The brokers may have listed no partition of the topic.
+    if lost.ranges.is_none() && loss.is_empty() {
+        loss = LossAccount::of_admin_plan(&plan);
+    }
+    name_offline_replicas(client, &metadata, &mut loss).await;
+    Ok(AdminPlan { plan, loss })
 }
 
 /// Returns the changes of a topic whose old values are saved, oldest first.

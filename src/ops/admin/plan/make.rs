@@ -2,6 +2,7 @@
 
 use super::{configs, cordon, moves, quotas, records, saved_topic_changes};
 use crate::client::{Alter, Client, ClientError};
+use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::config_changes_of;
 use crate::ops::admin::{abort, balance};
 use crate::ops::{Context, ErrorCode, OpError};
@@ -17,7 +18,16 @@ pub async fn make_live_plan(
     client: &Client,
     wish: &AdminRequest,
 ) -> Result<LivePlan, OpError> {
-    let mut plan = match wish {
+    Ok(plan_request(context, client, wish).await?.plan)
+}
+
+/// Like [`make_live_plan`], with the plan's loss account.
+pub(crate) async fn plan_request(
+    context: &Context,
+    client: &Client,
+    request: &AdminRequest,
+) -> Result<AdminPlan, OpError> {
+    let AdminPlan { mut plan, loss } = match request {
         AdminRequest::Configs { topic, set, reset } => {
             configs::set(client, topic, set, reset).await?
         }
@@ -29,17 +39,23 @@ pub async fn make_live_plan(
             partition,
             broker,
             to,
-        } => moves::plan(client, partition, *broker, to.as_deref()).await?,
+        } => moves::plan(client, partition, *broker, to.as_deref())
+            .await?
+            .into(),
         AdminRequest::Quota { client_id, cap } => {
-            quotas::plan(context, client, client_id.as_deref(), *cap).await?
+            quotas::plan(context, client, client_id.as_deref(), *cap)
+                .await?
+                .into()
         }
-        AdminRequest::Cordon { broker, dir, on } => cordon::plan(client, *broker, dir, *on).await?,
+        AdminRequest::Cordon { broker, dir, on } => {
+            cordon::plan(client, *broker, dir, *on).await?.into()
+        }
         AdminRequest::AbortTransaction {
             partition,
             start_offset,
-        } => abort::plan(client, partition, *start_offset).await?,
+        } => abort::plan(client, partition, *start_offset).await?.into(),
         AdminRequest::Balance { broker, tolerance } => {
-            balance::plan(client, *broker, *tolerance).await?
+            balance::plan(client, *broker, *tolerance).await?.into()
         }
     };
     if plan.restores.is_some() {
@@ -65,7 +81,7 @@ pub async fn make_live_plan(
             other => other.into(),
         })?;
     }
-    Ok(plan)
+    Ok(AdminPlan { plan, loss })
 }
 
 /// Returns a topic's id, or `None` if the brokers do not report it.

@@ -11,5 +11,5 @@ mod saved;
 pub(crate) use configs::saved_topic_changes;
 pub(crate) use cordon::cordoned;
 pub use make::make_live_plan;
-pub(crate) use make::{is_recreated, lossless_plan, topic_id};
+pub(crate) use make::{is_recreated, lossless_plan, plan_request, topic_id};
 pub(crate) use saved::{nothing_to_restore, unreadable_changes};

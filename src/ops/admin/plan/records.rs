@@ -2,6 +2,7 @@
 
 use crate::client::{Client, OffsetSpec};
 use crate::ops::OpError;
+use crate::ops::admin::account::{AdminPlan, name_offline_replicas};
 use crate::ops::admin::facts::{sizes, unknown_partition};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::loss::DeletedRanges;
@@ -14,7 +15,7 @@ pub(super) async fn plan(
     client: &Client,
     partition: &TopicPartition,
     to: RecordsTo,
-) -> Result<LivePlan, OpError> {
+) -> Result<AdminPlan, OpError> {
     let metadata = client
         .metadata(Some(std::slice::from_ref(&partition.topic)))
         .await?;
@@ -61,14 +62,17 @@ pub(super) async fn plan(
             "Kafka deletes only committed records. Use --to-offset {high_watermark} or less."
         )));
     }
+    let on_disk = u64::try_from(before.0 - log_start.0).unwrap_or(0);
+    // A tiered topic also loses the records that are only in remote storage.
+    let log_start = known_offset(client, leader, OffsetSpec::LogStart, partition).await?;
     let deleted = u64::try_from(before.0 - log_start.0).unwrap_or(0);
     let share = |size: u64| {
-        let part = u128::from(size) * u128::from(deleted) / u128::from(all.max(1));
+        let part = u128::from(size) * u128::from(on_disk) / u128::from(all.max(1));
         u64::try_from(part).unwrap_or(u64::MAX)
     };
     let cuts = DeletedRanges::from([(partition.clone(), (log_start, before))]);
     let groups = groups_below(client, Some(&cuts)).await?;
-    Ok(LivePlan {
+    let mut made = AdminPlan::from(LivePlan {
         schema: 1,
         topic_id: None,
         made_anew: false,
@@ -88,7 +92,9 @@ pub(super) async fn plan(
         groups_unasked: groups.unchecked,
         notes: Vec::new(),
         mirrors: mirrors_below(client, &partition.topic, Some(&cuts)).await?,
-    })
+    });
+    name_offline_replicas(client, &metadata, &mut made.loss).await;
+    Ok(made)
 }
 
 async fn offset(

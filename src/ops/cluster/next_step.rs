@@ -1,0 +1,187 @@
+//! Chooses the next step after a sample of replicas.
+
+use crate::client::Client;
+use crate::engine::{ActiveChange, LiveStore};
+use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
+use crate::ops::Context;
+use crate::ops::admin::freed::FreedWatch;
+use crate::ops::admin::next_step::{step, trial};
+use crate::ops::admin::workflow::krescue_command;
+use crate::plan::{AdminRequest, LiveAction, QuotaLimit};
+use crate::present::next_step::NextStep;
+use crate::present::replicas::report::ReplicaReport;
+use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact, remedy_of};
+
+use super::sampler::ReplicaScope;
+
+/// The code of the step about topics that ACLs hide.
+pub(crate) const HIDDEN_TOPICS: &str = "hidden_topics";
+/// The code of the step about a change that krescue can still restore.
+const TEMPORARY_CHANGE: &str = "temporary_change";
+/// A temporary change may be what keeps a volume from filling, so it stays while one is fuller than this.
+const MAX_USED_PERCENT: u64 = 80;
+
+/// Returns the step for the worst problem in `report`. Without one, it is about a temporary change that is in effect.
+pub(crate) async fn after_sample(
+    context: &Context,
+    client: &Client,
+    report: &ReplicaReport,
+    scope: &ReplicaScope,
+) -> NextStep {
+    if report.has_findings() {
+        return for_problems(context, report);
+    }
+    // A part of the cluster does not show that the emergency is over.
+    if scope.broker.is_some() || !scope.topics.is_empty() {
+        return NextStep::NOTHING;
+    }
+    let restored = for_temporary_change(context, client, report).await;
+    restored.unwrap_or(NextStep::NOTHING)
+}
+
+fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
+    let rows = report.rows_needing_attention();
+    let outside = |code, text: String| NextStep::outside(Some(code), text);
+    let stuck = || {
+        let mut rows = rows.iter();
+        let (leader, [verify, salvage]) = rows.find_map(|it| it.leader.zip(leader_repair(it)))?;
+        let text = format!(
+            "On the host of broker {leader}, verify the leader with `{verify}`, then plan its repair with `{salvage}`."
+        );
+        Some(outside("leader_corrupt", text))
+    };
+    let explained = || rows.iter().find_map(|row| for_cause(context, report, row));
+    let unexplained = || {
+        let row = rows.iter().find(|it| missing_fact(it).is_some())?;
+        let arguments = format!("replicas --broker {} --wait-in-sync 30s", row.broker);
+        let command = krescue_command(context, &arguments);
+        let text = format!("Sample for longer to find the cause: {command}");
+        Some(outside("cause_unknown", text))
+    };
+    let silent = || {
+        let mut brokers = report.sample.brokers.iter();
+        let (id, _) = brokers.find(|(_, it)| it.failure.is_some())?;
+        let text = format!("Run krescue status on the host of broker {id}.");
+        Some(outside("no_answer", text))
+    };
+    let hidden =
+        || (!report.hidden.is_empty()).then(|| outside(HIDDEN_TOPICS, HIDDEN_TOPICS_REMEDY.into()));
+    let catching_up = || {
+        let row = rows.iter().find(|it| !it.is_in_sync())?;
+        let arguments = format!("replicas --broker {} --wait-in-sync 30m", row.broker);
+        let command = krescue_command(context, &arguments);
+        let text = format!("Wait until the replicas are in sync: {command}");
+        Some(outside("catching_up", text))
+    };
+    let too_few = || {
+        let row = rows.iter().find(|it| it.is_under_min_isr() == Some(true))?;
+        let text = format!(
+            "Lower min.insync.replicas of topic {}, or raise its replication factor. Every replica is in sync already.",
+            row.partition.topic
+        );
+        Some(outside("under_min_isr", text))
+    };
+    let found = stuck().or_else(explained).or_else(unexplained);
+    let found = found.or_else(silent).or_else(hidden);
+    (found.or_else(catching_up).or_else(too_few)).unwrap_or(NextStep::NOTHING)
+}
+
+/// Returns the remedy for the first cause of a replica's state.
+fn for_cause(context: &Context, report: &ReplicaReport, row: &ReplicaRow) -> Option<NextStep> {
+    let is_sole = row.replicas.len() == 1;
+    // A sole replica has no leader because of its other cause.
+    let causes = row.causes.iter();
+    let mut causes = causes.filter(|it| !(is_sole && **it == Cause::NoLeader));
+    let (cause, code) = (causes.find_map(|it| Some((it, code_of(it)?))))
+        .or_else(|| (row.leader.is_none()).then_some((&Cause::NoLeader, "no_leader")))?;
+    let (partition, broker) = (&row.partition, row.broker);
+    let text = match cause {
+        Cause::BrokerGone if report.node_id == Some(broker) => format!(
+            "Check this host's broker before you start it: {}",
+            krescue_command(context, "preflight")
+        ),
+        _ => format!("{partition} on broker {broker}: {}", remedy_of(row, cause)),
+    };
+    Some(NextStep::outside(Some(code), text))
+}
+
+/// Returns the code of a cause, or `None` if it is only a risk.
+fn code_of(cause: &Cause) -> Option<&'static str> {
+    Some(match cause {
+        Cause::UncleanElection => return None,
+        Cause::BrokerGone => "broker_gone",
+        Cause::NoAnswer { .. } => "no_answer",
+        Cause::DirOffline { .. } => "dir_offline",
+        Cause::LeaderSilent => "leader_silent",
+        Cause::NoLeader => "no_leader",
+        Cause::Throttled { .. } => "throttled",
+        Cause::SlowerThanLeader { .. } => "slower_than_leader",
+        Cause::StandsStill { .. } => "stands_still",
+        Cause::LeaderCorrupt { .. } => "leader_corrupt",
+        Cause::AheadOfLeader { .. } => "ahead_of_leader",
+        Cause::NotTakenIn { .. } => "not_taken_in",
+        Cause::Refused { .. } => "refused",
+    })
+}
+
+/// Returns the step about the newest temporary change of this cluster, if there is one.
+async fn for_temporary_change(
+    context: &Context,
+    client: &Client,
+    report: &ReplicaReport,
+) -> Option<NextStep> {
+    let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
+    let changes = store.active_changes().into_iter().rev();
+    let mut ours = changes.filter(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
+    let (request, change) = ours.find_map(|it| Some((restore_request(&it)?, it)))?;
+    let what = change.plan.description();
+    let reason = if !has_free_space(report) {
+        "Restore it once every volume is known to have free space"
+    } else if !has_finished(client, change).await {
+        "Restore it once Kafka has deleted the segments"
+    } else if (trial(context, client, &request).await)
+        .is_some_and(|it| it.loss.is_empty() && !it.plan.made_anew)
+    {
+        let action = format!("restore the value from before this temporary change: {what}");
+        let code = Some(TEMPORARY_CHANGE);
+        return Some(step(context, &action, &request.arguments(), code));
+    } else {
+        "Its restore may delete records or be refused, so read that plan first"
+    };
+    let command = krescue_command(context, &request.command_text());
+    let text = format!("A temporary change is in effect: {what}. {reason}: {command}");
+    Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
+}
+
+fn restore_request(change: &ActiveChange) -> Option<AdminRequest> {
+    match &change.plan.act {
+        LiveAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore {
+            topic: topic.clone(),
+        }),
+        LiveAction::ProducerQuota { client_id, .. } => Some(AdminRequest::Quota {
+            client_id: client_id.clone(),
+            cap: QuotaLimit::Restore,
+        }),
+        _ => None,
+    }
+}
+
+/// Checks whether every broker has reported every log dir as online and not nearly full.
+fn has_free_space(report: &ReplicaReport) -> bool {
+    report.sample.brokers.iter().all(|(id, broker)| {
+        let dirs = broker.log_dirs.as_deref().unwrap_or_default();
+        let volumes = BrokerVolume::worst_first(std::iter::once((*id, dirs)));
+        let has_space =
+            |it: &BrokerVolume| it.used_percent.is_some_and(|it| it <= MAX_USED_PERCENT);
+        !volumes.is_empty() && volumes.iter().all(has_space)
+    })
+}
+
+/// Checks whether the brokers have deleted the segments that `change` was made to delete.
+async fn has_finished(client: &Client, change: ActiveChange) -> bool {
+    match FreedWatch::of_newest(client, &[change]).await {
+        Ok(Some(watch)) => watch.sample(client).await.is_over(),
+        Ok(None) => true,
+        Err(_) => false,
+    }
+}
