@@ -75,6 +75,9 @@ fn fork(trio: &mut Trio, records: u32) -> i64 {
 
 /// The loss account of `preflight` names the offsets that Kafka then truncates, and the groups of the whole cluster.
 fn preflight_accounts_for_a_truncation(trio: &mut Trio) {
+    // With its default of one replica, the commits could be on the broker that stops.
+    trio.admin
+        .run("create __consumer_offsets 1,2,3 cleanup.policy=compact");
     create_topics(trio);
     trio.admin.run(&format!("commit readers {TOPIC} 0 400"));
     diverge(trio, 37);
