@@ -1,6 +1,7 @@
 //! The text of a loss account. Every statement about lost records comes from here.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::loss::{MAX_NAMES, names_text};
 use super::plan_line::{PlanLine, Tone, line};
@@ -70,16 +71,31 @@ fn entries_text(entries: &[&LossEntry]) -> String {
         return each.join(" and ");
     }
     let total = count_text(Count::total(entries.iter().copied()));
+    let is_expired = entries.iter().all(|it| it.state == RecordState::Expired);
     let size = match entries.iter().map(|it| it.bytes).sum() {
         0 => String::new(),
+        bytes if is_expired => format!(" (expired, {})", text::bytes(bytes)),
         bytes => format!(" ({})", text::bytes(bytes)),
     };
     format!("{total} of {}{size}", partitions_of(entries))
 }
 
+/// Names the partitions of `entries`, the one that loses the most first.
 fn partitions_of(entries: &[&LossEntry]) -> String {
-    let names: BTreeSet<&str> = entries.iter().map(|it| it.partition.as_str()).collect();
-    names_text(&Vec::from_iter(names))
+    let mut sizes = BTreeMap::<&str, (u64, u64)>::new();
+    for entry in entries {
+        let (records, bytes) = sizes.entry(&entry.partition).or_default();
+        *records = records.saturating_add(entry.count.number().unwrap_or(0));
+        *bytes = bytes.saturating_add(entry.bytes);
+    }
+    let mut names = Vec::from_iter(sizes.keys().copied());
+    names.sort_by_key(|name| Reverse(sizes.get(name)));
+    match names.as_slice() {
+        [largest, rest @ ..] if names.len() > MAX_NAMES => {
+            format!("{largest} and {} other partitions", rest.len())
+        }
+        names => names_text(names),
+    }
 }
 
 fn label(cause: Cause) -> &'static str {
@@ -125,7 +141,12 @@ pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
         let Some(cause) = of_cause.first().map(|it| it.cause) else {
             continue;
         };
-        let what = capitalized(&entries_text(&entries));
+        let (expired, others): (Vec<_>, Vec<_>) =
+            (of_cause.iter()).partition(|it| it.state == RecordState::Expired);
+        let what = capitalized(&match (others.as_slice(), expired.as_slice()) {
+            ([], all) | (all, []) => entries_text(all),
+            (others, expired) => format!("{}, and {}", entries_text(others), entries_text(expired)),
+        });
         let text = match cause {
             Cause::OtherBrokers => continue,
             Cause::Plan | Cause::AlreadyLost => format!("{what}."),
@@ -353,7 +374,7 @@ pub(crate) fn outlook(account: &LossAccount) -> Vec<String> {
             format!("Kafka will truncate {it} to follow the leader")
         }),
         statement(Cause::StartupRecovery, true, |it| {
-            format!("Kafka will delete {it} and fetch them again")
+            format!("Kafka would delete {it} here, and fetch them again from the leader")
         }),
         statement(Cause::AlreadyLost, true, |it| {
             format!("Kafka will fetch {it} again")

@@ -78,7 +78,9 @@ impl Undisturbed {
         let want = contents(&tree.path("d1"));
         assert_ne!(want, before);
         let state = tree.path("state/krescue");
-        let told = progress_bytes(&state);
+        // The last audit entry is written when the job has ended, and it lists every loss.
+        let audit = fs::read_to_string(state.join("audit.jsonl")).unwrap();
+        let told = progress_bytes(&state) - audit.lines().last().unwrap().len() as u64;
         Self {
             tree,
             before,

@@ -23,7 +23,7 @@ use crate::support::volumes::on_another_volume;
 /// Returns a log whose recovery truncates, rewrites, deletes and creates files.
 fn torn() -> Tree {
     let tree = Tree::t4_unflushed();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
+    tree.tear_tail(100);
     tree.edit(&tree.t0(2000, "timeindex"), |bytes| bytes[5] ^= 1);
     std::fs::remove_file(tree.t0(1000, "index")).unwrap();
     tree

@@ -8,7 +8,7 @@ use crate::settings::Quarantine;
 /// The commands that work on a broker and that the released [`Command`](super::Command) does not have.
 #[derive(Debug, Subcommand)]
 pub(in crate::cli) enum AddedCommand {
-    /// Accept records that are already lost, so that the broker may start
+    /// Accept the loss of records that are gone, to allow a start
     AcceptLoss(AcceptLossArgs),
 }
 

@@ -1,19 +1,24 @@
 //! `scan`: checks the batches, checksums and indexes of every partition. Nothing is changed.
 
 use std::io::Write;
+use std::sync::Arc;
 
 use super::findings::{
-    layout, worst_style, write_answer, write_findings, write_next, write_provenance,
+    layout, worst_style, write_answer, write_findings, write_next, write_next_step,
+    write_provenance,
 };
+use super::repair_options::write_options;
 use super::status::write_log_dirs;
 use crate::cli::args::ScanArgs;
 use crate::cli::output::{self, Style};
-use crate::cli::planning::make_plan;
+use crate::cli::planning::{ScanProgress, make_plan};
 use crate::cli::report::{
     Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan,
 };
 use crate::engine::Reading;
 use crate::ops::broker::{Inspection, inspection};
+use crate::ops::next_step::Advisor;
+use crate::ops::offline::request::Recovery;
 use crate::ops::scan::{ReadBatches, exit, has_problem, prepare, problems};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
@@ -111,7 +116,17 @@ impl Scanned<'_> {
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;
         if danger.is_some() {
-            write_next(out, context, "Compare the repair options:", "recover")?;
+            let request = Recovery {
+                partitions: args.partition.clone(),
+                ..Recovery::default()
+            };
+            let mut progress = ScanProgress(|_| Ok(()));
+            let scan = Some(Arc::new(plan.clone()));
+            let mut advisor = Advisor::new(context, inspection, scan, &mut progress);
+            if let Some(next) = advisor.repair(request) {
+                write_options(out, &advisor.repairs, false)?;
+                write_next_step(out, &next.shown)?;
+            }
         } else if self.reading == Reading::Structure && !args.structure {
             let rate = crate::present::text::rate(context.settings.live_read_rate.value);
             let text = format!("Check the batches too, at {rate}:");

@@ -312,8 +312,8 @@ pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> F
         FindingCode::EndBelowHighWatermark,
         Severity::Loss,
         format!(
-            "This replica lacks at least {} of acknowledged records: the log end offset {end} is below the \
-             high watermark {high_watermark}, whose checkpoint is some seconds older than the last write.",
+            "After startup, this replica lacks at least {} of acknowledged records: it ends at {end}, below the \
+             high watermark {high_watermark}. That checkpoint is some seconds older than the last write.",
             counted(missing, "offset")
         ),
     )

@@ -191,15 +191,13 @@ fn deletes_uploaded(log: &PartitionPlan) -> bool {
 }
 
 fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
-    let saves_nothing =
-        plan.act == PlanKind::CleanUp && PlanSummary::of(plan).quarantine_bytes == 0;
     let (tone, text) = match &plan.quarantine {
         _ if plan.undoes.is_some() || !has_work(plan) => return None,
         _ if plan.act == PlanKind::Move => (
             Tone::Plain,
             "None. To undo the move, move the partition back.".to_owned(),
         ),
-        Some(dir) if !saves_nothing => (
+        Some(dir) => (
             Tone::Plain,
             format!("In {}, so the plan can be undone.", dir.display()),
         ),

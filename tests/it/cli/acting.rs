@@ -117,7 +117,7 @@ fn a_plan_that_would_be_refused_names_the_obstacle_and_no_apply_command() {
 
 fn torn() -> Tree {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     tree
 }
 

@@ -126,22 +126,16 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
     } in cases()
     {
         let ran = recover(&tree, &[]).exits(3);
-        let row = ran
-            .out
-            .lines()
-            .find(|line| line.starts_with("  t-0  "))
-            .unwrap();
-        let mut offered: Vec<&str> = row.rsplit("  ").next().unwrap().split(", ").collect();
+        let rows = ran.out.lines().skip_while(|line| !line.contains("OPTION"));
+        let rows = rows.skip(1).take_while(|line| !line.is_empty());
+        let rows = rows.filter(|line| !line.contains("Not available."));
+        let mut offered: Vec<_> = rows.flat_map(|it| it.split_whitespace().next()).collect();
+        // A salvage would drop records, and it is unknown whether another replica has them.
         let mut expected = options.to_vec();
-        expected.extend(options.contains(&"cut-here").then_some("salvage"));
         offered.sort_unstable();
         expected.sort_unstable();
-        assert_eq!(offered, expected, "{reason}");
-        let mut decided = run_suggested(&tree.path("."), &ran.out).exits(3).out;
-        // Only its plan shows that a salvage would drop records. The replicas are unknown, so another option follows.
-        if decided.contains("--no-other-copy") {
-            decided = run_suggested(&tree.path("."), &decided).exits(3).out;
-        }
+        assert_eq!(offered, expected, "{reason}: {}", ran.out);
+        let decided = run_suggested(&tree.path("."), &ran.out).exits(3).out;
         assert!(decided.contains("--apply --yes"), "{reason}: {decided}");
         for option in ["like-kafka", "cut-here", "leave"] {
             let decide = format!("t-0={option}");

@@ -242,7 +242,7 @@ fn a_file_that_is_missing() {
 #[test]
 fn a_file_that_vanishes_behind_a_plan() {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     let home = tree.path(".");
     let common = [
         "--log-dirs",
@@ -289,7 +289,7 @@ fn a_read_only_mount_is_looked_at_and_not_applied_to() {
         return;
     }
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     let before = tree.fingerprint("d1");
     let mounted = "mount --bind d1 d1; mount -o remount,ro,bind d1;";
     let look = format!("{mounted} $K --log-dirs d1 scan --json");
@@ -366,7 +366,7 @@ fn a_state_dir_in_memory_is_warned_of() {
         return;
     }
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     mount_tmpfs(&tree.path("mount"), "size=4m");
     let words = ["--log-dirs", "d1", "--state-dir", "mount/state", "recover"];
     let warning = "warning: the state dir mount/state is on a tmpfs";

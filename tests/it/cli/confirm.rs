@@ -72,7 +72,7 @@ fn class_a() -> Tree {
 /// A tree whose plan has class B: a torn tail.
 fn class_b() -> Tree {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     tree
 }
 

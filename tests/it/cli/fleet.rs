@@ -85,7 +85,7 @@ fn an_open_decision_is_the_situation() {
     assert_eq!(asks["exit"], 3);
     let situation = asks["situation"].as_str().unwrap();
     assert!(
-        situation.starts_with("DO NOT START") && situation.contains("from t-0"),
+        situation.starts_with("DO NOT START") && situation.contains("of t-0"),
         "{situation}"
     );
     // An open decision takes precedence over a startup failure.

@@ -7,7 +7,7 @@ use crate::support::program::{program, run, run_output};
 
 fn recovered() -> (Tree, String) {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     let output = program(&tree.path("."))
         .args(["--log-dirs", "d1", "--kafka-version", "4.4.0", "recover"])
         .args(["--apply", "--yes-to-all", "--json"])

@@ -170,7 +170,7 @@ fn a_flipped_bit_before_valid_segments_needs_a_decision() {
 #[test]
 fn a_plan_has_a_hash_that_only_its_inputs_change() {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     let hash = |more: &[&str]| {
         let mut arguments = vec![
             "--log-dirs",

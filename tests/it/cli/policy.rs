@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::support::apply::contents;
-use crate::support::fixture::{BATCH, SEGMENT, Tree};
+use crate::support::fixture::{BATCH, Tree};
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
 
@@ -19,7 +19,7 @@ fn policy(text: &str) {
 
 fn torn() -> Tree {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     tree
 }
 

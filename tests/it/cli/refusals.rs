@@ -244,9 +244,7 @@ fn a_running_broker_is_known_by_its_process() {
 fn a_user_without_write_access_is_refused_before_any_change() {
     use std::os::unix::fs::PermissionsExt as _;
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| {
-        bytes.truncate(bytes.len() - 10);
-    });
+    tree.tear_tail(10);
     if !needs_root() {
         // Without root, read-only files stand in for the files of another user.
         check_read_only_files_are_refused(&tree);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::support::fixture::{SEGMENT, Tree};
+use crate::support::fixture::Tree;
 use crate::support::program::{RunOutput, run};
 
 /// Returns the keys of each kind, in the order in which they are printed.
@@ -64,7 +64,7 @@ fn keys_of(line: &str) -> Vec<String> {
 #[test]
 fn each_kind_has_its_fields() {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     let home = tree.path(".");
     let runs = [
         run(&home, &["--log-dirs", "d1", "scan", "--json"]),
@@ -192,7 +192,7 @@ fn dump_jobs_and_stop_document_their_exit_codes_and_fields() {
 #[test]
 fn the_fields_that_scripts_rely_on_are_present() {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     let ran = run(&tree.path("."), &["--log-dirs", "d1", "scan", "--json"]);
     for (kind, fields) in [
         ("run", &["schema", "kafka_version", "now"][..]),

@@ -20,7 +20,7 @@ const RECOVER: [&str; 7] = [
 
 fn torn() -> Tree {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     tree
 }
 

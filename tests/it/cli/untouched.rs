@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use crate::support::apply::copy_tree;
-use crate::support::fixture::{SEGMENT, Tree};
+use crate::support::fixture::Tree;
 use crate::support::program::{RunOutput, program, run_output};
 use crate::support::watch::Watch;
 
 /// `T4`, torn, with a lock file and all that a look may want to open.
 fn torn() -> Tree {
     let tree = Tree::t4_unflushed();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    tree.tear_tail(10);
     std::fs::remove_file(tree.t0(2000, "index")).unwrap();
     tree.write("d1/.lock", "");
     tree.write("d1/t-0/00000000000000009000.index.krescue.tmp", "half");

@@ -29,7 +29,7 @@ fn the_broker_will_not_start() {
     let before = book.json("preflight").exits(3);
     assert_eq!(before.summary()["verdict"], "do_not_start");
     book.json("--fix").exits(3);
-    book.json("--fix --apply").exits(0);
+    book.json("--fix --apply").exits(3);
     assert!(!unknown_dir.exists());
     book.json("recover").exits(3);
     let recovered = book.json("recover --apply").exits(3);
@@ -45,6 +45,18 @@ fn the_broker_will_not_start() {
     let mut recheck = Runbook::open("broker-will-not-start", home.path()).on_host_of(&broker);
     let after = recheck.json("preflight").exits(0);
     assert_eq!(after.summary()["verdict"], "safe_to_start");
+
+    // A power cut takes the end of a partition, so its high watermark is beyond its last record.
+    let checkpoint = broker.log_dirs[1].join("replication-offset-checkpoint");
+    let text = fs::read_to_string(&checkpoint).unwrap();
+    let old = text.lines().find(|it| it.starts_with("orders 2 ")).unwrap();
+    fs::write(&checkpoint, text.replace(old, "orders 2 1900")).unwrap();
+    let shown = book.json("accept-loss").exits(3).summary();
+    let lost = &shown["loss_account"]["entries"][0];
+    assert_eq!(lost["partition"], "orders-2");
+    assert_eq!(lost["first_offset"], 1888);
+    assert_eq!(lost["records"], 12);
+    book.json("accept-loss --apply").exits(0);
 
     let failed_disk = book.json("--failed").exits(3);
     assert_eq!(failed_disk.codes(), ["failed_disk"]);
@@ -192,7 +204,7 @@ fn containers() {
     book.export("PATH", bin.to_str().unwrap());
 
     book.json("preflight").exits(3);
-    book.json("--fix --apply").exits(0);
+    book.json("--fix --apply").exits(3);
     assert!(!unknown_dir.exists());
     // One partition of the demo needs a decision.
     let recovered = book.json("recover --apply").exits(3);

@@ -26,13 +26,13 @@ fn the_crashed_demo_loses_no_record_where_kafka_would_lose_205() {
     let home = tempfile::tempdir().unwrap();
     let broker = write_crashed(home.path()).unwrap();
     let ran = |words: &[&str]| on_demo(home.path(), &broker, words);
-    for command in ["verify", "preflight", "recover"] {
+    for (command, offer) in [
+        ("verify", " salvage payments-1"),
+        ("preflight", "--decide payments-1=salvage"),
+        ("recover", "--decide payments-1=salvage"),
+    ] {
         let offered = ran(&[command]).exits(3);
-        assert!(
-            offered.out.contains(" salvage payments-1"),
-            "{command}: {}",
-            offered.out
-        );
+        assert!(offered.out.contains(offer), "{command}: {}", offered.out);
         assert!(
             !offered.out.contains("salvage orders-2"),
             "a torn tail is left to recover"

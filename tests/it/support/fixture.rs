@@ -220,6 +220,12 @@ impl Tree {
         fs::write(path, bytes).unwrap();
     }
 
+    /// Tears the last batch of `t-0` by `bytes`, as a crash does in a write that was not yet acknowledged.
+    pub(crate) fn tear_tail(&self, bytes: usize) {
+        self.edit(&self.t0(3000, "log"), |log| log.truncate(SEGMENT - bytes));
+        self.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3990\n");
+    }
+
     /// Returns names, contents, sizes and times of everything below `relative`: equal if nothing was touched.
     pub(crate) fn fingerprint(&self, relative: &str) -> Vec<String> {
         use std::os::unix::fs::MetadataExt as _;

@@ -1,24 +1,21 @@
 //! The command line's side of the route from a request to a job: show the plan, ask, apply it and report the result.
 
-use std::io::{self, Write};
+mod printing;
+
+use std::io::Write;
 use std::sync::Arc;
 
 use super::findings::write_next_step;
 use super::plan_observer::Printer;
-use super::plan_text::PlanText;
 use super::repair_options::write_options;
 use crate::cli::apply::{Applied, apply};
 use crate::cli::args::Answers;
 use crate::cli::confirm::check_allowed;
 use crate::cli::planning::ScanProgress;
 use crate::cli::report::balance::end_without_moves;
-use crate::cli::report::{
-    Advice, Detail, JsonReport, Line, PartitionState, Parts, ProgressLine, Report, Summary,
-    with_report, write_plan,
-};
+use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
-use crate::log::Severity;
 use crate::ops::broker::Inspection;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::{self, Refusal, Token};
@@ -29,15 +26,13 @@ use crate::ops::offline::stored::{check_stored, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
 use crate::ops::preflight::start::check_structure;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
-use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::decision::start_warning;
 use crate::present::offline::has_work;
 use crate::present::offline::salvage::loses_records;
 use crate::present::start_verdict::StartVerdict;
-use crate::settings::state_dir_warning;
-use crate::terms::shell;
 
 /// One run of a command that makes or applies an offline plan.
 pub(super) struct PlanRun<'a> {
@@ -130,19 +125,6 @@ impl<'a> PlanRun<'a> {
         } else {
             Purpose::Review
         }
-    }
-
-    /// Prints the `run` line for a plan that exists already.
-    pub(super) fn print_run(
-        &mut self,
-        inspection: &Inspection,
-        plan: &RecoveryPlan,
-    ) -> Result<(), OpError> {
-        let mut run = inspection.run_line(self.context, self.request.command(), Reading::AsBoot);
-        run.kafka_version = plan.kafka_version.to_string();
-        run.version_source.clone_from(&plan.version_source);
-        run.now = plan.now.rfc3339();
-        self.with_report(|report| Ok(report.run(&run)?))
     }
 
     /// Plans the request, prints the plan, and applies it if `--apply` was given.
@@ -376,63 +358,6 @@ impl<'a> PlanRun<'a> {
         })
     }
 
-    fn print_plan(&mut self, shown: Shown<'_>) -> Result<(), OpError> {
-        let Shown {
-            inspection, plan, ..
-        } = shown;
-        // These two start with their own answer.
-        let has_answer = matches!(self.request, Request::Cleanup { .. })
-            || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
-        if !self.json && !has_answer {
-            let is_preview = !self.answers.apply;
-            self.with_text(shown, |text| text.headline(is_preview))?;
-        }
-        let parts = if self.answers.apply && self.json {
-            Parts::Steps
-        } else {
-            Parts::All(Detail::Steps)
-        };
-        let mut findings = inspection.findings();
-        // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
-        if !self.json
-            && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_)))
-        {
-            findings.retain(|(_, finding)| finding.severity > Severity::Routine);
-        }
-        self.with_report(|report| {
-            for (dir, finding) in findings {
-                report.finding(dir.as_deref(), None, &finding)?;
-            }
-            Ok(write_plan(report, plan, parts, &|_, _| {
-                PartitionState::Planned
-            })?)
-        })?;
-        if !self.json {
-            self.with_text(shown, |text| text.review())?;
-        }
-        let unit = inspection.candidate.unit.as_ref();
-        if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {
-            let unit = shell::quote(unit);
-            self.note(&format!(
-                "Warning: systemd could start the broker during the apply. Prevent that: systemctl mask --runtime {unit}"
-            ))?;
-        }
-        let state_dir = self.context.settings.state_dir.as_ref();
-        if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
-            self.note(&format!("warning: {warning}"))?;
-        }
-        Ok(())
-    }
-
-    /// Prints the final state of each partition as JSON. Text has [`PlanText::result`] instead.
-    fn print_partitions(
-        &mut self,
-        plan: &RecoveryPlan,
-        reached: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
-    ) -> Result<(), OpError> {
-        self.with_report(|report| Ok(write_plan(report, plan, Parts::Partitions, &reached)?))
-    }
-
     fn end(
         &mut self,
         shown: Shown<'_>,
@@ -466,46 +391,5 @@ impl<'a> PlanRun<'a> {
         }
         summary.advice.set_verdict(&result.assessment);
         Ok(())
-    }
-
-    /// Lets `write` print text for people. With `--json` it goes to standard error, where a failure is ignored.
-    fn with_text(
-        &mut self,
-        shown: Shown<'_>,
-        write: impl FnOnce(&mut PlanText<'_>) -> io::Result<()>,
-    ) -> Result<(), OpError> {
-        let mut buffer = output::TextWriter(Vec::new());
-        write(&mut PlanText {
-            context: self.context,
-            request: &self.request,
-            inspection: shown.inspection,
-            plan: shown.plan,
-            hash: shown.hash,
-            loss: shown.loss,
-            out: &mut buffer,
-        })?;
-        if self.json {
-            let _ = output::stderr().write_all(buffer.0.trim_ascii_start());
-            return Ok(());
-        }
-        Ok(self.out.write_all(&buffer.0)?)
-    }
-
-    pub(super) fn note(&mut self, text: &str) -> Result<(), OpError> {
-        self.with_report(|report| Ok(report.note(text)?))
-    }
-
-    pub(super) fn progress_line(&mut self, line: ProgressLine) -> Result<(), OpError> {
-        if self.json {
-            JsonReport::new(self.out).line(&Line::Progress(line))?;
-        }
-        Ok(())
-    }
-
-    pub(super) fn with_report(
-        &mut self,
-        f: impl FnOnce(&mut dyn Report) -> Result<(), OpError>,
-    ) -> Result<(), OpError> {
-        with_report(self.json, self.out, f)
     }
 }

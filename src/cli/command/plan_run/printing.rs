@@ -1,0 +1,135 @@
+//! Prints the parts of a plan run, as text or as JSON lines.
+
+use std::io::{self, Write};
+
+use super::{PlanRun, Shown};
+use crate::cli::command::plan_text::PlanText;
+use crate::cli::output;
+use crate::cli::report::{
+    Detail, JsonReport, Line, PartitionState, Parts, ProgressLine, Report, with_report, write_plan,
+};
+use crate::engine::Reading;
+use crate::log::Severity;
+use crate::ops::OpError;
+use crate::ops::broker::Inspection;
+use crate::ops::offline::request::Request;
+use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::present::offline::has_work;
+use crate::settings::state_dir_warning;
+use crate::terms::shell;
+
+impl PlanRun<'_> {
+    /// Prints the `run` line for a plan that exists already.
+    pub(in crate::cli::command) fn print_run(
+        &mut self,
+        inspection: &Inspection,
+        plan: &RecoveryPlan,
+    ) -> Result<(), OpError> {
+        let mut run = inspection.run_line(self.context, self.request.command(), Reading::AsBoot);
+        run.kafka_version = plan.kafka_version.to_string();
+        run.version_source.clone_from(&plan.version_source);
+        run.now = plan.now.rfc3339();
+        self.with_report(|report| Ok(report.run(&run)?))
+    }
+
+    pub(super) fn print_plan(&mut self, shown: Shown<'_>) -> Result<(), OpError> {
+        let Shown {
+            inspection, plan, ..
+        } = shown;
+        // These two start with their own answer.
+        let has_answer = matches!(self.request, Request::Cleanup { .. })
+            || matches!(self.request, Request::Balance { .. }) && self.answers.stored().is_none();
+        if !self.json && !has_answer {
+            let is_preview = !self.answers.apply;
+            self.with_text(shown, |text| text.headline(is_preview))?;
+        }
+        let parts = if self.answers.apply && self.json {
+            Parts::Steps
+        } else {
+            Parts::All(Detail::Steps)
+        };
+        let mut findings = inspection.findings();
+        // The notes about the version and the topic settings do not affect an undo, a move or a metadata repair.
+        if !self.json
+            && (plan.undoes.is_some() || matches!(plan.act, PlanKind::Move | PlanKind::Metadata(_)))
+        {
+            findings.retain(|(_, finding)| finding.severity > Severity::Routine);
+        }
+        self.with_report(|report| {
+            for (dir, finding) in findings {
+                report.finding(dir.as_deref(), None, &finding)?;
+            }
+            Ok(write_plan(report, plan, parts, &|_, _| {
+                PartitionState::Planned
+            })?)
+        })?;
+        if !self.json {
+            self.with_text(shown, |text| text.review())?;
+        }
+        let unit = inspection.candidate.unit.as_ref();
+        if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {
+            let unit = shell::quote(unit);
+            self.note(&format!(
+                "Warning: systemd could start the broker during the apply. Prevent that: systemctl mask --runtime {unit}"
+            ))?;
+        }
+        let state_dir = self.context.settings.state_dir.as_ref();
+        if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
+            self.note(&format!("warning: {warning}"))?;
+        }
+        Ok(())
+    }
+
+    /// Prints the final state of each partition as JSON. Text has [`PlanText::result`] instead.
+    pub(super) fn print_partitions(
+        &mut self,
+        plan: &RecoveryPlan,
+        reached: impl Fn(&LogDirPlan, &PartitionPlan) -> PartitionState,
+    ) -> Result<(), OpError> {
+        self.with_report(|report| Ok(write_plan(report, plan, Parts::Partitions, &reached)?))
+    }
+
+    /// Lets `write` print text for people. With `--json` it goes to standard error, where a failure is ignored.
+    pub(super) fn with_text(
+        &mut self,
+        shown: Shown<'_>,
+        write: impl FnOnce(&mut PlanText<'_>) -> io::Result<()>,
+    ) -> Result<(), OpError> {
+        let mut buffer = output::TextWriter(Vec::new());
+        write(&mut PlanText {
+            context: self.context,
+            request: &self.request,
+            inspection: shown.inspection,
+            plan: shown.plan,
+            hash: shown.hash,
+            loss: shown.loss,
+            out: &mut buffer,
+        })?;
+        if self.json {
+            let _ = output::stderr().write_all(buffer.0.trim_ascii_start());
+            return Ok(());
+        }
+        Ok(self.out.write_all(&buffer.0)?)
+    }
+
+    pub(in crate::cli::command) fn note(&mut self, text: &str) -> Result<(), OpError> {
+        self.with_report(|report| Ok(report.note(text)?))
+    }
+
+    pub(in crate::cli::command) fn progress_line(
+        &mut self,
+        line: ProgressLine,
+    ) -> Result<(), OpError> {
+        if self.json {
+            JsonReport::new(self.out).line(&Line::Progress(line))?;
+        }
+        Ok(())
+    }
+
+    pub(in crate::cli::command) fn with_report(
+        &mut self,
+        f: impl FnOnce(&mut dyn Report) -> Result<(), OpError>,
+    ) -> Result<(), OpError> {
+        with_report(self.json, self.out, f)
+    }
+}
