@@ -130,8 +130,10 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
         let rows = rows.skip(1).take_while(|line| !line.is_empty());
         let rows = rows.filter(|line| !line.contains("Not available."));
         let mut offered: Vec<_> = rows.flat_map(|it| it.split_whitespace().next()).collect();
-        // A salvage would drop records, and it is unknown whether another replica has them.
         let mut expected = options.to_vec();
+        let salvaged = recover(&tree, &["--json", "--decide", "t-0=salvage"]);
+        let can_salvage = salvaged.exit == 3 && salvaged.summary()["ask"] == 0;
+        expected.extend((can_salvage && salvaged.summary()["refused"] == 0).then_some("salvage"));
         offered.sort_unstable();
         expected.sort_unstable();
         assert_eq!(offered, expected, "{reason}: {}", ran.out);

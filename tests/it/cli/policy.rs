@@ -93,14 +93,15 @@ fn answers_repairs_and_classes_can_be_forbidden() {
     let plan = recover(&tree, &["--json"]).exits(3).summary()["plan"].clone();
     let hash = plan.as_str().unwrap();
     policy("forbid_classes = [\"C\", \"B\"]\n");
-    // The plan is stored and named: the job itself refuses it.
+    // The plan is stored and named. It is refused before a job starts.
     refused(&tree, &["--apply", "--yes", hash], "class B is forbidden");
     let last = audit(&tree).pop().unwrap();
-    assert_eq!(
-        (&last["act"], &last["outcome"]),
-        (&"end".into(), &"refused".into())
+    assert_eq!(last["act"], "refused");
+    let entry = last.to_string();
+    assert!(
+        entry.contains(&hash[..8]) && entry.contains("class B is forbidden"),
+        "{entry}"
     );
-    assert_eq!(last["plan"], plan);
     policy("forbid_classes = [\"C\"]\n");
     recover(&tree, &["--apply", "--yes", hash]).exits(0);
 

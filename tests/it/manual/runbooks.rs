@@ -47,7 +47,7 @@ fn the_broker_will_not_start() {
     assert_eq!(after.summary()["verdict"], "safe_to_start");
 
     // A power cut takes the end of a partition, so its high watermark is beyond its last record.
-    let checkpoint = broker.log_dirs[1].join("replication-offset-checkpoint");
+    let checkpoint = broker.log_dirs[0].join("replication-offset-checkpoint");
     let text = fs::read_to_string(&checkpoint).unwrap();
     let old = text.lines().find(|it| it.starts_with("orders 2 ")).unwrap();
     fs::write(&checkpoint, text.replace(old, "orders 2 1900")).unwrap();
