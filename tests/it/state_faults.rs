@@ -48,6 +48,7 @@ fn torn() -> Tree {
             std::fs::remove_file(tree.t0(base, suffix)).unwrap();
         }
     }
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 1990\n");
     tree
 }
 
@@ -390,7 +391,7 @@ fn any_state_dir_error_is_named_leaves_no_job_running_and_a_rerun_continues() {
                          recover --quarantine kept --apply --yes-to-all";
     let words: Vec<&str> = WORDS.split(' ').collect();
     let tree = Tree::t4_unflushed();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
+    tree.tear_tail(100);
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let library = failing_libc(folder.path());
     let (mut end, mut told) = (None, 0);

@@ -20,6 +20,7 @@ pub(crate) fn start_warning(plan: &RecoveryPlan) -> Option<String> {
 pub(super) fn loss_text(ask: &LossDecision) -> String {
     let size = text::bytes(ask.lost_bytes);
     match ask.lost_records {
+        Some(0) => format!("{size} of damaged records"),
         Some(count) => format!(
             "{} ({size})",
             plural(count, "valid record", "valid records")

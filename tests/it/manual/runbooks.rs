@@ -46,18 +46,22 @@ fn the_broker_will_not_start() {
     let after = recheck.json("preflight").exits(0);
     assert_eq!(after.summary()["verdict"], "safe_to_start");
 
-    // A power cut takes the end of a partition, so its high watermark is beyond its last record.
-    let checkpoint = broker.log_dirs[0].join("replication-offset-checkpoint");
+    // On a broker without other replicas, a power cut has taken the end of a partition.
+    let sole_home = tempfile::tempdir().unwrap();
+    let sole = write_crashed(sole_home.path()).unwrap();
+    let checkpoint = sole.log_dirs[0].join("replication-offset-checkpoint");
     let text = fs::read_to_string(&checkpoint).unwrap();
-    let old = text.lines().find(|it| it.starts_with("orders 2 ")).unwrap();
-    fs::write(&checkpoint, text.replace(old, "orders 2 1900")).unwrap();
+    let old = text.lines().find(|it| it.starts_with("audit 0 ")).unwrap();
+    fs::write(&checkpoint, text.replace(old, "audit 0 90000")).unwrap();
+    book = book.on_host_of(&sole);
     let shown = book.json("accept-loss").exits(3).summary();
-    let lost = &shown["loss_account"]["entries"][0];
-    assert_eq!(lost["partition"], "orders-2");
-    assert_eq!(lost["first_offset"], 1888);
-    assert_eq!(lost["records"], 12);
+    let entries = shown["loss_account"]["entries"].as_array().unwrap();
+    let lost = entries.iter().find(|it| it["partition"] == "audit-0");
+    let number = |field: &str| lost.unwrap()[field].as_u64().unwrap();
+    assert_eq!(number("first_offset") + number("records"), 90_000);
     book.json("accept-loss --apply").exits(0);
 
+    book = book.on_host_of(&broker);
     let failed_disk = book.json("--failed").exits(3);
     assert_eq!(failed_disk.codes(), ["failed_disk"]);
     book.finish();
