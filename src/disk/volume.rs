@@ -133,7 +133,7 @@ impl VolumeSpace {
             .map_err(|error| DiskError::new(DiskAction::Stat, path, error.into()))?;
         let block = stat.f_frsize.max(1);
         let free_blocks = if rustix::process::geteuid().is_root() {
-            stat.f_bfree
+            free_for_root(path, stat.f_bfree, stat.f_bavail)
         } else {
             stat.f_bavail
         };
@@ -148,6 +148,40 @@ impl VolumeSpace {
             free_inodes: (stat.f_files > 0).then_some(stat.f_favail),
         })
     }
+
+    /// Returns the bytes that root may still use on this volume, which holds `path`.
+    pub(crate) fn usable_by_root(&self, path: &Path) -> u64 {
+        let blocks = |bytes: u64| bytes / self.block;
+        free_for_root(path, blocks(self.free_root), blocks(self.free_user)) * self.block
+    }
+}
+
+/// Returns the blocks that root may use, given the free blocks and those that any user may use.
+///
+/// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that nobody gets.
+fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
+    const EXT4_SUPER_MAGIC: i64 = 0xEF53;
+    let kind = rustix::fs::statfs(path)
+        .ok()
+        .map(|it| i64::try_from(it.f_type));
+    if kind != Some(Ok(EXT4_SUPER_MAGIC)) {
+        return free;
+    }
+    let device = std::fs::metadata(path).map_or(0, |it| it.dev());
+    let reserve = ext4_reserve(Path::new("/sys"), &device_numbers(device));
+    free.saturating_sub(reserve).max(available)
+}
+
+/// Reads the blocks that ext4 keeps for itself on a device. Without sysfs, it returns the most that ext4 keeps by default.
+fn ext4_reserve(sys: &Path, numbers: &str) -> u64 {
+    const MAX_DEFAULT: u64 = 4096;
+    let read = || {
+        let device = std::fs::read_link(sys.join("dev/block").join(numbers)).ok()?;
+        let folder = sys.join("fs/ext4").join(device.file_name()?);
+        let text = std::fs::read_to_string(folder.join("reserved_clusters")).ok()?;
+        text.trim().parse().ok()
+    };
+    read().unwrap_or(MAX_DEFAULT)
 }
 
 /// Reads the size of a block device, in bytes.
@@ -227,6 +261,19 @@ mod tests {
         let space = VolumeSpace::of(dir.path()).unwrap();
         assert!(space.free <= space.total);
         assert!(Volume::of(&dir.path().join("missing")).is_err());
+    }
+
+    #[test]
+    fn the_reserve_of_ext4_is_read_from_sysfs_or_assumed() {
+        let sys = tempfile::tempdir().unwrap();
+        let at = |path: &str| sys.path().join(path);
+        for dir in ["dev/block", "fs/ext4/sdb1"] {
+            std::fs::create_dir_all(at(dir)).unwrap();
+        }
+        std::os::unix::fs::symlink("../../devices/sdb/sdb1", at("dev/block/8:17")).unwrap();
+        std::fs::write(at("fs/ext4/sdb1/reserved_clusters"), "122\n").unwrap();
+        assert_eq!(ext4_reserve(sys.path(), "8:17"), 122);
+        assert_eq!(ext4_reserve(sys.path(), "8:18"), 4096);
     }
 
     #[test]

@@ -304,7 +304,7 @@ fn volume(path: &Path) -> Option<VolumeFacts> {
         options: volume.options,
         read_only: volume.read_only,
         available: space.free_user,
-        free: space.free_root,
+        free: space.usable_by_root(path),
         block: space.block,
         free_inodes: space.free_inodes,
     })
