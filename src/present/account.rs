@@ -21,6 +21,9 @@ pub(crate) fn count_text(count: Count) -> String {
     }
 }
 
+/// What a verdict says about a host that has lost writes.
+pub(crate) const LOST_WRITES: &str = "after a power cut, any partition can lack its newest records";
+
 /// Describes one entry: `207 records of payments-1 (offsets 333 to 539, 205 valid, 96.0 KiB)`.
 pub(crate) fn entry_text(entry: &LossEntry) -> String {
     let offsets = match (entry.first_offset, entry.last_offset) {

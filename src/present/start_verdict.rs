@@ -9,7 +9,7 @@ use super::account;
 use super::text::{bytes, capitalized, count, plural};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
-use crate::plan::loss::{LossAccount, LossEntry};
+use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::{Problem, StartupEffect};
 
 /// The rule that reports a configuration which could not be checked.
@@ -139,6 +139,11 @@ impl Assessment {
         }
         if !is_about_records || statements.is_empty() {
             statements.insert(0, self.reason);
+        }
+        if self.verdict != StartVerdict::DoNotStart
+            && loss.unchecked.contains(&Unchecked::LostWrites)
+        {
+            statements.insert(1, account::LOST_WRITES.to_owned());
         }
         let (first, rest) = statements.split_at(1);
         let rest = rest.iter().map(|it| capitalized(it));

@@ -72,7 +72,8 @@ impl LossAccount {
         for dir in &plan.log_dirs {
             for log in &dir.partitions {
                 let losses = LogLosses::of(log, outlook, holders);
-                let lost_writes = losses.iter().any(LogLosses::has_lost_writes);
+                let lost_writes =
+                    losses.iter().any(LogLosses::has_lost_writes) || lacks_last_append(log);
                 if lost_writes && dir.stop == StopState::Unclean {
                     account.unchecked.insert(Unchecked::LostWrites);
                 }
@@ -110,6 +111,13 @@ fn is_unread(log: &PartitionPlan) -> bool {
     );
     let name = || DirName::parse(&log.dir_name);
     !was_read && matches!(name(), DirName::Normal(_)) && !name().is_cluster_metadata()
+}
+
+/// Checks whether the newest segment is empty. Kafka rolls a segment in order to append to it, and then syncs the older
+/// one. So a power cut can leave a log that ends above its checkpoints, with no torn batch.
+fn lacks_last_append(log: &PartitionPlan) -> bool {
+    let is_rolled = matches!(log.segments.as_slice(), [_, .., last] if last.bytes == 0);
+    is_rolled && matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
 }
 
 /// Checks whether a finding says that the log ends below its high watermark, and no leader is proved to have the rest.
@@ -231,7 +239,12 @@ impl<'a> LogLosses<'a> {
                 && self.cuts().all(|cut| cut.severity < Severity::Loss)
                 && !matches!(self.log.verdict, Verdict::Truncate(_))
         });
-        is_short || self.cuts().any(|it| it.code == FindingCode::ZeroTail)
+        // A salvage fills a lost end up to the checkpoint, which is older than the last write.
+        let lost = self.log.verdict.salvage().map(|it| it.lost_offsets());
+        let end = lost.and_then(|it| Some(it.last()?[1].plus(1)));
+        is_short
+            || end.is_some() && end == self.log.log_end_offset
+            || self.cuts().any(|it| it.code == FindingCode::ZeroTail)
     }
 
     /// Returns the offsets after the log end offset: those that recovery removes, and those that are not on disk.

@@ -5,6 +5,7 @@ mod base_offset;
 mod dashboard;
 mod fail_on;
 mod lasting;
+mod lost_writes;
 mod offsets;
 mod report;
 mod status;
