@@ -373,7 +373,7 @@ fn a_quarantine_that_is_no_dir_is_named_and_nothing_is_changed() {
 }
 
 /// Compiles `support/failing_libc.rs` into `folder`.
-fn failing_libc(folder: &Path) -> PathBuf {
+pub(crate) fn failing_libc(folder: &Path) -> PathBuf {
     let source = concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/tests/it/support/failing_libc.rs"

@@ -14,7 +14,7 @@ use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
-use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
 use crate::plan::loss::{Cause, LossAccount, RecordState};
 use crate::plan::preflight::{Problem, StartupFacts, startup_bytes};
 use crate::present::account::outlook;
@@ -81,8 +81,16 @@ impl Advisor<'_> {
         if let Err(error) = check_stopped(self.inspection) {
             return Proposal::outside(&error);
         }
-        if let Some(problem) = found.blocking().find(|it| remedy(it) == Remedy::Host) {
+        let on_host = || found.blocking().filter(|it| remedy(it) == Remedy::Host);
+        let is_one_file =
+            |it: &Problem| it.finding.code == FindingCode::Unreadable && it.partition.is_some();
+        if let Some(problem) = on_host().find(|it| !is_one_file(it)) {
             return outside(problem);
+        }
+        if let Some(problem) = on_host().next() {
+            return self
+                .salvage_unreadable(problem)
+                .unwrap_or_else(|| outside(problem));
         }
         let sources = [Self::fix, Self::metadata, Self::recovery];
         let mut refused = None;
@@ -142,6 +150,16 @@ impl Advisor<'_> {
         }
         let freed = self.free_space(&dir, startup_shortage(found.facts, &dir));
         freed.unwrap_or_else(|| NextStep::NOTHING.into())
+    }
+
+    /// Returns the salvage of a partition with a bad sector. Its trial plan is empty after any other read error.
+    fn salvage_unreadable(&mut self, problem: &Problem) -> Option<Proposal> {
+        let name = problem.partition.as_deref()?;
+        let partition = DirName::parse(name).partition()?.clone();
+        let request = Request::Salvage(partition, SalvageChoices::default());
+        let code = Some(code_name(problem.finding.code));
+        let proposal = self.propose(request, &format!("salvage {name}"), code);
+        proposal.filter(|it| it.step.is_some())
     }
 
     fn fix(&mut self, found: Situation<'_>) -> Option<Candidate> {

@@ -7,9 +7,11 @@ use krescue::engine::{JobOutcome, PlanStore, StoredPlan, plan_here, plan_undo};
 use krescue::terms::Offset;
 
 use super::{NOW, read, spec};
+use crate::state_faults::failing_libc;
 use crate::support::apply::{apply, contents};
 use crate::support::faults::{Fault, FaultyStorage};
 use crate::support::fixture::{BATCH, Tree, segment};
+use crate::support::program::{program, run_output};
 
 /// Returns storage in which reads of the second segment have this fault.
 fn faulty(tree: &Tree, fault: Fault) -> FaultyStorage {
@@ -56,6 +58,34 @@ fn a_bad_sector_is_dropped_and_its_backup_has_zeros() {
     );
     old[8192..12_288].fill(0);
     assert!(read(&tree, 1000) == old);
+}
+
+#[test]
+fn the_next_step_for_a_bad_sector_is_a_salvage_that_works() {
+    let home = tempfile::tempdir().unwrap();
+    let broker = krescue::demo::write_crashed(home.path()).unwrap();
+    let segment = home.path().join("data2/orders-0/00000000000000000198.log");
+    let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let library = failing_libc(folder.path());
+    let run = |words: &[&str]| {
+        let mut command = program(home.path());
+        command
+            .env("LD_PRELOAD", &library)
+            .env("FAIL_BELOW", segment.canonicalize().unwrap())
+            .env("FAIL_POSITION", "8192");
+        run_output(command.args(words).arg("--json").output().unwrap())
+    };
+    let config = broker.config.to_str().unwrap();
+    let checked = run(&["--config", config, "--kafka-version", "4.4.0", "preflight"]).summary();
+    assert_eq!(checked["next_code"], "unreadable");
+    let next = checked["next_command"].as_array().unwrap();
+    let next: Vec<_> = next.iter().map(|it| it.as_str().unwrap()).collect();
+    let applied = run(&[&next, &["--apply", "--yes-to-all"][..]].concat());
+    let partitions = applied.kind("partition");
+    let salvaged = partitions.iter().find(|it| it["verdict"] == "salvage");
+    assert_eq!(salvaged.unwrap()["applied"], true);
+    let range = &applied.kind("range")[0];
+    assert!(range["partition"] == "orders-0" && range["repair"] == "drop");
 }
 
 #[test]

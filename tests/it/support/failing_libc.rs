@@ -1,11 +1,13 @@
 //! A library that makes one libc call fail. It is not a module: a test compiles it and preloads it into krescue.
 //!
 //! Calls on files below `FAIL_BELOW` are counted across processes, as one byte each in the file `FAIL_COUNTER`. Call
-//! number `FAIL_AT` fails: an open with EMFILE, any other call with EIO.
+//! number `FAIL_AT` fails: an open with EMFILE, any other call with EIO. If `FAIL_POSITION` is set, only the reads of
+//! that byte fail, as for a bad sector.
 
 use std::env::var;
 use std::ffi::{CStr, c_char, c_int, c_void};
 use std::io::{Seek as _, Write as _};
+use std::ops::Range;
 use std::path::PathBuf;
 
 const EIO: c_int = 5;
@@ -26,9 +28,12 @@ fn opened(fd: c_int) -> Option<PathBuf> {
     std::fs::read_link(format!("/proc/self/fd/{fd}")).ok()
 }
 
-fn fails(path: PathBuf) -> bool {
+fn fails(path: PathBuf, read: Range<i64>) -> bool {
     if !path.starts_with(var("FAIL_BELOW").unwrap()) {
         return false;
+    }
+    if let Ok(position) = var("FAIL_POSITION") {
+        return read.contains(&position.parse().unwrap());
     }
     let counter = var("FAIL_COUNTER").unwrap();
     let mut counter = std::fs::File::options().append(true).open(counter).unwrap();
@@ -38,11 +43,14 @@ fn fails(path: PathBuf) -> bool {
 
 macro_rules! interpose {
     ($name:ident($($argument:ident: $type:ty),*) -> $result:ty, $path:expr, $errno:expr) => {
+        interpose!($name($($argument: $type),*) -> $result, $path, $errno, 0..0);
+    };
+    ($name:ident($($argument:ident: $type:ty),*) -> $result:ty, $path:expr, $errno:expr, $read:expr) => {
         #[unsafe(no_mangle)]
         unsafe extern "C" fn $name($($argument: $type),*) -> $result {
             // SAFETY: the next function of this name is libc's, which takes these arguments.
             unsafe {
-                if $path.is_some_and(fails) {
+                if $path.is_some_and(|path| fails(path, $read)) {
                     *__errno_location() = $errno;
                     return -1;
                 }
@@ -58,7 +66,7 @@ interpose!(open64(path: *const c_char, flags: c_int, mode: u32) -> c_int, named(
 interpose!(mkdir(path: *const c_char, mode: u32) -> c_int, named(path), EIO);
 interpose!(rename(from: *const c_char, to: *const c_char) -> c_int, named(from), EIO);
 interpose!(read(fd: c_int, to: *mut u8, len: usize) -> isize, opened(fd), EIO);
-interpose!(pread64(fd: c_int, to: *mut u8, len: usize, at: i64) -> isize, opened(fd), EIO);
+interpose!(pread64(fd: c_int, to: *mut u8, len: usize, at: i64) -> isize, opened(fd), EIO, at..at + len as i64);
 interpose!(write(fd: c_int, from: *const u8, len: usize) -> isize, opened(fd), EIO);
 interpose!(pwrite64(fd: c_int, from: *const u8, len: usize, at: i64) -> isize, opened(fd), EIO);
 interpose!(fsync(fd: c_int) -> c_int, opened(fd), EIO);
