@@ -8,6 +8,7 @@ smoke_tests=(
   fidelity::damaged_logs_come_out_as_from_kafka_4_4_0
   watch::a_boot_is_watched_to_its_end_4_4_0
   live::acts::retention_is_shortened_and_restored::kafka_4_4_0
+  drills::combined::each_damage::commands_4_4_0
 )
 
 # A skipped test fails, and snapshots are compared but never written.
@@ -44,6 +45,7 @@ prepare_machine() {
   [ -x "${JAVA_HOME:-/nowhere}/bin/javac" ] || need javac default-jdk-headless
   need mvn maven
   need unshare util-linux
+  need ip iproute2
   need chattr e2fsprogs
   need python3 python3
 }
@@ -51,7 +53,7 @@ prepare_machine() {
 step() {
   local begin=$SECONDS
   echo "ci: $*"
-  "$@"
+  "$@" || return
   echo "ci: $((SECONDS - begin)) s"
 }
 

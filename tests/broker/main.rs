@@ -26,6 +26,7 @@ mod decisions;
 mod demo;
 mod demo_broker;
 mod demo_cluster;
+mod drills;
 mod export;
 #[expect(dead_code, reason = "only what pauses an apply is used here")]
 #[path = "../it/support/faults.rs"]

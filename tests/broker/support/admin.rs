@@ -1,7 +1,7 @@
 //! Kafka's own clients, one command a line.
 
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::process::{Child, ChildStdin, ChildStdout, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use super::broker::STARTUP_TIMEOUT;
@@ -24,10 +24,13 @@ impl Admin {
     /// Starts another Java program that answers commands in the same way.
     pub(crate) fn start_class(kafka: &Kafka, class: &str, bootstrap: &str) -> Self {
         let mut command = kafka.java("256m", class);
-        command
-            .arg(bootstrap)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped());
+        command.arg(bootstrap);
+        Self::spawn(command)
+    }
+
+    /// Starts `command`, which answers commands in the same way.
+    pub(crate) fn spawn(mut command: Command) -> Self {
+        command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = command.spawn().unwrap();
         let input = child.stdin.take();
         let output = BufReader::new(child.stdout.take().unwrap());

@@ -95,7 +95,10 @@ impl Kafka {
 
     fn prepare(version: &str, parts: Parts, folder: PathBuf) -> Arc<Self> {
         static TOOLS: OnceLock<()> = OnceLock::new();
-        TOOLS.get_or_init(require_tools);
+        // The check starts three JVMs, and each drill is a process of its own.
+        if !folder.join(CLASSES).exists() {
+            TOOLS.get_or_init(require_tools);
+        }
         fs::create_dir_all(&folder).unwrap();
         // Another test process may be preparing the same folder.
         let lock = fs::File::create(folder.join("prepare.lock")).unwrap();

@@ -1,0 +1,40 @@
+//! Disks that fail or are replaced.
+
+use super::faults::Scene;
+
+drill!(bad_sectors, One, Outage, [], |scene| {
+    scene.break_sectors(3, "orders audit");
+});
+
+drill!(remounted_read_only, One, Outage, [], |scene| {
+    scene.use_one_small_disk();
+    scene.make_read_only();
+    scene.on_advice(&["read_only_volume"], Scene::make_writable);
+});
+
+// The disk cannot be made writable again. The broker's other disk has room for its partitions.
+drill!(read_only_for_good, One, Outage, [], |scene| {
+    scene.use_one_small_disk();
+    scene.make_read_only();
+});
+
+drill!(replaced, One, Loss, [dashboard_4_4_0], |scene| {
+    scene.replace_disk("orders-0");
+});
+
+drill!(replaced_replicated, Three, Loss, [], |scene| {
+    scene.crash();
+    scene.replace_disk("audit-1");
+});
+
+drill!(
+    replaced_on_last_in_sync_replica,
+    Three,
+    LossOrOutage,
+    [],
+    |scene| {
+        scene.shrink_isr_to_broker_3();
+        scene.victim = 3;
+        scene.replace_disk("orders-0");
+    }
+);

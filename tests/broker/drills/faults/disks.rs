@@ -1,0 +1,115 @@
+//! Power cuts, and volumes that fill up or fail.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use nix::sys::signal::Signal;
+
+use super::Scene;
+use super::files::filled_segments;
+use super::volume::{SECTOR, Volume};
+
+impl Scene {
+    /// Puts both log dirs of a stopped node on one small volume.
+    pub(in crate::drills) fn use_one_volume(&mut self, id: u32) {
+        let disks = self.cluster.node(id).disks();
+        self.format_volume(id, &disks).mount();
+    }
+
+    /// Puts the victim's log dir that has `bulk-0` on a small volume. Its other log dir has plenty of space.
+    pub(in crate::drills) fn use_one_small_disk(&mut self) {
+        let disk = self.disk_of("bulk-0");
+        self.format_volume(self.victim, &disk).mount();
+    }
+
+    /// Stops the nodes `ids` at the same moment. Those on a volume lose what they had not synced.
+    pub(in crate::drills) fn cut_power(&mut self, ids: &[u32]) {
+        ids.iter().for_each(|id| self.cluster.node(*id).freeze());
+        let volumes = self.volumes.iter().filter(|(id, _)| ids.contains(id));
+        let copies: Vec<_> = volumes.map(|(id, it)| (*id, it.written_bytes())).collect();
+        self.stop_at_once(ids);
+        for (id, bytes) in copies {
+            self.volumes[&id].replace(&bytes);
+            self.record(id, "power cut");
+        }
+    }
+
+    /// Writes to `bulk-0` until the victim takes its log dir offline.
+    pub(in crate::drills) fn fill_until_offline(&mut self) {
+        let bytes = self.random.between(15_000, 30_000);
+        self.cluster.client().run(&format!("load {bytes} bulk-0"));
+        let node = self.cluster.node(self.victim);
+        node.wait_for("Stopping serving logs in dir").unwrap();
+        self.cluster.client().run("stop");
+        let what = format!("records of {bytes} bytes filled the volume");
+        self.record(self.victim, &what);
+        self.on_advice(&["dir_offline"], |scene| {
+            scene.cluster.node(scene.victim).stop(Signal::SIGTERM);
+        });
+    }
+
+    /// Fills the victim's volume with a heap dump beside its log dir.
+    pub(in crate::drills) fn dump_heap(&mut self) {
+        let name = format!("java_pid{}.hprof", self.random.between(300, 30_000));
+        let path = self.volumes[&self.victim].mount_point.join(&name);
+        let mut dump = File::create(&path).unwrap();
+        dump.write_all(b"JAVA PROFILE 1.0.2\0").unwrap();
+        // A sync returns the blocks that ext4 had only reserved.
+        while dump.write_all(&[1; SECTOR]).is_ok() {
+            while dump.write_all(&[1; SECTOR]).is_ok() {}
+            dump.sync_all().unwrap();
+        }
+        self.record(self.victim, &format!("{name} filled the volume"));
+        self.on_advice(&["no_space", "volume"], |_| fs::remove_file(path).unwrap());
+    }
+
+    /// Makes one sector unreadable in each of `count` partitions on one disk of the victim.
+    pub(in crate::drills) fn break_sectors(&mut self, count: usize, topics: &str) {
+        let disk = self.disk_of("orders-0");
+        let mut contents = Vec::new();
+        for partition in self.choose_partitions(count, topics, |dir| dir.starts_with(&disk)) {
+            let dir = self.cluster.node(self.victim).partition_dir(&partition);
+            let files = filled_segments(&dir.unwrap());
+            let file = self.random.pick(&files[..files.len() - 1]);
+            let bytes = fs::read(file).unwrap();
+            let position = self.random.below(bytes.len() / SECTOR) * SECTOR;
+            contents.push(bytes[position..position + SECTOR].to_vec());
+            let name = file.file_name().unwrap().display();
+            let what = format!("{partition}/{name}: bad sector at byte {position}");
+            self.record(self.victim, &what);
+        }
+        let volume = self.format_volume(self.victim, &disk);
+        volume.mount_with_bad_sectors(&contents);
+    }
+
+    /// Remounts the victim's volume read-only, as the kernel does after an error.
+    pub(in crate::drills) fn make_read_only(&mut self) {
+        self.volumes[&self.victim].remount("ro");
+        self.record(self.victim, "the volume is read-only");
+    }
+
+    pub(in crate::drills) fn make_writable(&mut self) {
+        self.volumes[&self.victim].remount("rw");
+    }
+
+    /// Replaces the victim's disk that has `partition` with an empty, formatted one.
+    pub(in crate::drills) fn replace_disk(&mut self, partition: &str) {
+        let disk = self.disk_of(partition);
+        fs::remove_dir_all(&disk).unwrap();
+        self.cluster.node(self.victim).format();
+        let what = format!("disk {} is replaced", disk.file_name().unwrap().display());
+        self.record(self.victim, &what);
+    }
+
+    fn disk_of(&mut self, partition: &str) -> PathBuf {
+        let dir = self.cluster.node(self.victim).partition_dir(partition);
+        dir.unwrap().ancestors().nth(2).unwrap().to_owned()
+    }
+
+    fn format_volume(&mut self, id: u32, mount_point: &Path) -> &mut Volume {
+        let image = self.cluster.node(id).folder.join("volume.img");
+        let volume = Volume::format(image, mount_point);
+        self.volumes.entry(id).insert_entry(volume).into_mut()
+    }
+}

@@ -1,0 +1,155 @@
+//! Damage to the files of a stopped node.
+
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt as _;
+use std::path::{Path, PathBuf};
+
+use super::Scene;
+use crate::drills::intact::segments;
+use crate::support::batches::batches;
+
+/// What happens to one partition.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::drills) enum Damage {
+    FlippedBit,
+    /// One to eight sectors of 512 bytes.
+    ZeroedRange,
+    /// Any segment but the first, with its indexes.
+    DeletedSegment,
+    /// The last segment but one, with its indexes. The log's start and end stay as they were.
+    DeletedInnerSegment,
+    /// The last segment ends early, at any byte.
+    LostTail,
+    /// The last segment ends early, between two batches.
+    LostBatches,
+}
+
+impl Scene {
+    /// Damages `count` of the victim's partitions of `topics`, each in a segment that a startup reads.
+    pub(in crate::drills) fn damage(&mut self, damage: Damage, count: usize, topics: &str) {
+        for partition in self.choose_partitions(count, topics, |_| true) {
+            let node = self.cluster.node(self.victim);
+            let mut files = filled_segments(&node.partition_dir(&partition).unwrap());
+            let point = node.checkpoint("recovery-point-offset-checkpoint", &partition);
+            let below = files.partition_point(|it| base_offset(it) <= point.unwrap_or(0));
+            files.drain(..below.saturating_sub(1));
+            self.damage_one_of(&files, damage, &partition);
+        }
+    }
+
+    /// Damages `count` partitions like [`Scene::damage`], but below their recovery points.
+    pub(in crate::drills) fn damage_old(&mut self, damage: Damage, count: usize, topics: &str) {
+        for partition in self.choose_partitions(count, topics, |_| true) {
+            let node = self.cluster.node(self.victim);
+            let files = filled_segments(&node.partition_dir(&partition).unwrap());
+            let point = node.checkpoint("recovery-point-offset-checkpoint", &partition);
+            let below = files.partition_point(|it| base_offset(it) <= point.unwrap());
+            self.damage_one_of(&files[..below - 1], damage, &partition);
+        }
+    }
+
+    /// Flips a bit in the victim's metadata log, in or before the batch that creates the last topic.
+    pub(in crate::drills) fn damage_metadata(&mut self) {
+        let file = segments(&self.cluster.node(self.victim).metadata_log()).remove(0);
+        let bytes = fs::read(&file).unwrap();
+        let topic = |name: &str| memchr::memmem::find(&bytes, name.as_bytes()).unwrap();
+        let position = self.random.between(topic("orders"), topic("bulk"));
+        // A batch's first bytes are outside its checksum, and Kafka may not notice a change there.
+        let batch = batches(&bytes)
+            .into_iter()
+            .rfind(|it| it.position <= position);
+        let what = self.flip_bit(&file, position.max(batch.unwrap().position + 21));
+        self.record(self.victim, &format!("metadata log: {what}"));
+    }
+
+    pub(in crate::drills) fn lose_metadata(&mut self) {
+        fs::remove_dir_all(self.cluster.node(self.victim).metadata_log()).unwrap();
+        self.record(self.victim, "the metadata log is deleted");
+    }
+
+    /// Chooses partitions of `topics` on the victim that are not damaged yet, and whose dir `fits`.
+    pub(super) fn choose_partitions(
+        &mut self,
+        count: usize,
+        topics: &str,
+        fits: impl Fn(&Path) -> bool,
+    ) -> Vec<String> {
+        let mut candidates: Vec<_> = self.cluster.ledger().ends().into_keys().collect();
+        let node = self.cluster.node(self.victim);
+        candidates.retain(|name| {
+            let topic = name.rsplit_once('-').unwrap().0;
+            topics.split(' ').any(|it| it == topic)
+                && !self.damaged.contains(&(node.id, name.clone()))
+                && node.partition_dir(name).is_some_and(|dir| fits(&dir))
+        });
+        assert!(candidates.len() >= count, "only {candidates:?} are left");
+        let mut choose = || candidates.remove(self.random.below(candidates.len()));
+        let chosen: Vec<_> = (0..count).map(|_| choose()).collect();
+        let on_victim = chosen.iter().map(|name| (self.victim, name.clone()));
+        self.damaged.extend(on_victim);
+        chosen
+    }
+
+    fn damage_one_of(&mut self, files: &[PathBuf], damage: Damage, partition: &str) {
+        let file = match damage {
+            Damage::LostTail | Damage::LostBatches => files.last().unwrap(),
+            Damage::DeletedSegment => self.random.pick(&files[1..]),
+            Damage::DeletedInnerSegment => &files[files.len() - 2],
+            Damage::FlippedBit | Damage::ZeroedRange => self.random.pick(files),
+        };
+        let length = usize::try_from(fs::metadata(file).unwrap().len()).unwrap();
+        let position = match damage {
+            Damage::LostBatches => {
+                self.random
+                    .pick(&batches(&fs::read(file).unwrap()))
+                    .position
+            }
+            _ => self.random.below(length),
+        };
+        let what = match damage {
+            Damage::FlippedBit => self.flip_bit(file, position),
+            Damage::ZeroedRange => {
+                let start = position - position % 512;
+                let count = (512 * self.random.between(1, 8)).min(length - start);
+                overwrite(file, start, &vec![0; count]);
+                format!("{count} zeros at byte {start}")
+            }
+            Damage::DeletedSegment | Damage::DeletedInnerSegment => {
+                for extension in ["log", "index", "timeindex"] {
+                    fs::remove_file(file.with_extension(extension)).unwrap();
+                }
+                "deleted".to_owned()
+            }
+            Damage::LostTail | Damage::LostBatches => {
+                let open = File::options().write(true).open(file).unwrap();
+                open.set_len(position as u64).unwrap();
+                format!("cut from {length} to {position} bytes")
+            }
+        };
+        let name = file.file_name().unwrap().display();
+        self.record(self.victim, &format!("{partition}/{name}: {what}"));
+    }
+
+    fn flip_bit(&mut self, file: &Path, position: usize) -> String {
+        let bit = self.random.below(8);
+        let byte = fs::read(file).unwrap()[position];
+        overwrite(file, position, &[byte ^ (1 << bit)]);
+        format!("bit {bit} of byte {position} flipped")
+    }
+}
+
+pub(super) fn filled_segments(dir: &Path) -> Vec<PathBuf> {
+    let mut files = segments(dir);
+    files.retain(|file| fs::metadata(file).unwrap().len() > 0);
+    files
+}
+
+fn base_offset(segment: &Path) -> i64 {
+    let stem = segment.file_stem().unwrap();
+    stem.to_str().unwrap().parse().unwrap()
+}
+
+fn overwrite(file: &Path, position: usize, bytes: &[u8]) {
+    let open = File::options().write(true).open(file).unwrap();
+    open.write_all_at(bytes, position as u64).unwrap();
+}

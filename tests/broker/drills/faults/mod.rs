@@ -1,0 +1,67 @@
+//! What a drill can do to its cluster. Every choice comes from the seed.
+
+mod disks;
+mod files;
+mod processes;
+mod volume;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::cluster::{Cluster, Shape};
+use super::judge::Unavoidable;
+use crate::support::random::Random;
+pub(super) use files::Damage;
+use volume::Volume;
+
+/// A step outside krescue, such as raising the heap.
+pub(super) struct Remedy {
+    /// The operator takes the step when krescue gives one of these as `next_code`, without a command.
+    pub(super) codes: &'static [&'static str],
+    pub(super) action: Box<dyn FnOnce(&mut Scene)>,
+}
+
+/// A cluster and what has happened to it.
+pub(super) struct Scene {
+    pub(super) cluster: Cluster,
+    /// The broker that a fault hits, unless the drill names another one.
+    pub(super) victim: u32,
+    /// One line for each seeded fault.
+    pub(super) faults: Vec<String>,
+    pub(super) unavoidable: Unavoidable,
+    /// Whether consumers have reported corrupt records. The operator then begins with `verify`.
+    pub(super) has_consumer_errors: bool,
+    pub(super) remedies: Vec<Remedy>,
+    random: Random,
+    /// The partitions whose files were damaged. Each is chosen only once.
+    damaged: BTreeSet<(u32, String)>,
+    volumes: BTreeMap<u32, Volume>,
+}
+
+impl Scene {
+    pub(super) fn new(cluster: Cluster, seed: u64) -> Self {
+        Self {
+            victim: if cluster.shape == Shape::One { 1 } else { 2 },
+            cluster,
+            faults: Vec::new(),
+            unavoidable: Unavoidable::default(),
+            has_consumer_errors: false,
+            remedies: Vec::new(),
+            random: Random::new(seed),
+            damaged: BTreeSet::new(),
+            volumes: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn on_advice(
+        &mut self,
+        codes: &'static [&'static str],
+        action: impl FnOnce(&mut Self) + 'static,
+    ) {
+        let action = Box::new(action);
+        self.remedies.push(Remedy { codes, action });
+    }
+
+    fn record(&mut self, id: u32, fault: &str) {
+        self.faults.push(format!("node {id}: {fault}"));
+    }
+}

@@ -1,0 +1,104 @@
+//! A small ext4 file system on a loop device. It goes away with the drill's mount namespace.
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::support::broker::STARTUP_TIMEOUT;
+use crate::support::kafka::run;
+use crate::support::process::Process;
+
+pub(super) const SECTOR: usize = 4096;
+const SIZE: &str = "24M";
+
+#[derive(Debug)]
+pub(in crate::drills) struct Volume {
+    pub(super) mount_point: PathBuf,
+    image: PathBuf,
+    fuse_server: Option<Process>,
+}
+
+impl Volume {
+    /// Makes the file system in `image`, with a copy of the files in `mount_point`.
+    pub(super) fn format(image: PathBuf, mount_point: &Path) -> Self {
+        let mut format = Command::new("mkfs.ext4");
+        format.args(["-q", "-b", "4096", "-m", "0", "-N", "4096"]);
+        format.args(["-E", "lazy_itable_init=0", "-d"]);
+        format.arg(mount_point).arg(&image).arg(SIZE);
+        run(&mut format, "making a file system, which needs e2fsprogs,");
+        Self {
+            mount_point: mount_point.to_owned(),
+            image,
+            fuse_server: None,
+        }
+    }
+
+    pub(super) fn mount(&self) {
+        self.mount_from(&self.image);
+    }
+
+    /// Mounts the volume on a device that cannot read the sectors with these contents.
+    pub(super) fn mount_with_bad_sectors(&mut self, contents: &[Vec<u8>]) {
+        let image = fs::read(&self.image).unwrap();
+        let position = |content: &Vec<u8>| {
+            let index = image.chunks(SECTOR).position(|sector| sector == content);
+            (index.unwrap() * SECTOR).to_string()
+        };
+        let device = self.image.with_extension("fuse");
+        File::create(&device).unwrap();
+        let mut serve = Command::new("python3");
+        serve.args(["-c", include_str!("bad_sectors.py")]);
+        serve.args([&self.image, &device]);
+        serve.args(contents.iter().map(position));
+        assert!(Path::new("/dev/fuse").exists(), "this drill needs FUSE");
+        let mut server = Process::spawn(&mut serve, &device.with_extension("log"));
+        server.wait_for("mounted", STARTUP_TIMEOUT);
+        self.fuse_server = Some(server);
+        // The kernel log keeps the errors under the device's name, so no other volume may get this name later.
+        let is_new = |number: &u32| !Path::new(&format!("/sys/block/loop{number}")).exists();
+        let number = (1000..u32::MAX).find(is_new).unwrap();
+        let loop_device = PathBuf::from(format!("/dev/loop{number}"));
+        let what = "setting up a loop device";
+        run(Command::new("losetup").args([&loop_device, &device]), what);
+        self.mount_from(&loop_device);
+        // A device that is in use is detached when its last user is gone.
+        run(Command::new("losetup").arg("-d").arg(loop_device), what);
+    }
+
+    /// Mounts a device, or an image on the next free loop device.
+    fn mount_from(&self, source: &Path) {
+        let mut mount = Command::new("mount");
+        // With a long commit interval, only an fsync writes to the journal.
+        mount.args(["-t", "ext4", "-o", "commit=600"]);
+        mount.arg(source).arg(&self.mount_point);
+        run(&mut mount, "mounting a volume, which needs a loop device,");
+    }
+
+    pub(super) fn remount(&self, options: &str) {
+        let mut mount = Command::new("mount");
+        mount.args(["-o", &format!("remount,{options}")]);
+        run(mount.arg(&self.mount_point), "remounting a volume");
+    }
+
+    /// Returns what has reached the device. Its writers must be stopped.
+    pub(super) fn written_bytes(&self) -> Vec<u8> {
+        // The kernel may still be writing. Two equal copies are a state that the device had at one time.
+        let mut copy = fs::read(&self.image).unwrap();
+        loop {
+            let next = fs::read(&self.image).unwrap();
+            if next == copy {
+                return copy;
+            }
+            copy = next;
+        }
+    }
+
+    /// Mounts `bytes` in place of the volume.
+    pub(super) fn replace(&self, bytes: &[u8]) {
+        let mut unmount = Command::new("umount");
+        run(unmount.arg(&self.mount_point), "unmounting a volume");
+        fs::remove_file(&self.image).unwrap();
+        fs::write(&self.image, bytes).unwrap();
+        self.mount();
+    }
+}

@@ -1,0 +1,205 @@
+//! Runs one drill in its own namespaces, and reports its result.
+
+use std::fs::{self, File};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+
+use serde_json::json;
+
+use super::cluster::{CLIENT, Shape};
+use super::faults::Scene;
+use super::judge::{Check, Evidence, Judgement, judge};
+use super::operator::{Operator, Shift};
+use super::{base, known_failures};
+use crate::support::kafka::{Kafka, target};
+
+/// The environment variable that is set inside the namespaces.
+const INSIDE: &str = "KRESCUE_IN_DRILL";
+
+/// What a fault does if Kafka is simply started. Checking it shows that the fault is real.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Harm {
+    Nothing,
+    /// Acknowledged records are gone.
+    Loss,
+    /// The cluster does not get healthy, or a consumer gets stuck.
+    Outage,
+    /// One of those two, depending on a race in Kafka.
+    LossOrOutage,
+    /// A group skips records.
+    Gap,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Drill {
+    /// The module path of its tests.
+    pub(super) module: &'static str,
+    pub(super) shape: Shape,
+    pub(super) harm: Harm,
+    pub(super) fault: fn(&mut Scene),
+}
+
+/// A finished run.
+#[derive(Debug)]
+pub(super) struct Report {
+    pub(super) evidence: Evidence,
+    pub(super) judgement: Judgement,
+}
+
+impl Drill {
+    /// Runs the test `run`, which is named after an operator and a release, such as `commands_4_4_0`.
+    pub(super) fn test(self, run: &str) {
+        let (operator, version) = run.split_once('_').unwrap();
+        let operator = match operator {
+            "commands" => Operator::Commands,
+            "dashboard" => Operator::Dashboard,
+            "kafka" => Operator::Kafka,
+            _ => panic!("no operator is named {operator}"),
+        };
+        let name = format!("{}::{run}", self.name());
+        self.run(run, operator, &version.replace('_', "."), |report| {
+            if operator == Operator::Kafka {
+                self.check_harm(&report.judgement);
+            } else {
+                known_failures::compare(&name, &report.judgement.failures.checks());
+            }
+        });
+    }
+
+    /// Runs the calling test, which is named `run`, again in new namespaces. There it runs the drill and `check`.
+    pub(super) fn run(self, run: &str, operator: Operator, version: &str, check: impl Fn(Report)) {
+        // The jars come from the network, which the namespace does not have.
+        let kafka = Kafka::resolve(version);
+        kafka.jar_from("DrillClient", CLIENT);
+        let seed = std::env::var("KRESCUE_SEED").map_or(1, |it| it.parse::<u64>().unwrap());
+        let test = format!("drills::{}::{run}", self.name());
+        let label = format!("{}.{run}.{seed}", self.name().replace("::", "."));
+        if std::env::var_os(INSIDE).is_none() {
+            return run_in_namespaces(&test, seed, &label);
+        }
+        let begin = Instant::now();
+        let cluster = base::restore(&kafka, self.shape, &folder("work", &label).join("cluster"));
+        // Every operator meets the same fault, and each drill and release another one.
+        let salt = crc32c::crc32c(format!("{} {version}", self.name()).as_bytes());
+        let mut scene = Scene::new(cluster, seed << 32 | u64::from(salt));
+        (self.fault)(&mut scene);
+        eprintln!("faults:\n  {}", scene.faults.join("\n  "));
+        let (report, steps) = play(&mut scene, operator);
+        let Judgement {
+            failures,
+            lost,
+            unreachable,
+        } = &report.judgement;
+        for (check, texts) in &failures.0 {
+            eprintln!("failed check {check:?}:\n  {}", texts.join("\n  "));
+        }
+        let failed: Vec<_> = failures.0.keys().map(|it| format!("{it:?}")).collect();
+        let result = json!({
+            "drill": self.name(), "run": run, "seed": seed, "faults": scene.faults.len(), "steps": steps,
+            "lost": lost, "unreachable": unreachable, "failed": failed, "seconds": begin.elapsed().as_secs(),
+        });
+        fs::write(folder("results", &label), result.to_string()).unwrap();
+        check(report);
+    }
+
+    /// Returns the name below `drills`, such as `damage::flipped_bits`.
+    fn name(self) -> &'static str {
+        self.module.split_once("drills::").unwrap().1
+    }
+
+    fn check_harm(self, judgement: &Judgement) {
+        let failed = judgement.failures.checks();
+        let harm = match judgement.lost {
+            _ if failed.contains(&Check::Ends) => Harm::Outage,
+            _ if failed.contains(&Check::GroupsGoOn) => Harm::Gap,
+            0 => Harm::Nothing,
+            _ => Harm::Loss,
+        };
+        let is_either =
+            self.harm == Harm::LossOrOutage && matches!(harm, Harm::Loss | Harm::Outage);
+        assert!(is_either || harm == self.harm, "the harm is {harm:?}");
+    }
+}
+
+/// Lets the operator work, and judges the outcome. Also returns the number of steps.
+fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
+    let intact = scene.cluster.intact();
+    let mut shift = Shift::new(scene, operator);
+    let end = shift.work();
+    let Shift {
+        steps,
+        accounts,
+        mut failures,
+        ..
+    } = shift;
+    let end = end.and_then(|()| scene.cluster.resume_traffic());
+    let evidence = Evidence {
+        reading: scene.cluster.read(end.is_ok()),
+        ledger: scene.cluster.ledger(),
+        accounts,
+        intact,
+        unavoidable: scene.unavoidable,
+    };
+    if let Err(text) = end {
+        failures.add(Check::Ends, text);
+    }
+    let mut judgement = judge(&evidence);
+    for (check, texts) in failures.0 {
+        judgement.failures.0.entry(check).or_default().extend(texts);
+    }
+    let report = Report {
+        evidence,
+        judgement,
+    };
+    (report, steps.len())
+}
+
+/// Returns the path `label` in one of the drills' folders.
+fn folder(kind: &str, label: &str) -> PathBuf {
+    let parent = target().join("kafka/drills").join(kind);
+    fs::create_dir_all(&parent).unwrap();
+    parent.join(label)
+}
+
+/// In its own mount, network and PID namespaces, krescue finds only this drill's brokers, and nothing outlives the drill.
+fn run_in_namespaces(test: &str, seed: u64, label: &str) {
+    // Brokers that wait for the CPU miss their heartbeats, which would be a further fault.
+    static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
+    let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
+    assert!(
+        nix::unistd::geteuid().is_root(),
+        "a drill needs root, for its namespaces and volumes"
+    );
+    let (work, result) = (folder("work", label), folder("results", label));
+    let _ = fs::remove_dir_all(&work);
+    let _ = fs::remove_file(&result);
+    fs::create_dir(&work).unwrap();
+    let transcript = File::create(work.join("transcript")).unwrap();
+    let mut command = Command::new("unshare");
+    command.args(["--mount", "--net", "--pid", "--kill-child", "--mount-proc"]);
+    // The shell stays as process 1, and reaps krescue's detached jobs.
+    command.args(["bash", "-c", "ip link set lo up && \"$@\"; exit $?", "init"]);
+    command.arg(std::env::current_exe().unwrap());
+    command.args(["--exact", test, "--nocapture"]);
+    command.env("RUST_BACKTRACE", "0");
+    command.env(INSIDE, "true").stdin(Stdio::null());
+    command
+        .stdout(transcript.try_clone().unwrap())
+        .stderr(transcript);
+    let status = command.status();
+    let status =
+        status.unwrap_or_else(|error| panic!("a drill needs unshare of util-linux: {error}"));
+    let transcript = fs::read_to_string(work.join("transcript")).unwrap();
+    assert!(
+        status.success() && result.exists(),
+        "{transcript}\nThe drill failed with seed {seed}. Its files are in {}. This repeats it:\n  \
+         KRESCUE_SEED={seed} cargo test --test broker -- --exact {test}",
+        work.display()
+    );
+    eprintln!("{}", fs::read_to_string(result).unwrap());
+    if std::env::var_os("KRESCUE_KEEP").is_none() {
+        fs::remove_dir_all(work).unwrap();
+    }
+}

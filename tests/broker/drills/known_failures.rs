@@ -1,0 +1,90 @@
+//! The drills that krescue does not pass yet. Each must fail exactly as listed, so a fixed one cannot stay here.
+
+use std::process::Command;
+
+use super::judge::Check::{self, Ends, GroupsGoOn, LossIsAnnounced, VerdictIsTrue};
+use crate::support::kafka::run;
+
+struct KnownFailure {
+    /// A drill, or one of its runs.
+    drill: &'static str,
+    /// The checks that fail, in the order of [`Check`].
+    checks: &'static [Check],
+    reason: &'static str,
+}
+
+/// Kafka 3.9 can keep a sole replica's leader epoch across a crash. Then even a commit with an epoch does not show the cut.
+const COMMIT_BEYOND_END: &str =
+    "no step resets a group whose commit is beyond the new end, so it skips new records";
+
+const KNOWN_FAILURES: &[KnownFailure] = &[
+    KnownFailure {
+        drill: "combined::each_damage::commands_3_9_1",
+        checks: &[GroupsGoOn],
+        reason: COMMIT_BEYOND_END,
+    },
+    KnownFailure {
+        drill: "damage::deleted_segments::commands_3_9_1",
+        checks: &[GroupsGoOn],
+        reason: COMMIT_BEYOND_END,
+    },
+    KnownFailure {
+        drill: "crashes::heap_too_small",
+        checks: &[Ends, VerdictIsTrue],
+        reason: "preflight does not read why the last startup failed, and says SAFE TO START",
+    },
+    KnownFailure {
+        drill: "damage::commit_beyond_lost_tail",
+        checks: &[GroupsGoOn],
+        reason: COMMIT_BEYOND_END,
+    },
+    KnownFailure {
+        drill: "damage::deleted_compacted_segments",
+        checks: &[VerdictIsTrue, LossIsAnnounced],
+        reason: "a segment that is missing inside a compacted partition is taken for the cleaner's work",
+    },
+    KnownFailure {
+        drill: "disks::read_only_for_good",
+        checks: &[Ends],
+        reason: "krescue cannot copy a log dir off a read-only disk, and only advises a remount",
+    },
+    KnownFailure {
+        drill: "disks::replaced_on_last_in_sync_replica",
+        checks: &[Ends],
+        reason: "krescue advises waiting for another leader, which only an unclean election can bring",
+    },
+];
+
+impl KnownFailure {
+    fn covers(&self, test: &str) -> bool {
+        let rest = test.strip_prefix(self.drill);
+        rest.is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
+    }
+}
+
+/// Fails unless the checks that `failed` in `test` are those on the list.
+pub(super) fn compare(test: &str, failed: &[Check]) {
+    match KNOWN_FAILURES.iter().find(|known| known.covers(test)) {
+        None => assert!(failed.is_empty(), "these checks failed: {failed:?}"),
+        Some(known) => assert_eq!(
+            failed, known.checks,
+            "the drill no longer fails as known_failures.rs says ({})",
+            known.reason
+        ),
+    }
+}
+
+#[test]
+fn each_known_failure_is_a_drill() {
+    let mut list = Command::new(std::env::current_exe().unwrap());
+    let listed = run(list.args(["--list", "drills::"]), "listing the drills").stdout;
+    let listed = String::from_utf8(listed).unwrap();
+    let tests = listed.lines();
+    let tests: Vec<_> = tests
+        .filter_map(|line| line.strip_prefix("drills::")?.strip_suffix(": test"))
+        .collect();
+    for known in KNOWN_FAILURES {
+        let exists = tests.iter().any(|test| known.covers(test));
+        assert!(exists, "there is no drill {}", known.drill);
+    }
+}

@@ -1,0 +1,66 @@
+//! Drills break a real cluster, follow krescue's advice, and compare the outcome with a ledger of acknowledged records.
+//!
+//! | Module | Job |
+//! |---|---|
+//! | `base`, `cluster`, `node` | The cluster that a drill starts from |
+//! | `faults` | What a drill can do to it |
+//! | `operator`, `dashboard` | Follows the advice |
+//! | `judge` | The six checks. It uses `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
+//! | `harness`, `known_failures` | Runs a drill and decides whether its test passes |
+//!
+//! The other modules are the drills. Their results go to `target/kafka/drills/results`, and `table.py` sums them up.
+
+/// Defines a drill from a name, a cluster shape, the harm without krescue, and a fault.
+///
+/// Its tests are `commands_4_4_0`, `commands_3_9_1`, `kafka_4_4_0`, and any others that follow in brackets.
+macro_rules! drill {
+    ($name:ident, $shape:ident, $harm:ident, [$($run:ident),*], $fault:expr) => {
+        drill!(@tests $name, $shape, $harm, [commands_4_4_0, commands_3_9_1, kafka_4_4_0 $(, $run)*], $fault);
+    };
+    (@tests $name:ident, $shape:ident, $harm:ident, [$($run:ident),*], $fault:expr) => {
+        fn $name(scene: &mut $crate::drills::faults::Scene) {
+            let fault: fn(&mut $crate::drills::faults::Scene) = $fault;
+            fault(scene);
+        }
+
+        mod $name {
+            use $crate::drills::cluster::Shape;
+            use $crate::drills::harness::{Drill, Harm};
+
+            const DRILL: Drill = Drill {
+                module: module_path!(),
+                shape: Shape::$shape,
+                harm: Harm::$harm,
+                fault: super::$name,
+            };
+
+            $(#[test]
+            fn $run() {
+                DRILL.test(stringify!($run));
+            })*
+        }
+    };
+}
+
+mod account;
+mod base;
+mod cluster;
+mod dashboard;
+mod faults;
+mod harness;
+mod intact;
+mod judge;
+mod known_failures;
+mod ledger;
+mod node;
+mod operator;
+mod reading;
+
+mod combined;
+mod crashes;
+mod damage;
+mod disks;
+mod judging;
+mod metadata;
+mod outages;
+mod space;

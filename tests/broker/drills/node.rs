@@ -1,0 +1,204 @@
+//! One Kafka process and its files, laid out like an unpacked release.
+
+use std::fs;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use super::intact::checkpoint;
+use crate::support::broker::STARTUP_TIMEOUT;
+use crate::support::kafka::Kafka;
+use crate::support::process::Process;
+
+const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
+/// Each drill has its own network namespace, so the ports are fixed.
+const CONTROLLER: &str = "127.0.0.1:9100";
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+const SETTINGS: &str = "\
+auto.create.topics.enable=false
+auto.leader.rebalance.enable=false
+broker.heartbeat.interval.ms=1000
+broker.session.timeout.ms=7000
+group.initial.rebalance.delay.ms=0
+log.cleaner.backoff.ms=2000
+log.cleaner.dedupe.buffer.size=4194304
+log.flush.offset.checkpoint.interval.ms=3600000
+log.index.size.max.bytes=16384
+log.initial.task.delay.ms=1000
+log.retention.check.interval.ms=1000
+log.segment.delete.delay.ms=500
+offsets.topic.num.partitions=1
+replica.high.watermark.checkpoint.interval.ms=2000
+transaction.state.log.min.isr=1
+transaction.state.log.num.partitions=1
+";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Combined,
+    Broker,
+    Controller,
+}
+
+#[derive(Debug)]
+pub(super) struct Node {
+    pub(super) id: u32,
+    pub(super) role: Role,
+    pub(super) folder: PathBuf,
+    pub(super) heap: &'static str,
+    /// Whether its host is lost for good.
+    pub(super) is_gone: bool,
+    kafka: Arc<Kafka>,
+    process: Option<Process>,
+}
+
+impl Node {
+    /// Writes the config of node `id`. `voter` is the only controller, and internal topics get `replicas` replicas.
+    pub(super) fn configure(
+        kafka: &Arc<Kafka>,
+        folder: PathBuf,
+        (id, role): (u32, Role),
+        voter: u32,
+        replicas: usize,
+    ) -> Self {
+        let node = Self {
+            id,
+            role,
+            folder,
+            heap: "256m",
+            is_gone: false,
+            kafka: Arc::clone(kafka),
+            process: None,
+        };
+        let (broker, controller) = (
+            format!("PLAINTEXT://{}", node.address()),
+            format!("CONTROLLER://{CONTROLLER}"),
+        );
+        let advertised = format!("advertised.listeners={broker}");
+        let own = match role {
+            Role::Combined => {
+                format!("broker,controller\nlisteners={broker},{controller}\n{advertised}")
+            }
+            Role::Broker => format!("broker\nlisteners={broker}\n{advertised}"),
+            Role::Controller => format!("controller\nlisteners={controller}"),
+        };
+        let metadata = node.folder.join("metadata").display().to_string();
+        let log_dirs = match role {
+            Role::Controller => metadata.clone(),
+            _ => node.log_dirs().map(|it| it.display().to_string()).join(","),
+        };
+        let text = format!(
+            "node.id={id}\nprocess.roles={own}\ncontroller.quorum.voters={voter}@{CONTROLLER}\n\
+             controller.listener.names=CONTROLLER\nlistener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT\n\
+             log.dirs={log_dirs}\nmetadata.log.dir={metadata}\n\
+             offsets.topic.replication.factor={replicas}\ntransaction.state.log.replication.factor={replicas}\n{SETTINGS}"
+        );
+        for dir in ["config", "logs"] {
+            fs::create_dir_all(node.folder.join(dir)).unwrap();
+        }
+        fs::write(node.config(), text).unwrap();
+        node
+    }
+
+    pub(super) fn address(&self) -> String {
+        format!("127.0.0.1:{}", 9090 + self.id)
+    }
+
+    pub(super) fn config(&self) -> PathBuf {
+        self.folder.join("config/server.properties")
+    }
+
+    /// Returns the folder that holds both disks.
+    pub(super) fn disks(&self) -> PathBuf {
+        self.folder.join("disks")
+    }
+
+    pub(super) fn log_dirs(&self) -> [PathBuf; 2] {
+        ["a/data", "b/data"].map(|dir| self.disks().join(dir))
+    }
+
+    pub(super) fn metadata_log(&self) -> PathBuf {
+        self.folder.join("metadata/__cluster_metadata-0")
+    }
+
+    pub(super) fn partition_dir(&self, partition: &str) -> Option<PathBuf> {
+        let dirs = self.log_dirs().map(|dir| dir.join(partition));
+        dirs.into_iter().find(|dir| dir.is_dir())
+    }
+
+    /// Returns the entry of `partition` in the checkpoint file `name` of its log dir.
+    pub(super) fn checkpoint(&self, name: &str, partition: &str) -> Option<i64> {
+        checkpoint(&self.partition_dir(partition)?, name)
+    }
+
+    /// Formats the dirs that are not formatted.
+    pub(super) fn format(&self) {
+        let mut format = self.kafka.program("kafka.tools.StorageTool");
+        format.args(["format", "--ignore-formatted", "-t", CLUSTER_ID, "-c"]);
+        format.arg(self.config()).run("formatting the log dirs");
+    }
+
+    /// Starts the process with `--override` for each of `overrides`. The last log is rotated.
+    pub(super) fn launch(&mut self, overrides: &[&str]) {
+        let log = self.folder.join("logs/server.log");
+        if log.exists() {
+            let rotated = (1..).map(|number| log.with_extension(format!("log.{number}")));
+            fs::rename(&log, { rotated }.find(|it| !it.exists()).unwrap()).unwrap();
+        }
+        let mut command = self.kafka.attached(self.heap, "kafka.Kafka");
+        command.current_dir(&self.folder).arg(self.config());
+        command.args(overrides.iter().flat_map(|it| ["--override", it]));
+        self.process = Some(Process::spawn(&mut command, &log));
+    }
+
+    /// Waits until the node has logged `text`. Returns its last errors if it exits or hangs before that.
+    pub(super) fn wait_for(&mut self, text: &str) -> Result<(), String> {
+        let deadline = Instant::now() + STARTUP_TIMEOUT;
+        loop {
+            let is_running = self.is_running();
+            if self.process.as_ref().unwrap().output().contains(text) {
+                return Ok(());
+            }
+            if !is_running || Instant::now() > deadline {
+                return Err(self.errors());
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+    }
+
+    pub(super) fn wait_until_up(&mut self) -> Result<(), String> {
+        self.wait_for("Kafka Server started")
+    }
+
+    /// Returns the last errors in its log.
+    pub(super) fn errors(&self) -> String {
+        let output = self
+            .process
+            .as_ref()
+            .map(Process::output)
+            .unwrap_or_default();
+        let is_error = |line: &&str| line.contains("] ERROR ") || line.starts_with("java.");
+        let errors: Vec<_> = output.lines().filter(is_error).collect();
+        errors[errors.len().saturating_sub(3)..].join("\n")
+    }
+
+    pub(super) fn is_running(&mut self) -> bool {
+        self.process.as_mut().is_some_and(|it| !it.has_ended())
+    }
+
+    /// Sends `signal` and waits for the exit.
+    pub(super) fn stop(&mut self, signal: Signal) {
+        if let Some(mut process) = self.process.take() {
+            process.stop(signal);
+        }
+    }
+
+    pub(super) fn freeze(&self) {
+        let pid = self.process.as_ref().unwrap().id().cast_signed();
+        kill(Pid::from_raw(pid), Signal::SIGSTOP).unwrap();
+    }
+}

@@ -1,0 +1,317 @@
+//! An operator who knows nothing about the fault, and does what krescue says.
+
+use std::collections::BTreeSet;
+use std::process::{Command, Stdio};
+
+use serde_json::Value;
+
+use super::account::{Account, Occasion};
+use super::dashboard::Dashboard;
+use super::faults::Scene;
+use super::judge::{Check, Failures};
+use crate::support::krescue::Answer;
+
+const MAX_STEPS: usize = 8;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Operator {
+    /// Runs each `next_command`.
+    Commands,
+    /// Presses the key that the dashboard's `Next:` line names, on each stopped broker.
+    Dashboard,
+    /// Starts Kafka without krescue.
+    Kafka,
+    /// Reads the verdict DO NOT START, and starts Kafka.
+    Disobedient,
+}
+
+/// Why an operator cannot go on.
+pub(super) type DeadEnd = String;
+
+/// One operator's work on one scene. It prints everything that it does.
+pub(super) struct Shift<'a> {
+    scene: &'a mut Scene,
+    operator: Operator,
+    /// Each step so far, with its node.
+    pub(super) steps: Vec<(u32, String)>,
+    pub(super) accounts: Vec<Account>,
+    pub(super) failures: Failures,
+    /// The nodes that should be running.
+    started: BTreeSet<u32>,
+}
+
+impl<'a> Shift<'a> {
+    pub(super) fn new(scene: &'a mut Scene, operator: Operator) -> Self {
+        Self {
+            scene,
+            operator,
+            steps: Vec::new(),
+            accounts: Vec::new(),
+            failures: Failures::default(),
+            started: BTreeSet::new(),
+        }
+    }
+
+    /// Works until the cluster is healthy and krescue has no further step.
+    pub(super) fn work(&mut self) -> Result<(), DeadEnd> {
+        loop {
+            self.start_stopped_nodes()?;
+            let health = self.scene.cluster.wait_until_healthy();
+            eprintln!("health: {health:?}");
+            self.check_started_nodes()?;
+            if !self.follows_advice() || !self.take_step_on_running_broker()? {
+                return health;
+            }
+        }
+    }
+
+    fn follows_advice(&self) -> bool {
+        !matches!(self.operator, Operator::Kafka | Operator::Disobedient)
+    }
+
+    fn start_stopped_nodes(&mut self) -> Result<(), DeadEnd> {
+        let mut has_waited = false;
+        loop {
+            self.check_started_nodes()?;
+            let stopped = self.scene.cluster.ids(false);
+            let Some(&first) = stopped.first() else {
+                return Ok(());
+            };
+            let mut has_started = false;
+            for id in &stopped {
+                has_started |= self.bring_up(*id)?;
+            }
+            let cluster = &mut self.scene.cluster;
+            if has_started {
+                has_waited = false;
+            } else if !has_waited && !cluster.running_brokers().is_empty() {
+                cluster.wait_until_fenced();
+                has_waited = true;
+            } else if cluster.nodes.iter().any(|node| node.is_gone) {
+                let mut command = self.options(first);
+                command.push("accept-loss".to_owned());
+                self.apply(first, &command)?;
+            } else {
+                return Err(format!(
+                    "the nodes {stopped:?} wait for other nodes for ever"
+                ));
+            }
+        }
+    }
+
+    /// Takes the steps for a stopped node and starts it. Returns false if other nodes must come first.
+    fn bring_up(&mut self, id: u32) -> Result<bool, DeadEnd> {
+        if self.operator == Operator::Kafka {
+            return self.start(id).map(|()| true);
+        }
+        if std::mem::take(&mut self.scene.has_consumer_errors) {
+            let summary = self.inspect(id, "verify")?;
+            self.take_step(id, &summary)?;
+        }
+        loop {
+            let summary = self.inspect(id, "preflight")?;
+            if self.operator == Operator::Disobedient {
+                assert_eq!(summary["verdict"], "do_not_start");
+            } else if self.press_key(id, &summary)? || self.take_step(id, &summary)? {
+                continue;
+            } else if !matches!(
+                summary["verdict"].as_str(),
+                Some("safe_to_start" | "start_with_care")
+            ) {
+                return match summary["next_code"].as_str() {
+                    Some("other_replicas" | "controller_away") => Ok(false),
+                    code => Err(format!(
+                        "node {id} must not start, and the step for {code:?} is not possible here: {}",
+                        summary["next_text"]
+                    )),
+                };
+            }
+            let is_safe = summary["verdict"] == "safe_to_start";
+            self.note_account(&summary, Occasion::Verdict { is_safe });
+            return self.start(id).map(|()| true);
+        }
+    }
+
+    /// Lets the dashboard operator take the step on its screen. Returns false if the screen names no key.
+    ///
+    /// The judge needs offsets, which a screen may shorten. It gets them from `summary` and the plan of its command, so
+    /// the dashboard must agree with both.
+    fn press_key(&mut self, id: u32, summary: &Value) -> Result<bool, DeadEnd> {
+        if self.operator != Operator::Dashboard {
+            return Ok(false);
+        }
+        let options = self.options(id);
+        let mut dashboard = Dashboard::open(&binary(), &options);
+        let (key, command) = (dashboard.key(), next_command(summary));
+        if summary["verdict"] != dashboard.verdict || key.is_some() != command.is_some() {
+            return Err("the dashboard and preflight disagree".to_owned());
+        }
+        let (Some(key), Some(command)) = (key, command) else {
+            dashboard.quit();
+            return Ok(false);
+        };
+        self.count_step(id, dashboard.next.clone())?;
+        let plan = self.run(&command, &["--json"])?;
+        self.note_account(&plan, Occasion::Plan);
+        let before = jobs(&options).len();
+        dashboard.apply(&key);
+        self.scene.cluster.wait_until("the job has ended", |_| {
+            let jobs = jobs(&options);
+            jobs.len() > before && jobs.iter().all(|job| job["state"] != "running")
+        });
+        dashboard.quit();
+        let is_done = |job: &Value| job["state"] == "done" || job["state"] == "done_but_left";
+        match jobs(&options).into_iter().find(|job| !is_done(job)) {
+            Some(job) => Err(format!("a job did not finish: {job}")),
+            None => Ok(true),
+        }
+    }
+
+    fn take_step_on_running_broker(&mut self) -> Result<bool, DeadEnd> {
+        for id in self.scene.cluster.running_brokers() {
+            for command in ["status", "replicas"] {
+                let summary = self.inspect(id, command)?;
+                if self.take_step(id, &summary)? {
+                    return Ok(true);
+                }
+            }
+        }
+        Ok(false)
+    }
+
+    /// Takes the step that `summary` names. Returns false if there is none, or if the drill has no remedy for it.
+    fn take_step(&mut self, id: u32, summary: &Value) -> Result<bool, DeadEnd> {
+        if let Some(command) = next_command(summary) {
+            self.apply(id, &command)?;
+            return Ok(true);
+        }
+        let code = summary["next_code"].as_str().unwrap_or_default();
+        let remedies = &mut self.scene.remedies;
+        let Some(index) = remedies.iter().position(|it| it.codes.contains(&code)) else {
+            return Ok(false);
+        };
+        let remedy = remedies.remove(index);
+        self.count_step(id, format!("the remedy for {code}"))?;
+        (remedy.action)(self.scene);
+        let running = self.scene.cluster.ids(true);
+        self.started.retain(|id| running.contains(id));
+        Ok(true)
+    }
+
+    /// Reads the plan of `command`, and applies it.
+    fn apply(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
+        self.count_step(id, command.join(" "))?;
+        let plan = self.run(command, &["--json"])?;
+        self.note_account(&plan, Occasion::Plan);
+        self.run(command, &["--apply", "--yes-to-all", "--json"])
+            .map(drop)
+    }
+
+    fn count_step(&mut self, id: u32, step: String) -> Result<(), DeadEnd> {
+        eprintln!("step {} on node {id}: {step}", self.steps.len() + 1);
+        // A step without effect leaves the same facts, so krescue names it again.
+        if self.steps.contains(&(id, step.clone())) {
+            return Err(format!("a step is repeated: {step}"));
+        }
+        if self.steps.len() == MAX_STEPS {
+            return Err(format!("more than {MAX_STEPS} steps are needed"));
+        }
+        self.steps.push((id, step));
+        Ok(())
+    }
+
+    fn note_account(&mut self, summary: &Value, occasion: Occasion) {
+        let intact = self.scene.cluster.intact();
+        self.accounts
+            .push(Account::parse(summary, occasion, intact));
+    }
+
+    fn start(&mut self, id: u32) -> Result<(), DeadEnd> {
+        eprintln!("starting node {id}");
+        self.started.insert(id);
+        let node = self.scene.cluster.node(id);
+        node.launch(&[]);
+        node.wait_until_up().map_err(|_| self.report_failed(id))
+    }
+
+    fn check_started_nodes(&mut self) -> Result<(), DeadEnd> {
+        let stopped = self.scene.cluster.ids(false);
+        match stopped.iter().find(|id| self.started.contains(id)) {
+            Some(id) => Err(self.report_failed(*id)),
+            None => Ok(()),
+        }
+    }
+
+    fn report_failed(&mut self, id: u32) -> DeadEnd {
+        let errors = self.scene.cluster.node(id).errors();
+        if self.follows_advice() {
+            let text = format!("node {id} failed, although the verdict allowed the start");
+            self.failures.add(Check::VerdictIsTrue, text);
+        }
+        format!("node {id} failed after its start:\n{errors}")
+    }
+
+    /// Returns the global options that stand for being logged in on the host of node `id`.
+    fn options(&mut self, id: u32) -> Vec<String> {
+        let version = self.scene.cluster.kafka.version.clone();
+        let node = self.scene.cluster.node(id);
+        let [config, state] =
+            [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
+        let options = [
+            "--config",
+            &config,
+            "--state-dir",
+            &state,
+            "--kafka-version",
+            &version,
+        ];
+        options.map(str::to_owned).to_vec()
+    }
+
+    fn inspect(&mut self, id: u32, command: &str) -> Result<Value, DeadEnd> {
+        let options = self.options(id);
+        self.run(&options, &[command, "--json"])
+    }
+
+    /// Runs krescue and returns its last line.
+    fn run(&self, words: &[String], more: &[&str]) -> Result<Value, DeadEnd> {
+        let folder = &self.scene.cluster.folder;
+        let mut command = Command::new(binary());
+        command.args(words).args(more).stdin(Stdio::null());
+        command.current_dir(folder).env("XDG_STATE_HOME", folder);
+        let answer = Answer::new(&command.output().unwrap());
+        let line = format!("krescue {} {}", words.join(" "), more.join(" "));
+        eprintln!("$ {line}\n{}exit {}", excerpt(&answer), answer.exit);
+        match answer.lines.last() {
+            Some(summary) if matches!(answer.exit, 0 | 3) => Ok(summary.clone()),
+            _ => Err(format!("`{line}` ended with exit code {}", answer.exit)),
+        }
+    }
+}
+
+fn next_command(summary: &Value) -> Option<Vec<String>> {
+    serde_json::from_value(summary["next_command"].clone()).unwrap()
+}
+
+fn jobs(options: &[String]) -> Vec<Value> {
+    let mut command = Command::new(binary());
+    let output = command.args(options).args(["jobs", "--json"]).output();
+    let mut lines = Answer::new(&output.unwrap()).lines;
+    lines.retain(|line| line["kind"] == "job");
+    lines
+}
+
+fn binary() -> std::ffi::OsString {
+    std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into())
+}
+
+/// Returns the lines of an answer that an operator reads: all but the inventory and the harmless notes.
+fn excerpt(answer: &Answer) -> String {
+    let is_read = |line: &&str| {
+        serde_json::from_str::<Value>(line).map_or(true, |line| match line["kind"].as_str() {
+            Some("finding") => line["severity"] != "routine",
+            kind => matches!(kind, Some("summary" | "status" | "range")),
+        })
+    };
+    answer.text.split_inclusive('\n').filter(is_read).collect()
+}

@@ -1,0 +1,35 @@
+//! Several brokers down at once.
+
+use super::faults::Damage::LostTail;
+use super::judge::Unavoidable;
+
+drill!(two_brokers, Three, Nothing, [], |scene| {
+    scene.cluster.start();
+    scene.load("orders audit payments");
+    scene.kill(&[2, 3]);
+    for victim in [2, 3] {
+        scene.victim = victim;
+        scene.damage(LostTail, 2, "orders");
+    }
+});
+
+drill!(no_replica_in_sync, Three, Outage, [], |scene| {
+    scene.shrink_isr_to_broker_3();
+    scene.cluster.node(3).is_gone = true;
+});
+
+drill!(all_killed, Three, Nothing, [], |scene| {
+    scene.cluster.start();
+    scene.load("orders audit payments");
+    scene.kill(&[1, 2, 3, 4]);
+    scene.unavoidable = Unavoidable::Nothing;
+});
+
+// Only broker 2 keeps its newest records. Kafka 3.9 elects the first broker that starts, and 4.x the last one fenced.
+drill!(all_without_power, Three, Loss, [], |scene| {
+    scene.use_one_volume(1);
+    scene.use_one_volume(3);
+    scene.cluster.start();
+    scene.load("orders");
+    scene.cut_power(&[1, 2, 3, 4]);
+});

@@ -1,0 +1,31 @@
+//! Full volumes.
+
+use nix::sys::signal::Signal;
+
+use super::judge::Unavoidable;
+
+drill!(full_of_topics, One, Outage, [dashboard_4_4_0], |scene| {
+    scene.use_one_volume(1);
+    scene.cluster.start();
+    scene.fill_until_offline();
+    scene.cluster.node(1).stop(Signal::SIGKILL);
+    scene.unavoidable = Unavoidable::OldestRecords;
+});
+
+drill!(heap_dump, One, Outage, [dashboard_4_4_0], |scene| {
+    scene.use_one_small_disk();
+    scene.dump_heap();
+});
+
+// The broker goes on with its other log dir, which has room for everything.
+drill!(offline_log_dir, One, Outage, [], |scene| {
+    scene.use_one_small_disk();
+    scene.cluster.start();
+    scene.fill_until_offline();
+});
+
+drill!(offline_log_dir_replicated, Three, Outage, [], |scene| {
+    scene.use_one_small_disk();
+    scene.cluster.start();
+    scene.fill_until_offline();
+});

@@ -1,0 +1,48 @@
+#!/usr/bin/env python3
+"""Sums up the results of the drills as a Markdown table.
+
+    table.py target/kafka/drills/results
+"""
+
+import json
+import sys
+from collections import defaultdict
+from pathlib import Path
+from typing import Any
+
+Result = dict[str, Any]
+
+
+def outcome(results: list[Result]) -> str:
+    """Returns the lost records, and those that exist but that no consumer can get to."""
+    if not results:
+        return "not run"
+    lost, unreachable = (sum(result[field] for result in results) for field in ("lost", "unreachable"))
+    return f"{lost:,}" + (f" (and {unreachable:,} unreachable)" if unreachable else "")
+
+
+def main(folder: str) -> None:
+    drills: dict[str, list[Result]] = defaultdict(list)
+    for path in sorted(Path(folder).iterdir()):
+        result = json.loads(path.read_text())
+        if not result["drill"].startswith("judging"):
+            drills[result["drill"]].append(result)
+    print("| Drill | Runs | Seeded faults | Lost on 4.4.0, Kafka started | Lost on 4.4.0, krescue followed | Failed checks |")
+    print("|---|---|---|---|---|---|")
+    total = 0
+    for drill, results in drills.items():
+        followed = [result for result in results if not result["run"].startswith("kafka")]
+        # The dashboard operator meets the same faults again.
+        faults = sum(result["faults"] for result in followed if result["run"].startswith("commands"))
+        total += faults
+        # Only a seed that both operators ran can be compared.
+        started = [result for result in results if result["run"] == "kafka_4_4_0"]
+        seeds = {result["seed"] for result in started or results}
+        advised = [result for result in followed if result["run"] == "commands_4_4_0" and result["seed"] in seeds]
+        failed = ", ".join(sorted({check for result in followed for check in result["failed"]}))
+        print(f"| {drill} | {len(results)} | {faults} | {outcome(started)} | {outcome(advised)} | {failed} |")
+    print(f"\n{total} seeded faults were met by following krescue.")
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
