@@ -171,7 +171,7 @@ fn partition_menu(state: &State) -> Vec<MenuItem> {
     if let Some(row) = selected {
         for (option, _) in repair_choices(state, row) {
             let letter = match option {
-                OnLoss::Salvage => 'g',
+                OnLoss::Salvage => 'V',
                 OnLoss::SetAside => 'b',
                 OnLoss::CutHere => 'c',
                 OnLoss::Leave => 'e',

@@ -62,3 +62,6 @@ pub(crate) trait Summary {
     /// Draws the content, most important facts first. `area` may have any size.
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer);
 }
+
+/// The key that opens the step of the verdict, or the one that leads on from a refusal.
+pub(crate) const NEXT_STEP: KeyHint = KeyHint::new("R", "Next step");

@@ -3,7 +3,7 @@
 //! ```text
 //!  krescue  broker 3 on kafka-07  Kafka 4.1.1  STOPPED (crashed)     READ-ONLY  14:02:31
 //!  DO NOT START  Kafka would delete 205 valid records from payments-1.
-//!  Next: press R to choose how to repair payments-1.
+//!  Next: press R to salvage payments-1 and recover the broker.
 //!  1 Overview  2 Recovery  3 Segments  4 Volumes  5 Replicas  6 Mirror  7 Log
 //!  ... pane ...
 //!  R Recover  T Truncate  W Retention  F Free space  x Actions  ? Help  q Quit
@@ -143,7 +143,7 @@ impl Root {
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
 
         let bindings = self.pane(state).bindings(state);
-        let screen = tabs.union(pane);
+        let screen = (tabs.union(pane), verdict_area.union(pane));
         for overlay in &state.view.overlays {
             dialogs::render(overlay, state, &theme, &bindings, screen, buf);
         }

@@ -48,7 +48,7 @@ fn of_disk(state: &State) -> HostVerdict {
             )
         }
         (None, _) if is_blocked => assessed(),
-        _ if is_recording && let Some(verdict) = recorded_full_volume(world) => verdict,
+        _ if let Some(verdict) = measured_full_volume(world) => verdict,
         (Some(progress), _) => checking(world, &progress),
         (None, _) if world.logs.dirs.is_empty() => HostVerdict::new(
             Label::Unknown,
@@ -104,8 +104,11 @@ fn checking(world: &World, progress: &str) -> HostVerdict {
     HostVerdict::new(Label::Checking, reason, next)
 }
 
-/// A recording has no results of the preflight rules, which otherwise decide whether a volume is too full.
-fn recorded_full_volume(world: &World) -> Option<HostVerdict> {
+/// The preflight rules decide whether a volume is too full. Before their first run, and in a recording, its space does.
+fn measured_full_volume(world: &World) -> Option<HostVerdict> {
+    if world.logs.rule_results().is_some() || world.ended.is_some() {
+        return None;
+    }
     let rows = &world.volumes.as_ref()?.report.rows;
     let row = rows.iter().find(|row| row.is_full())?;
     let free = row
@@ -166,17 +169,35 @@ fn all_clear(logs: &Logs) -> String {
 fn next_step(state: &State) -> Next {
     let logs = &state.shown().logs;
     advised(state).unwrap_or_else(|| match logs.assessment().verdict {
-        _ if logs.awaits_advice() => "wait. krescue is trying the possible steps.".into(),
+        _ if logs.is_accounted() && !logs.was_advised() => {
+            "wait. krescue is trying the possible steps.".into()
+        }
+        _ if matches!(
+            logs.check_stage(),
+            CheckStage::Stopped | CheckStage::Failed(_)
+        ) =>
+        {
+            press('r', "to check again.")
+        }
+        // Another program's event loop may report a scan and no step.
+        _ if let Some(name) = undecided(logs).filter(|_| !logs.is_accounted()) => {
+            press('R', &format!("to choose how to repair {name}."))
+        }
         StartVerdict::SafeToStart => start_command(state).into(),
         StartVerdict::StartWithCare => {
             press('2', &format!("for details, or {}", start_command(state)))
-        }
-        StartVerdict::DoNotStart if *logs.check_stage() == CheckStage::Stopped => {
-            press('r', "to finish the check.")
         }
         StartVerdict::DoNotStart => press(
             '2',
             "for details. Fix the cause, then press r to check again.",
         ),
     })
+}
+
+/// Returns the partition that the verdict is about, if it needs a decision.
+fn undecided(logs: &Logs) -> Option<&str> {
+    let cause = logs.assessment().cause.as_ref()?;
+    let name = cause.partition.as_deref()?;
+    let row = logs.row(logs.id(logs.dir_at(cause.dir.as_deref()?)?, name)?)?;
+    row.open_ask().map(|_| name)
 }

@@ -99,8 +99,8 @@ impl Dashboard {
         if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
             self.boot = BootObserver::start(&self.context, &inspection, &self.messages);
         }
-        self.forget_space();
         self.inspection = Some(inspection);
+        self.forget_space();
         self.polled_at = Instant::now();
     }
 

@@ -73,8 +73,10 @@ impl ScanJob<'_> {
         let reusable = earlier.map(|earlier| Reusable::new(earlier, self.spec, &dirs));
         let reusable = reusable.unwrap_or_default();
         self.set_totals(&targets, &settled, &reusable);
-        if !matches!(self.spec.reading, Reading::Structure) {
-            let partitions = counted(targets.len(), "partition");
+        let unread = targets.iter().filter(|it| reusable.find(it).is_none());
+        let unread = unread.count();
+        if !matches!(self.spec.reading, Reading::Structure) && unread > 0 {
+            let partitions = counted(unread, "partition");
             let log_dirs = counted(dirs.len(), "log dir");
             tracing::debug!(target: "engine", "Scanning {partitions} in {log_dirs}");
         }

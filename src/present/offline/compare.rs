@@ -5,7 +5,7 @@ use std::path::Path;
 use super::options::{PartitionRepairs, Repair};
 use super::salvage::repairs_text;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::loss::{Count, Holders, LossAccount};
+use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::loss::{age_text, decision};
 use crate::present::text::{self, with_period};
@@ -136,14 +136,23 @@ impl Trials<'_> {
     }
 
     fn repair(&self, option: OnLoss, plan: &RecoveryPlan, log: &PartitionPlan) -> Repair {
+        let loss = LossAccount::of_log(log, self.holders);
+        let is_refetched = loss
+            .of_cause(Cause::Plan)
+            .any(|it| it.other_copies == Copies::Proved);
+        let then = if is_refetched && option != OnLoss::SetAside {
+            " The leader has these records."
+        } else {
+            ""
+        };
         let outcome = if decision(log) == Some(option) {
-            Ok(outcome(option, plan, log))
+            Ok(outcome(option, plan, log) + then)
         } else {
             Err(with_period(&why_not(option, log)))
         };
         Repair {
             decision: option,
-            loss: LossAccount::of_log(log, self.holders),
+            loss,
             outcome,
         }
     }

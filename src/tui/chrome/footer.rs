@@ -8,7 +8,7 @@ use ratatui::widgets::Widget as _;
 use super::header::with_keys;
 use crate::app::State;
 use crate::tui::kit::{Prose, key_lines};
-use crate::tui::pane::KeyHint;
+use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
 
 /// The keys that follow those of the pane as far as they fit, most useful first.
@@ -54,6 +54,12 @@ pub(crate) fn render_keys(
     let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
     let mut optional = of_pane.to_vec();
     optional.extend(GLOBAL.into_iter().filter(is_new));
+    let advice = state.shown().logs.advice();
+    if advice.is_some_and(|it| it.offer.is_some() && !it.is_recovery) {
+        for hint in optional.iter_mut().filter(|it| it.key == NEXT_STEP.key) {
+            *hint = NEXT_STEP;
+        }
+    }
     let layout = |count: usize| {
         let hints: Vec<_> = optional
             .iter()

@@ -385,7 +385,7 @@ impl Page<'_> {
             pinned.text(text, self.theme.warn);
         } else if self.form.backup_frees_nothing() {
             let text = "A copy on the same volume frees nothing. Set Backup to \"keep no copy\", or \
-                        start krescue with --quarantine DIR on another volume.";
+                        start krescue with KRESCUE_QUARANTINE=DIR on another volume.";
             pinned.text(text, self.theme.warn);
         }
     }

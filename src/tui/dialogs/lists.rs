@@ -16,7 +16,7 @@ use crate::tui::theme::Theme;
 
 use super::{CANCEL, CHOOSE, CLOSE, fit, row_mark};
 
-const RISK_WIDTH: usize = 26;
+const NOT_AVAILABLE: &str = "Not available";
 
 pub(super) fn actions(
     items: &[MenuItem],
@@ -26,13 +26,15 @@ pub(super) fn actions(
     screen: Rect,
 ) -> Dialog {
     let mut dialog = Dialog::new("All actions", 96);
-    let text_width = usize::from(dialog.inner_width(screen)).saturating_sub(9 + RISK_WIDTH);
+    let risks = items.iter().map(|item| item.class.len());
+    let risk_width = risks.fold(NOT_AVAILABLE.len(), usize::max);
+    let text_width = usize::from(dialog.inner_width(screen)).saturating_sub(9 + risk_width);
     let heading = format!("  KEY  {}  RISK", fit("ACTION", text_width));
     dialog.body.text(heading, theme.heading());
     for (index, item) in items.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
         let (risk, risk_style) = match (&item.refused, item.class) {
-            (Some(_), _) => ("Not available", theme.dim),
+            (Some(_), _) => (NOT_AVAILABLE, theme.dim),
             (None, "DATA LOSS") => (item.class, theme.danger),
             (None, risk) => (risk, theme.text),
         };
@@ -43,7 +45,7 @@ pub(super) fn actions(
             mark,
             styled(format!("{:<5}", item.letter), theme.key.patch(theme.title)),
             styled(fit(&item.text, text_width) + "  ", text_style),
-            styled(fit(risk, RISK_WIDTH), risk_style),
+            styled(fit(risk, risk_width), risk_style),
         ]);
     }
     dialog.keep_visible = Some(cursor + 1);

@@ -90,13 +90,13 @@ fn list_key(key: KeyEvent) -> Option<Action> {
     })
 }
 
-/// Draws a dialog over the panes.
+/// Draws a dialog over the panes in `screen`. A loss that does not fit there also gets the verdict's lines, in `tall`.
 pub(super) fn render(
     overlay: &Overlay,
     state: &State,
     theme: &Theme,
     bindings: &[&Binding],
-    screen: Rect,
+    (screen, tall): (Rect, Rect),
     buf: &mut Buffer,
 ) {
     if is_covered(overlay, state) {
@@ -141,7 +141,11 @@ pub(super) fn render(
             scroll,
         } => viewer(title, lines, *scroll, theme),
     };
-    dialog.render(theme, screen, buf);
+    if dialog.fits(theme, screen) {
+        dialog.render(theme, screen, buf);
+    } else {
+        dialog.render(theme, tall, buf);
+    }
 }
 
 /// Checks whether a later dialog takes the place of this one. The command line leaves the dialog below it visible.
@@ -196,7 +200,12 @@ fn viewer(title: &str, lines: &[String], scroll: usize, theme: &Theme) -> Dialog
 }
 
 fn add_labelled(body: &mut Prose, line: &PlanLine, theme: &Theme) {
-    let label = Span::styled(line.label, theme.title);
+    add_aligned(body, line, 0, theme);
+}
+
+/// Adds a line whose label is padded to at least `label_width` characters.
+fn add_aligned(body: &mut Prose, line: &PlanLine, label_width: usize, theme: &Theme) {
+    let label = Span::styled(format!("{:label_width$}", line.label), theme.title);
     body.labelled(
         label,
         Span::styled(line.text.clone(), theme.tone(line.tone)),

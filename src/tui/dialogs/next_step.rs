@@ -6,13 +6,10 @@ use crate::app::state::State;
 use crate::app::state::advice::Refused;
 use crate::app::state::forms::version::VersionForm;
 use crate::tui::kit::{Dialog, field_spans};
-use crate::tui::pane::KeyHint;
+use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
 
 use super::{CANCEL, with_keys};
-
-/// The key that opens the step after a refusal.
-pub(super) const NEXT_STEP: KeyHint = KeyHint::new("R", "Next step");
 
 pub(super) fn refused(refused: &Refused, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("No plan was made", 88);

@@ -23,11 +23,10 @@ use crate::present::admin;
 use crate::present::admin::OutcomeKind;
 use crate::present::confirm::Phrase;
 use crate::tui::kit::Dialog;
-use crate::tui::pane::KeyHint;
+use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
 
-use super::next_step::NEXT_STEP;
-use super::{CANCEL, CLOSE, add_labelled, input_spans};
+use super::{CANCEL, CLOSE, add_aligned, add_labelled, input_spans};
 
 const WIDTH: u16 = 100;
 /// Only this many details before and after the scroll position are formatted. A plan can have 100,000.
@@ -128,16 +127,22 @@ impl PlanView<'_> {
 
     fn add_body(&self, dialog: &mut Dialog, review: &Review) {
         let (text, theme, body) = (&review.text, self.theme, &mut dialog.body);
+        let is_unfolded = review.unfolded == Unfolded::Details;
+        let details = review.details.iter().filter(|_| is_unfolded);
+        let labels = text.effect.iter().chain(details).map(|it| it.label.len());
+        let label_width = labels.max().unwrap_or(0);
         for line in &text.effect {
-            add_labelled(body, line, theme);
+            add_aligned(body, line, label_width, theme);
         }
+        let mut lines = text.effect.iter();
+        let last_warning = lines.rposition(|it| matches!(it.tone, Tone::Warn | Tone::Danger));
+        dialog.essential = last_warning.map_or(0, |index| index + 1);
         body.blank();
         for note in &text.notes {
             let mark = Span::styled("• ", theme.dim);
             let note = Span::styled(note.text.clone(), theme.tone(note.tone));
             body.hanging(vec![mark], vec![note]);
         }
-        let is_unfolded = review.unfolded == Unfolded::Details;
         let mark = Span::styled(if is_unfolded { "▾ " } else { "▸ " }, theme.key);
         body.hanging(
             vec![mark],
@@ -152,7 +157,7 @@ impl PlanView<'_> {
             Unfolded::Details => {
                 let skipped = self.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
                 for line in review.details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
-                    add_labelled(body, line, theme);
+                    add_aligned(body, line, label_width, theme);
                 }
                 dialog.scroll -= skipped;
             }

@@ -49,6 +49,8 @@ pub(crate) struct Dialog {
     pub(crate) scroll: usize,
     /// A paragraph of the body that is scrolled into view, such as the selected row.
     pub(crate) keep_visible: Option<usize>,
+    /// The number of paragraphs at the top of the body that must be visible without scrolling.
+    pub(crate) essential: usize,
     /// Text below the body that never scrolls: a prompt or a refusal.
     pub(crate) pinned: Prose,
     pub(crate) keys: Vec<KeyHint>,
@@ -78,6 +80,15 @@ impl Dialog {
             Anchor::Center => self.max_width.min(screen.width),
             Anchor::Bottom => screen.width,
         }
+    }
+
+    /// Checks whether `screen` has room for the essential paragraphs.
+    pub(crate) fn fits(&self, theme: &Theme, screen: Rect) -> bool {
+        let width = self.inner_width(screen);
+        let available = usize::from(screen.height.saturating_sub(2));
+        let essential = self.body.paragraphs(0, width).take(self.essential);
+        self.essential == 0
+            || essential.flatten().count() + self.foot(width, available, theme).len() <= available
     }
 
     /// Draws the dialog over `screen`.

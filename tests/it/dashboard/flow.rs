@@ -97,9 +97,7 @@ fn a_trim_below_the_high_watermark_is_named_in_the_plan() {
     ));
     let mut session = with_plan(plan);
     session.type_keys(":plan\n");
-    session.assert_readable(
-        "notifications-0 will end at offset 3,990, below its high watermark 4,000.",
-    );
+    session.assert_readable("At least 10 records of notifications-0 (from offset 3,990,");
 }
 
 #[test]
@@ -141,8 +139,8 @@ fn a_risky_plan_needs_its_phrase_or_that_of_the_command_line() {
         (plan_like_kafka(), "payments-1\n", "kafka-07 96.0 KiB\n"),
         (
             plan_like_kafka(),
-            "payments-1 641 records\n",
-            "payments-1 642 records\n",
+            "payments-1 2808 records\n",
+            "payments-1 2809 records\n",
         ),
     ] {
         let mut session = armed_with(plan);
@@ -249,6 +247,7 @@ fn the_menu_decides_on_the_open_partition() {
 #[test]
 fn each_repair_has_its_letter_and_its_command() {
     for (letter, command, way) in [
+        ('V', "salvage", OnLoss::Salvage),
         ('c', "cut-here", OnLoss::CutHere),
         ('e', "keep", OnLoss::Leave),
         ('f', "kafkas-way", OnLoss::LikeKafka),
@@ -293,7 +292,7 @@ fn refetching_comes_first_if_other_replicas_are_in_sync_and_is_refused_otherwise
                 .find(text)
                 .unwrap_or_else(|| panic!("{text}\n{screen}"))
         };
-        assert!(place("payments-1: move it away") < place("payments-1: truncate only"));
+        assert!(place("payments-1: Move it away") < place("payments-1: Truncate only"));
         session.press(KeyCode::Esc);
         session.type_keys(keys);
         let acts = requests(&mut session);

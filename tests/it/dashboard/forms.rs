@@ -4,15 +4,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
-use krescue::app::event::{CheckEvent, RuleResults};
 use krescue::app::state::forms::{FormAnswer, FormReply, FormRequest};
 use krescue::app::state::{Overlay, PROMPT_GUARD_MS, WorkKind};
-use krescue::app::{Effect, Event, PaneId, PlanRequest, Scope};
+use krescue::app::{Effect, Event, PaneId, PlanRequest};
 use krescue::disk::RealStorage;
 use krescue::engine::{Phase, PlanSpec, TruncationSpec, plan_here};
 use krescue::format::file_name::DirName;
-use krescue::log::FindingCode;
-use krescue::plan::preflight::{Fix, Problem, StartupEffect};
 use krescue::plan::{
     OnLoss, PlanKind, RecoveryPlan, Repair, ReplicaEvidence, StopState, TruncationTarget,
 };
@@ -22,6 +19,7 @@ use krescue::terms::Offset;
 use super::fixtures::*;
 use super::screens::keep;
 use super::session::Session;
+use crate::support::terminal::shows_whole;
 
 /// A session over the crashed demo broker, in which payments-1 has a corrupt batch at offset 333.
 struct Host {
@@ -151,10 +149,13 @@ fn the_repairs_are_compared_by_records_lost_with_the_best_one_preselected() {
     assert!(host.line("Move it away and refetch it").contains(" 0  "));
     assert!(
         host.line("Truncate only the damaged segment")
-            .contains(" 70  ")
+            .contains(" 72  ")
     );
-    assert!(host.line("Do what Kafka would do").contains(" 205  "));
-    assert!(host.line("Leave the damage in place").contains(" 0  "));
+    assert!(host.line("Do what Kafka would do").contains(" 207  "));
+    assert!(
+        host.line("Leave the damage in place")
+            .contains(" up to 2  ")
+    );
     keep("repair-options", &mut host.session);
 }
 
@@ -184,7 +185,8 @@ fn an_unavailable_repair_shows_its_whole_reason_and_cannot_be_chosen() {
         ..evidence()
     };
     let reason = reason.forbids_set_aside(host.spec.now).unwrap();
-    host.session.assert_readable(&reason);
+    host.session
+        .assert_readable(reason.strip_prefix("this ").unwrap());
     host.session.type_keys("G\na");
     host.line("› Move it away and refetch it");
     assert_eq!(host.session.take_acts(), []);
@@ -197,20 +199,38 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     host.press("jj\n");
     assert!(host.line("Recover the broker").contains("DATA LOSS"));
     let session = &mut host.session;
-    session.assert_readable("205 valid records from payments-1");
-    session.assert_readable("No other in-sync replica has these records.");
-    session.assert_readable("Saved in /var/lib/krescue/quarantine.");
+    session.assert_readable("207 records of payments-1 (offsets 333 to 539, 205 valid,");
+    session.assert_readable("It is unknown whether another replica of notifications-0, orders-2 and payments-1 has them.");
+    session.assert_readable("In /var/lib/krescue/quarantine, so the plan can be undone.");
     keep("recover-plan", session);
     session.type_keys("y");
-    session.assert_readable("--decide payments-1=like-kafka --apply --yes c0c0c0c0");
+    session.assert_readable("recover --apply --yes c0c0c0c0");
     session.type_keys("w");
-    session.assert_readable("To confirm, type: payments-1 205 records");
+    session.assert_readable("To confirm, type: 2 partitions 208 records");
     session.later(PROMPT_GUARD_MS);
-    session.type_keys("payments-1 205 records\n");
+    session.type_keys("2 partitions 208 records\n");
     let plan = "c0".repeat(32);
     assert_eq!(session.take_acts(), [Effect::Apply { plan }]);
     assert!(!session.state.session.is_armed());
     assert_eq!(session.state.view.pane, PaneId::Overview);
+}
+
+#[test]
+fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
+    let mut host = Host::with_isr(&[1]);
+    for keys in ["R", "jj\n", "w"] {
+        host.press(keys);
+    }
+    let screen = host.session.screen(80, 24);
+    for text in [
+        "1 record of orders-2 (offset 247, corrupt, 6.66 KiB)",
+        "207 records of payments-1 (offsets 333 to 539, 205 valid, 100 KiB)",
+        "The incomplete last batch of notifications-0",
+        "other replicas of orders-2 and payments-1 delete the same records.",
+        "To confirm, type:",
+    ] {
+        assert!(shows_whole(&screen, text), "{text}\n{screen}");
+    }
 }
 
 #[test]
@@ -242,8 +262,9 @@ fn another_startup_mode_keeps_the_choices() {
     for keys in ["R", "jj\n", "h"] {
         host.press(keys);
     }
-    host.line("70 valid records from payments-1");
-    host.line("Kafka will see a clean shutdown");
+    host.session
+        .assert_readable("72 records of payments-1 (offsets 333 to 404, 70 valid,");
+    host.line("the shutdown is marked as clean");
 }
 
 /// Corrupts the first batch of each segment of orders-1, if it is in `log_dir`.
@@ -269,40 +290,8 @@ fn each_damaged_partition_gets_its_own_choice_and_the_selected_one_comes_first()
     host.line("› Truncate only the damaged segment");
     host.press("a");
     host.session
-        .assert_readable("70 valid records from payments-1");
+        .assert_readable("72 records of payments-1 (offsets 333 to 404, 70 valid,");
     host.session.assert_readable("orders-1: Corrects");
-}
-
-#[test]
-fn startup_problems_that_can_be_fixed_are_offered_first() {
-    let mut problem = Problem::new(
-        FindingCode::LogDir,
-        StartupEffect::FailsLater,
-        "It is misnamed.",
-    );
-    problem.fixes.push(Fix::Dir(rename()));
-    let mut dirs = listing(StopState::Unclean);
-    dirs[0].findings.push(problem.finding.clone());
-    let rules = Arc::new(RuleResults {
-        problems: vec![problem],
-        is_broker_user: true,
-    });
-    for (key, scope) in [("\n", Scope::Mends), ("c", Scope::All)] {
-        let mut session = listed();
-        session.event(Event::Listed(dirs.clone()));
-        session.event(Event::Check(CheckEvent::Rules(Arc::clone(&rules))));
-        session.take();
-        session.type_keys("R");
-        session.assert_readable("Fix startup problems first?");
-        session.assert_readable("data1: It is misnamed.");
-        assert_eq!(session.take_acts(), []);
-        session.type_keys(key);
-        let effects = session.take_acts();
-        assert!(
-            matches!(&effects[..], [Effect::Plan(it)] if it.scope == scope),
-            "{effects:?}"
-        );
-    }
 }
 
 fn rename() -> Repair {
@@ -318,8 +307,10 @@ fn a_postponed_decision_is_named_in_the_plan() {
     let mut host = Host::with_isr(&[2, 3]);
     host.press("R");
     host.press("G\n");
-    host.session
-        .assert_readable("payments-1 needs a decision: Kafka would delete 205 valid records.");
+    host.session.assert_readable("payments-1 needs a decision.");
+    host.session.assert_readable(
+        "207 records of payments-1 (offsets 333 to 539, 205 valid, 100 KiB), at the next startup.",
+    );
 }
 
 #[test]
@@ -332,7 +323,7 @@ fn a_recovery_waits_visibly_for_the_scan_and_can_be_cancelled() {
     session.event(Event::WorkStarted { kind, at: NOW });
     let progress = progress(Phase::Scanning, [503 * 1024, 0], (0, 0));
     session.event(Event::Progress { progress, at: NOW });
-    session.assert_readable("Waiting for the scan to finish.");
+    session.assert_readable("Waiting for the check to finish.");
     session.assert_readable("70% 503/709 KiB");
     assert_eq!(session.state.view.pane, PaneId::Overview);
     session.press(KeyCode::Esc);
@@ -361,7 +352,7 @@ fn a_truncation_is_checked_and_previewed_as_it_is_typed() {
     host.line("Offsets 0 to 264.");
     host.press("100");
     host.session
-        .assert_readable("165 valid records from orders-1 (offsets 100 to 264,");
+        .assert_readable("165 records of orders-1 (offsets 100 to 264,");
     keep("truncate-form", &mut host.session);
     host.session.type_keys("0\n");
     host.session
@@ -395,7 +386,7 @@ fn the_preview_of_an_earlier_offset_is_ignored() {
     let answer = host.answer(&earlier);
     let reply = FormReply::Answer(earlier, answer);
     host.session.event(Event::FormRead(Box::new(reply)));
-    host.line("165 valid records");
+    host.line("165 records of orders-1");
 }
 
 #[test]
@@ -455,7 +446,7 @@ fn the_file_operations_are_folded_and_index_lengths_are_not_a_loss() {
     let screen = session.screen(200, 50);
     assert!(screen.contains("▸ 11 file operations"), "{screen}");
     assert!(!screen.contains(".timeindex"), "{screen}");
-    session.assert_readable("Nothing that holds valid records.");
+    session.assert_readable("Deletes No record.");
     session.type_keys("d");
     session.assert_readable("00000000000000003100.timeindex");
     session.assert_readable("7f3a91c2 for broker 3 on kafka-07");

@@ -376,7 +376,7 @@ fn a_killed_undo_outlasts_the_check() {
         "{}",
         verdict(&session)
     );
-    session.assert_readable("press U to finish the undo.");
+    session.assert_readable("run krescue jobs for the command that finishes it.");
 }
 
 #[test]

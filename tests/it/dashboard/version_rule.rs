@@ -27,6 +27,8 @@ const PLANS: [(&str, Setup, bool); 8] = [
 
 fn recovery(tree: &Tree) -> String {
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 10));
+    // The torn batch was not acknowledged, so the recovery needs no decision.
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3000\n");
     "--log-dirs d1 recover".to_owned()
 }
 

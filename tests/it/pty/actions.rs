@@ -16,7 +16,10 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     terminal.type_keys("R");
     let screen = terminal.see("Enter Review the plan");
     let kafka = screen.lines().find(|it| it.contains("Do what Kafka would"));
-    assert!(kafka.unwrap().contains(" 773 "), "{screen}");
+    assert!(kafka.unwrap().contains(" 0  Deletes 79.2 KiB"), "{screen}");
+    terminal.see_wrapped("The leader has these records.");
+    let gap = screen.lines().find(|it| it.contains("Truncate only the"));
+    assert!(gap.unwrap().contains(" 123 "), "{screen}");
     let best = screen
         .lines()
         .find(|it| it.contains("› Salvage the damaged batches (best)"));
@@ -45,7 +48,7 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     terminal.wait_for("the overview", |it| !it.contains("Review the undo"));
     // A clean shutdown marker lets Kafka skip its own recovery.
     terminal.type_keys(":hand-over clean\r");
-    terminal.see("Kafka will see a clean shutdown");
+    terminal.see("the shutdown is marked as clean");
     confirm(&mut terminal);
     terminal.wait_for("a clean stop", |it| {
         it.contains("SAFE TO START") && !it.contains("(crashed)")
@@ -72,7 +75,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     terminal.see("DO NOT START");
     terminal.type_keys("R");
     terminal.see("Repair payments-1");
-    terminal.type_keys("jj");
+    terminal.type_keys("jjj");
     terminal.see("› Truncate only the damaged segment");
     terminal.type_keys("\r");
     let hash = plan_hash(&mut terminal);
@@ -97,7 +100,7 @@ fn a_truncation_is_previewed_applied_and_undone() {
     terminal.see("DO NOT START");
     terminal.type_keys("Torders-1\t1001");
     terminal.see_wrapped("Offset 1,001 is inside a batch, and Kafka deletes whole batches, so the deletion starts at offset 1,000.");
-    terminal.see("valid records from orders-1 (offsets 1,000 to ");
+    terminal.see(" records of orders-1 (offsets 1,000 to ");
     terminal.resize(80, 24);
     terminal.see("1001▏");
     terminal.type_keys("\r");
@@ -121,6 +124,7 @@ fn a_truncation_is_previewed_applied_and_undone() {
 fn an_undo_restores_the_files_of_a_recovery() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(100_000));
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3000\n");
     let dir = tree.path("d1");
     let before = contents(&dir);
     let (dir, state) = (dir.to_str().unwrap(), tree.path("state"));
@@ -131,7 +135,7 @@ fn an_undo_restores_the_files_of_a_recovery() {
     terminal.type_keys(":recover\r");
     terminal.see("Same as Kafka would delete");
     confirm(&mut terminal);
-    terminal.see("Press U to undo.");
+    terminal.see_wrapped("Press U to undo.");
     assert_ne!(contents(&tree.path("d1")), before);
     terminal.type_keys(":undo\r");
     terminal.see("› Recover the broker");
@@ -150,6 +154,7 @@ fn an_undo_restores_the_files_of_a_recovery() {
 fn a_read_only_dashboard_plans_and_opens_nothing_for_writing() {
     let tree = Tree::t4_unflushed();
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(1000));
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3000\n");
     let dir = tree.path("d1");
     let watch = Watch::over(&dir);
     let state = tree.path("state");
@@ -224,8 +229,8 @@ fn a_job_outlives_the_screen_and_is_shown_again() {
     terminal.see("krescue is recovering partitions");
     terminal.see("STOPPED");
     job.signal(Signal::SIGCONT);
-    terminal.see("5 partitions were skipped");
-    terminal.see("5 need a decision");
+    terminal.see_wrapped("9 partitions were skipped");
+    terminal.see("9 need a decision");
     terminal.see("DO NOT START");
     terminal.type_keys("q");
     assert!(terminal.end());
@@ -255,9 +260,9 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
     terminal.type_keys(":recover\r");
     terminal.see("w Enable changes");
     confirm(&mut terminal);
-    let screen = terminal.see("5 partitions were skipped");
+    let screen = terminal.see_wrapped("9 partitions were skipped");
     assert!(!screen.contains("was killed"), "{screen}");
-    terminal.see("5 need a decision");
+    terminal.see("9 need a decision");
     terminal.see("DO NOT START");
     terminal.type_keys("q");
     assert!(terminal.end());

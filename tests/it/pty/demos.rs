@@ -64,7 +64,7 @@ fn the_retention_demo_opens_on_segments() {
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "a record, press F.");
+    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or F to choose yourself.");
 }
 
 #[test]

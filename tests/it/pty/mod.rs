@@ -2,7 +2,9 @@
 
 mod actions;
 mod demos;
+mod front_ends;
 mod mirror;
+mod next_step;
 mod startup;
 mod tasks;
 mod terminal;

@@ -56,7 +56,7 @@ impl User {
     }
 
     fn recover(&mut self) {
-        self.follow("press R", "R");
+        self.follow("Next: press R", "R");
         self.follow("Enter Review the plan", ENTER);
         self.apply();
         self.terminal.see("SAFE TO START");
@@ -205,9 +205,9 @@ fn freeing_500_kib_takes_at_most_8_keys() {
             .sum()
     };
     let before = allocated(&user);
-    user.follow("press F", "F");
+    user.follow("F Free space", "F");
     user.type_value("› Amount", "500 KiB");
-    user.terminal.see("No record is lost");
+    user.terminal.see("No record is deleted");
     user.follow("Enter Review the plan", ENTER);
     user.apply();
     user.terminal.see("Freed ");
@@ -242,7 +242,7 @@ fn undoing_takes_at_most_6_keys() {
     user.apply();
     user.terminal
         .see_wrapped("773 valid records from payments-1");
-    user.terminal.see("press R to choose");
+    user.terminal.see("press R to salvage");
     assert!(user.segments() == before);
     user.finish_within(6);
 }

@@ -25,7 +25,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         ),
         Scenario::FullDisk => (
             PaneId::Volumes,
-            "Demo: data1 is full. To free 500 KiB without losing a record, press F.",
+            "Demo: data1 is full. Press R for the safest way, or F to choose yourself.",
         ),
         Scenario::Metadata => (
             PaneId::Overview,

@@ -171,7 +171,10 @@ fn the_proposed_amount_loses_no_record() {
     assert_shows(
         &mut session,
         (80, 24),
-        &["Amount    71.0 GiB", "Frees 71.0 GiB. No record is lost."],
+        &[
+            "Amount    71.0 GiB",
+            "Frees 71.0 GiB. No record is deleted.",
+        ],
     );
     session.press(KeyCode::Enter);
     assert_eq!(requested(&mut session).ask, CleanupAsk::Free(71 * GIB));
@@ -180,7 +183,7 @@ fn the_proposed_amount_loses_no_record() {
 #[test]
 fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
     for (typed, bytes, effect) in [
-        ("500k", 512_000, "Frees 71.0 GiB. No record is lost."),
+        ("500k", 512_000, "Frees 71.0 GiB. No record is deleted."),
         (
             "73 GiB",
             73 * GIB,
@@ -480,6 +483,9 @@ fn a_plan_without_a_backup_says_that_the_loss_is_final() {
     let mut session = with_plan(plan);
     session.type_keys(":plan\n");
     let screen = session.screen(200, 50);
-    assert!(screen.contains("None. This cannot be undone."), "{screen}");
+    assert!(
+        screen.contains("None. The plan cannot be undone."),
+        "{screen}"
+    );
     assert!(!screen.contains("No data loss"), "{screen}");
 }

@@ -4,7 +4,8 @@ use super::Crashed;
 use crate::support::fake_broker::unreachable_cluster;
 use crate::support::terminal::{Terminal, confirm};
 
-const LOSS: &str = "DO NOT START  Kafka would delete 205 valid records from payments-1";
+const LOSS: &str =
+    "DO NOT START  Kafka would delete 208 records (205 valid) of orders-2 and payments-1";
 const PARTITIONS: [&str; 2] = ["payments-1 ", "notifications-0 "];
 
 /// Opens the dashboard and waits for the end of the automatic check.
@@ -23,7 +24,7 @@ fn open(broker: &Crashed) -> Terminal {
     let mut terminal = Terminal::krescue(arguments.as_flattened(), home, (200, 50));
     terminal.wait_for("verdict", |screen| {
         let verdict: String = screen.lines().skip(1).take(3).collect();
-        verdict.contains("START") && verdict.contains("Next") && !verdict.contains("checking")
+        verdict.contains("START") && verdict.contains("Next") && !verdict.contains("Next: wait")
     });
     terminal
 }

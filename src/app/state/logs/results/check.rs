@@ -147,9 +147,14 @@ impl Logs {
         advice.filter(|_| !self.derived().is_worse)
     }
 
-    /// Checks whether the check has its verdict, and is still trying the possible steps.
-    pub(crate) fn awaits_advice(&self) -> bool {
-        self.results.check.outlook.is_some() && self.results.check.advice.is_none()
+    /// Checks whether the check has drawn up the loss account of a start.
+    pub(crate) fn is_accounted(&self) -> bool {
+        self.results.check.outlook.is_some()
+    }
+
+    /// Checks whether the check has chosen a next step, even one that is out of date.
+    pub(crate) fn was_advised(&self) -> bool {
+        self.results.check.advice.is_some()
     }
 
     pub(crate) fn on_accounted(&mut self, outlook: Arc<StartOutlook>) {

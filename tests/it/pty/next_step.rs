@@ -1,0 +1,405 @@
+//! An operator who only presses the key on the `Next:` line, at 80x24.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+
+use krescue::demo::{write_broker, write_crashed};
+use tempfile::TempDir;
+
+use super::*;
+use crate::support::fake_broker::unreachable_cluster;
+use crate::support::lock::hold_lock;
+use crate::support::namespace::{mount_tmpfs, needs_root};
+use crate::support::terminal::{confirmation_phrase, shows_whole};
+
+const SIZE: (u16, u16) = (80, 24);
+const START: &str = "Next: start the broker";
+const START_WITH_CARE: &str = "Next: press 2 for details, or start the broker";
+
+/// Presses R and accepts what is preselected, up to the plan. Returns the screen with the plan.
+fn open_next_step(terminal: &mut Terminal) -> String {
+    terminal.see("Next: press R to ");
+    terminal.type_keys("R");
+    let is_plan = |screen: &str| screen.contains("c Show command");
+    let mut answered = None;
+    loop {
+        let title = |screen: &str| {
+            screen
+                .lines()
+                .find(|it| it.contains("┌ Repair "))
+                .map(str::to_owned)
+        };
+        let screen = terminal.wait_for("options or plan", |it| {
+            is_plan(it) || it.contains("(best)") && title(it) != answered
+        });
+        if is_plan(&screen) {
+            return screen;
+        }
+        assert!(
+            screen
+                .lines()
+                .any(|it| it.contains('›') && it.contains("(best)")),
+            "{screen}"
+        );
+        answered = title(&screen);
+        terminal.type_keys("\r");
+    }
+}
+
+/// Applies the plan on screen. Returns the screen while the confirmation is open.
+fn apply(terminal: &mut Terminal) -> String {
+    terminal.see("w Enable changes");
+    terminal.type_keys("w");
+    let phrase = confirmation_phrase(terminal);
+    let screen = terminal.text();
+    terminal.type_keys(&phrase.map_or("y".to_owned(), |it| format!("{it}\r")));
+    screen
+}
+
+/// Takes each next step until the broker may start. Returns the screen of each confirmation.
+fn follow(terminal: &mut Terminal) -> Vec<String> {
+    let step = |screen: &str| {
+        screen
+            .lines()
+            .find(|it| it.contains("Next: "))
+            .map(str::to_owned)
+    };
+    let (mut confirmed, mut taken) = (Vec::new(), Vec::new());
+    loop {
+        let screen = terminal.wait_for("a new next step", |it| {
+            let is_step = [START, START_WITH_CARE, "Next: press R"]
+                .iter()
+                .any(|step| it.contains(step));
+            is_step && !taken.contains(&step(it))
+        });
+        if !screen.contains("Next: press R") {
+            assert!(!screen.contains("DO NOT START"), "{screen}");
+            return confirmed;
+        }
+        taken.push(step(&screen));
+        open_next_step(terminal);
+        confirmed.push(apply(terminal));
+    }
+}
+
+fn quit(mut terminal: Terminal) {
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
+/// Returns the content of each segment of the topics, by partition and file name.
+fn segments(broker: &Path) -> BTreeMap<(String, String), Vec<u8>> {
+    let names = |dir: &Path| -> Vec<String> {
+        let entries = fs::read_dir(dir).into_iter().flatten();
+        entries
+            .map(|it| it.unwrap().file_name().into_string().unwrap())
+            .collect()
+    };
+    let mut segments = BTreeMap::new();
+    for dir in ["data1", "data2"].map(|it| broker.join(it)) {
+        let is_topic =
+            |name: &String| !name.contains('.') && !name.starts_with("__cluster_metadata");
+        for partition in names(&dir).into_iter().filter(is_topic) {
+            let files = names(&dir.join(&partition)).into_iter();
+            for file in files.filter(|it| Path::new(it).extension() == Some("log".as_ref())) {
+                let bytes = fs::read(dir.join(&partition).join(&file)).unwrap();
+                segments.insert((partition.clone(), file), bytes);
+            }
+        }
+    }
+    segments
+}
+
+/// Follows a demo to its start. The confirmations must name each partition that loses bytes, and show all of `told`.
+fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&[&["demo"], words].concat(), temp.path(), SIZE);
+    terminal.see("Next: ");
+    let folders = fs::read_dir(temp.path())
+        .unwrap()
+        .map(|it| it.unwrap().path());
+    let broker = folders
+        .into_iter()
+        .find(|it| it.join("data1").exists())
+        .unwrap();
+    // A full volume is mounted only for the demo's own process.
+    let pid = terminal.child.process_id().unwrap();
+    let broker = PathBuf::from(format!("/proc/{pid}/root{}", broker.display()));
+    let before = segments(&broker);
+    assert!(!before.is_empty());
+    let confirmed = follow(&mut terminal);
+    let after = segments(&broker);
+    quit(terminal);
+
+    let all = confirmed.join("\n");
+    assert_eq!(confirmed.len(), steps, "{all}");
+    // A salvage that corrects a flipped bit changes one byte, and loses nothing.
+    let is_kept = |old: &Vec<u8>, new: &Vec<u8>| {
+        old.len() == new.len() && old.iter().zip(new).filter(|(a, b)| a != b).count() <= 1
+    };
+    let changed = before
+        .iter()
+        .filter(|(key, old)| !after.get(key).is_some_and(|new| is_kept(old, new)));
+    let lost: BTreeSet<&String> = changed.map(|((partition, _), _)| partition).collect();
+    let is_counted = shows_whole(&all, &format!("No other copy of {} partitions", lost.len()));
+    for partition in &lost {
+        assert!(
+            is_counted || shows_whole(&all, &format!(" of {partition} (")),
+            "{partition} of {lost:?}\n{all}"
+        );
+    }
+    for text in told {
+        assert!(shows_whole(&all, text), "{text}\n{all}");
+    }
+}
+
+const CRASH_LOSS: [&str; 3] = [
+    "5 records of orders-2 (offsets 1,888 to 1,892, corrupt,",
+    "The incomplete last batch of notifications-0 (from offset 1,494,",
+    "Kafka fetches the records of notifications-0 and orders-2 again from the leader.",
+];
+
+#[test]
+fn the_crashed_demo_ends_with_a_broker_that_may_start() {
+    assert_demo_can_start(&["crashed"], 1, &CRASH_LOSS);
+}
+
+#[test]
+fn the_retention_demo_ends_with_a_broker_that_may_start() {
+    assert_demo_can_start(&["retention"], 1, &CRASH_LOSS);
+}
+
+#[test]
+fn the_full_disk_demo_ends_with_a_broker_that_may_start() {
+    if needs_root() {
+        assert_demo_can_start(&["full-disk"], 2, &CRASH_LOSS);
+    }
+}
+
+#[test]
+fn the_metadata_demo_ends_with_a_broker_that_may_start() {
+    assert_demo_can_start(&["metadata"], 1, &["ACLs, SCRAM credentials, quotas"]);
+}
+
+#[test]
+fn the_large_demo_ends_with_a_broker_that_may_start() {
+    let told = ["11 records of 5 partitions", "Not read yet by audit-0"];
+    assert_demo_can_start(&["large", "--size", "24MiB"], 1, &told);
+}
+
+#[test]
+fn the_broker_of_the_mirror_demo_may_start_as_it_is() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo", "mirror"], temp.path(), SIZE);
+    assert!(terminal.see(START).contains("SAFE TO START"));
+    quit(terminal);
+}
+
+#[test]
+fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
+    for (demo, key, pane) in [
+        ("boot", "2", "┌ 2 Recovery"),
+        ("cluster", "5", "┌ 5 Replicas"),
+    ] {
+        let temp = tempfile::tempdir().unwrap();
+        let mut terminal = Terminal::krescue(&["demo", demo], temp.path(), SIZE);
+        terminal.see("Demo: ");
+        terminal.type_keys("7");
+        terminal.see("┌ 7 Log");
+        terminal.wait_for("the key", |screen| {
+            screen
+                .lines()
+                .any(|it| it.contains("Next: ") && it.contains(&format!("press {key} ")))
+        });
+        terminal.type_keys(key);
+        terminal.see(pane);
+        quit(terminal);
+    }
+}
+
+/// Writes the log dirs of a crashed broker that is the only one of its cluster.
+fn sole_replicas() -> TempDir {
+    let home = tempfile::tempdir().unwrap();
+    write_crashed(home.path()).unwrap();
+    home
+}
+
+fn open(home: &Path, more: &[&str]) -> Terminal {
+    let dirs = format!("{0}/data1,{0}/data2", home.display());
+    let client = unreachable_cluster(home);
+    let words = ["--log-dirs", &dirs, "--command-config", &client];
+    Terminal::krescue(&[&words, more].concat(), home, SIZE)
+}
+
+#[test]
+fn a_lost_tail_of_a_sole_replica_is_accepted_after_the_recovery() {
+    let home = sole_replicas();
+    let checkpoint = home.path().join("data1/replication-offset-checkpoint");
+    let text = fs::read_to_string(&checkpoint).unwrap();
+    // The log ends at offset 265.
+    fs::write(checkpoint, text.replace("orders 1 256", "orders 1 300")).unwrap();
+    let mut terminal = open(home.path(), &["--kafka-version", "4.4.0"]);
+    let confirmed = follow(&mut terminal);
+    let last = confirmed.last().unwrap();
+    assert!(last.contains("Accept the loss"), "{last}");
+    assert!(
+        shows_whole(last, "least 35 records of orders-1 (from offset 265"),
+        "{last}"
+    );
+    quit(terminal);
+}
+
+#[test]
+fn a_startup_problem_is_fixed_before_the_recovery() {
+    let home = sole_replicas();
+    fs::write(
+        home.path().join("data1/recovery-point-offset-checkpoint"),
+        "0\n2\n",
+    )
+    .unwrap();
+    fs::write(
+        home.path().join("data1/orders-1/leader-epoch-checkpoint"),
+        "x",
+    )
+    .unwrap();
+    let mut terminal = open(home.path(), &["--kafka-version", "4.4.0"]);
+    let confirmed = follow(&mut terminal);
+    assert!(
+        confirmed[0].contains("┌ Fix startup problems"),
+        "{confirmed:#?}"
+    );
+    assert!(
+        confirmed[1].contains("┌ Recover the broker"),
+        "{confirmed:#?}"
+    );
+    quit(terminal);
+}
+
+fn type_version(terminal: &mut Terminal) {
+    terminal.see("Which Kafka version will start?");
+    terminal.type_keys("9.9\r");
+    terminal.see("krescue was not tested with Kafka 9.9.0.");
+    terminal.type_keys("\x154.4.0\r");
+}
+
+#[test]
+fn an_unknown_version_is_asked_for_and_the_step_follows() {
+    let home = sole_replicas();
+    let mut terminal = open(home.path(), &[]);
+    terminal.see("Next: press R to enter the broker's Kafka version.");
+    terminal.type_keys("R");
+    type_version(&mut terminal);
+    terminal.see("› Salvage the damaged batches (best)");
+    terminal.type_keys("\r");
+    apply(&mut terminal);
+    terminal.see("Recovered ");
+    quit(terminal);
+}
+
+#[test]
+fn the_choices_outlast_the_question_for_the_version() {
+    let home = sole_replicas();
+    let mut terminal = open(home.path(), &[]);
+    terminal.see("Next: press R");
+    terminal.type_keys(":payments-1\r\r");
+    terminal.see("› Salvage the damaged batches (best)");
+    terminal.type_keys("j\r");
+    let loss = "72 records of payments-1";
+    let screen = terminal.see("The broker's Kafka version is unknown.");
+    assert!(
+        shows_whole(&screen, loss) && !screen.contains("w Enable"),
+        "{screen}"
+    );
+    terminal.type_keys("\r");
+    type_version(&mut terminal);
+    assert!(shows_whole(&apply(&mut terminal), loss));
+    terminal.see_wrapped("payments-1 has a gap in its offsets.");
+    quit(terminal);
+}
+
+#[test]
+fn a_key_that_is_pressed_during_the_check_opens_its_step() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo", "metadata"], temp.path(), SIZE);
+    terminal.see("STOPPED");
+    terminal.type_keys("rR");
+    terminal.see("┌ Repair the metadata log");
+    quit(terminal);
+}
+
+#[test]
+fn a_read_only_session_stores_no_plan_for_its_step() {
+    let home = tempfile::tempdir().unwrap();
+    let config = write_broker(home.path()).unwrap().config;
+    let state = home.path().join("kept");
+    let words = [
+        "--config",
+        config.to_str().unwrap(),
+        "--state-dir",
+        state.to_str().unwrap(),
+    ];
+    let words = [&words[..], &["--kafka-version", "4.4.0", "--read-only"]].concat();
+    let mut terminal = Terminal::krescue(&words, home.path(), SIZE);
+    terminal.see_wrapped("This session cannot apply it.");
+    assert!(open_next_step(&mut terminal).contains("Changes cannot be enabled"));
+    quit(terminal);
+    assert!(!state.join("plans").exists());
+}
+
+/// Returns a broker whose log dir `d2` is on a full volume with a stale file, and its dashboard. It runs while `served` is locked.
+fn running_with_full_volume(served: &str) -> (Tree, fs::File, Terminal) {
+    let tree = Tree::t4();
+    mount_tmpfs(&tree.path("d2"), "size=2m");
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "u-0", 1);
+    let stale = tree.path("d2/u-0/00000000000000000007.log.deleted");
+    assert!(fs::write(stale, vec![7; 4 << 20]).is_err());
+    let lock = hold_lock(&tree.path(served));
+    let dirs = format!(
+        "{},{}",
+        tree.path("d1").display(),
+        tree.path("d2").display()
+    );
+    let words = ["--log-dirs", &dirs, "--kafka-version", "4.4.0"];
+    let terminal = Terminal::krescue(&words, &tree.path("."), SIZE);
+    (tree, lock, terminal)
+}
+
+#[test]
+fn a_full_log_dir_that_is_offline_is_cleaned_up_beside_the_broker() {
+    if !inside() {
+        return;
+    }
+    let (tree, _lock, mut terminal) = running_with_full_volume("d1");
+    let screen = terminal.see("Next: press R to free ");
+    assert!(
+        screen.contains("DISK FULL") && !screen.contains("press W"),
+        "{screen}"
+    );
+    assert!(shows_whole(&screen, "runs no retention there."), "{screen}");
+    open_next_step(&mut terminal);
+    apply(&mut terminal);
+    terminal.wait_for("space", |it| {
+        it.contains("Freed ") && !it.contains("DISK FULL")
+    });
+    assert!(
+        !tree
+            .path("d2/u-0/00000000000000000007.log.deleted")
+            .exists()
+    );
+    quit(terminal);
+}
+
+#[test]
+fn a_full_log_dir_that_is_served_is_left_to_retention() {
+    if !inside() {
+        return;
+    }
+    let (_tree, _lock, mut terminal) = running_with_full_volume("d2");
+    assert!(
+        terminal
+            .see("Next: press W to lower retention")
+            .contains("DISK FULL")
+    );
+    quit(terminal);
+}
