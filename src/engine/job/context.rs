@@ -17,6 +17,8 @@ pub(in crate::engine) struct JobContext {
     steps_total: AtomicU64,
     dirs: Vec<DirCounters>,
     emit: Mutex<Emit>,
+    /// Whether the plan only tries a step. One check makes many such plans, so their scans are not logged.
+    pub(in crate::engine) is_trial: bool,
 }
 
 /// The counters of one log dir.
@@ -51,6 +53,7 @@ impl JobContext {
             steps_total: AtomicU64::new(0),
             dirs,
             emit: Mutex::new(emit),
+            is_trial: false,
         }
     }
 

@@ -58,19 +58,22 @@ impl PlanHandle {
 
 /// Starts planning on a background thread. Nothing in the log dirs is changed.
 pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
-    start_plan_reusing(spec, None)
+    start_plan_reusing(spec, None, false)
 }
 
 /// Starts to plan, and reads only the partitions that need a decision or changed since `earlier`.
 pub(crate) fn start_plan_reusing(
     spec: PlanSpec,
     earlier: Option<EarlierScan>,
+    is_trial: bool,
 ) -> Result<PlanHandle, EngineError> {
     let (sender, events) = mpsc::channel();
     let buffered = Arc::new(Mutex::new(Vec::new()));
     let buffer = Arc::clone(&buffered);
     let emit = move |event| lock(&buffer).push(event);
-    let context = Arc::new(JobContext::new(&spec.log_dirs, Box::new(emit)));
+    let mut context = JobContext::new(&spec.log_dirs, Box::new(emit));
+    context.is_trial = is_trial;
+    let context = Arc::new(context);
     let shared = Arc::clone(&context);
     let thread = std::thread::Builder::new()
         .name("krescue-plan".to_owned())

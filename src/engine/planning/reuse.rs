@@ -106,7 +106,7 @@ mod tests {
             plan: Arc::new(plan.clone()),
             stored: None,
         });
-        let handle = start_plan_reusing(spec.clone(), earlier).unwrap();
+        let handle = start_plan_reusing(spec.clone(), earlier, false).unwrap();
         let name = |event| match event {
             JobEvent::Segment { dir_name, .. } => Some(dir_name),
             _ => None,

@@ -75,7 +75,8 @@ impl ScanJob<'_> {
         self.set_totals(&targets, &settled, &reusable);
         let unread = targets.iter().filter(|it| reusable.find(it).is_none());
         let unread = unread.count();
-        if !matches!(self.spec.reading, Reading::Structure) && unread > 0 {
+        if !matches!(self.spec.reading, Reading::Structure) && unread > 0 && !self.context.is_trial
+        {
             let partitions = counted(unread, "partition");
             let log_dirs = counted(dirs.len(), "log dir");
             tracing::debug!(target: "engine", "Scanning {partitions} in {log_dirs}");
@@ -109,12 +110,14 @@ impl ScanJob<'_> {
             quarantine: self.spec.quarantine.clone(),
             log_dirs,
         };
-        log_planning_end(
-            self.spec,
-            &plan,
-            self.context.progress().bytes().0,
-            started.elapsed(),
-        );
+        if !self.context.is_trial {
+            log_planning_end(
+                self.spec,
+                &plan,
+                self.context.progress().bytes().0,
+                started.elapsed(),
+            );
+        }
         Ok(DraftPlan {
             plan,
             staging: contents.into_staging(),

@@ -375,8 +375,11 @@ impl Planner<'_> {
         spec.state_dir =
             writable_state_dir(self.context).filter(|_| self.purpose != Purpose::Trial);
         spec.records_damage &= self.purpose != Purpose::Trial;
-        self.observer
-            .follow(start_plan_reusing(spec, self.earlier.take())?)
+        self.observer.follow(start_plan_reusing(
+            spec,
+            self.earlier.take(),
+            self.purpose == Purpose::Trial,
+        )?)
     }
 }
 

@@ -199,7 +199,7 @@ fn a_recovery_uses_the_plan_of_the_check() {
     let log = terminal.wait_for("log", |screen| {
         screen.contains("Stored plan") && screen.contains("Quit")
     });
-    // The trials of the next step and the plan read at most the damaged partition again.
+    // The plan reads at most the damaged partition again.
     let again = log.matches("Scanning 1 partition ").count();
     assert_eq!(log.matches("Scanning ").count() - again, 1, "{log}");
     quit(terminal);
