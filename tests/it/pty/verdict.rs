@@ -170,11 +170,11 @@ fn the_check_changes_nothing_and_stores_no_plan() {
     let watches = ["data1", "data2"].map(|dir| Watch::over(&host.path(dir)));
     let mut terminal = host.dashboard(&[]);
     terminal.type_keys("7");
-    terminal.see("Checked ");
+    terminal.see("Checked 19 partitions");
     terminal.see("payments-1: Corrupt batch");
     terminal.type_keys("1r7");
     terminal.wait_for("second check", |screen| {
-        screen.matches("Checked ").count() == 2
+        screen.matches("Checked 19 partitions").count() == 2
     });
     quit(terminal);
     assert_eq!(host.stored_plans(), 0);

@@ -136,7 +136,7 @@ fn an_applied_cleanup_keeps_the_verdict() {
     terminal.see("Freed ");
     terminal.type_keys("7");
     let screen = terminal.wait_for("second check", |screen| {
-        screen.matches("Checked ").count() == 2
+        screen.matches("Checked 19 partitions").count() == 2
     });
     assert!(screen.contains(LOSS), "{screen}");
 }
