@@ -10,6 +10,9 @@ use crate::plan::loss::{
     Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked,
 };
 
+const NO_HIGH_WATERMARK: &str =
+    "Whether the partitions without a checkpointed high watermark have lost their ends.";
+
 /// Returns a number of records with its certainty: `at least 100 records`.
 pub(crate) fn count_text(count: Count) -> String {
     let records = |count| plural(count, "record", "records");
@@ -23,6 +26,23 @@ pub(crate) fn count_text(count: Count) -> String {
 
 /// What a verdict says about a host that has lost writes.
 pub(crate) const LOST_WRITES: &str = "after a power cut, any partition can lack its newest records";
+
+/// Returns the sum of `entries`. A lower bound is followed by the upper bounds that it leaves out.
+fn total_text(entries: &[&LossEntry]) -> String {
+    let total = Count::total(entries.iter().copied());
+    let bounded = entries.iter().copied();
+    let bounded = Count::total(bounded.filter(|it| matches!(it.count, Count::AtMost(_))));
+    match (total, bounded) {
+        (Count::AtLeast(_), Count::AtMost(more)) => {
+            format!(
+                "{}, and up to {} more,",
+                count_text(total),
+                text::count(more)
+            )
+        }
+        _ => count_text(total),
+    }
+}
 
 /// Describes one entry: `207 records of payments-1 (offsets 333 to 539, 205 valid, 96.0 KiB)`.
 pub(crate) fn entry_text(entry: &LossEntry) -> String {
@@ -73,7 +93,7 @@ fn entries_text(entries: &[&LossEntry]) -> String {
         let each: Vec<_> = entries.iter().map(|it| entry_text(it)).collect();
         return each.join(" and ");
     }
-    let total = count_text(Count::total(entries.iter().copied()));
+    let total = total_text(entries);
     let is_expired = entries.iter().all(|it| it.state == RecordState::Expired);
     let size = match entries.iter().map(|it| it.bytes).sum() {
         0 => String::new(),
@@ -129,6 +149,8 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
     if account.unchecked.contains(&Unchecked::LostWrites) {
         let text = "The host lost writes, so other partitions can lack their newest records too.";
         lines.push(line("Unknown", Tone::Warn, text));
+    } else if account.unchecked.contains(&Unchecked::LogEnds) && !lines.is_empty() {
+        lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));
     }
     let of_config = [Unchecked::Config, Unchecked::RecordSizes].into_iter();
     let of_config = of_config.filter(|it| account.unchecked.contains(it));
@@ -205,6 +227,10 @@ pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
 fn unchecked_text(unchecked: Unchecked) -> &'static str {
     match unchecked {
         Unchecked::Batches => "What startup cuts from partitions that were not read.",
+        Unchecked::FlushedBatches => {
+            "Damage in the segments that startup skips. krescue verify reads them."
+        }
+        Unchecked::LogEnds => NO_HIGH_WATERMARK,
         Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
         Unchecked::Leader => "Where replicas will truncate to their leaders.",
         Unchecked::Retention => "What retention deletes from topics with unknown settings.",
@@ -342,7 +368,7 @@ pub(crate) fn plan_warning(account: &LossAccount) -> Option<String> {
 
 /// Returns what has been lost once a plan is applied, in full sentences.
 pub(crate) fn result_text(account: &LossAccount) -> String {
-    if account.is_empty() {
+    if account.is_empty() && account.unchecked.is_empty() {
         return "No record is lost.".to_owned();
     }
     let deleted: Vec<_> = account.of_cause(Cause::Plan).collect();
@@ -395,7 +421,7 @@ fn brief(entries: &[&LossEntry]) -> String {
     let total = Count::total(entries.iter().copied());
     let valid: u64 = entries.iter().filter_map(|it| it.valid_records).sum();
     let all = |state| entries.iter().all(|it| it.state == state);
-    let amount = count_text(total);
+    let amount = total_text(entries);
     match total {
         _ if all(RecordState::Expired) => {
             let size = text::bytes(entries.iter().map(|it| it.bytes).sum());

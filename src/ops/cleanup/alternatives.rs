@@ -37,7 +37,7 @@ pub(super) fn other_ways(
     ways
 }
 
-/// Returns the moves to another volume that each free at least `target` bytes, with their destinations.
+/// Returns moves to another volume with their destinations: first those that free `target` bytes alone, then the largest.
 pub(crate) fn lossless_moves(
     inspection: &Inspection,
     cleanup: &CleanupInspection,
@@ -45,8 +45,7 @@ pub(crate) fn lossless_moves(
 ) -> Vec<(TopicPartition, PathBuf)> {
     let made = cleanup.preview().into_iter();
     let ways = made.flat_map(|made| moves(inspection, cleanup, &made, target));
-    let enough = ways.filter(|way| way.freed >= target);
-    let moves = enough.filter_map(|way| match way.act {
+    let moves = ways.filter_map(|way| match way.act {
         AlternativeAction::Move { partition, to } => Some((partition, to)),
         AlternativeAction::Shorten { .. } => None,
     });

@@ -4,14 +4,17 @@ use std::path::{Path, PathBuf};
 
 use super::{Advisor, Proposal, Step};
 use crate::disk::{Volume, reclaimable_files};
+use crate::engine::Shortage;
 use crate::log::FindingCode;
+use crate::ops::ErrorCode;
 use crate::ops::cleanup::{CleanupInspection, lossless_moves};
+use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::Request;
 use crate::plan::loss::{LossAccount, Outlook};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::findings::code_name;
 use crate::present::next_step::NextStep;
-use crate::present::text::bytes;
+use crate::present::text::{bytes, with_period};
 use crate::terms::shell;
 
 impl Advisor<'_> {
@@ -32,8 +35,13 @@ impl Advisor<'_> {
             let action = format!("free {size} in {place} of data that Kafka no longer needs");
             return Some(step.clone().propose(&action, Some(code)));
         }
-        if let Some(found) = self.move_away(&request, needed) {
-            return Some(found);
+        match self.move_away(&request, needed) {
+            Ok(found) => return Some(found),
+            // A move needs a little space itself. Freeing only that much loses less.
+            Err(Some(less)) if less.bytes < needed && is_on_it(&&less.path) => {
+                return self.free_space(&dir, less.bytes);
+            }
+            Err(_) => {}
         }
         let others = reclaimable_files(&volume.mount_point, &dir);
         if let Some((largest, _)) = others
@@ -79,22 +87,38 @@ impl Advisor<'_> {
                     return Ok((step, loss.deleted_by_plan().next().is_some()));
                 }
                 Ok(None) => {}
-                Err(refusal) => why = crate::present::text::with_period(&refusal.error.to_string()),
+                Err(Refusal { error, .. }) => {
+                    why = with_period(&error.to_string());
+                    if error.code == ErrorCode::StateDirUnusable {
+                        why = format!("{why} {}", error.hints.join(" "));
+                    }
+                }
             }
         }
         Err(why)
     }
 
-    /// Returns the first move to another volume that frees enough and passes the gate.
-    fn move_away(&mut self, request: &CleanupRequest, needed: u64) -> Option<Proposal> {
-        let read = CleanupInspection::read(&self.context, self.inspection, request, false).ok()?;
-        let moves = lossless_moves(self.inspection, &read, needed);
-        moves.into_iter().find_map(|(partition, to)| {
+    /// Returns the first move to another volume that passes the gate. It may free only a part of `needed`. The error is
+    /// the smallest shortage that prevents a move.
+    fn move_away(
+        &mut self,
+        request: &CleanupRequest,
+        needed: u64,
+    ) -> Result<Proposal, Option<Shortage>> {
+        let read = CleanupInspection::read(&self.context, self.inspection, request, false);
+        let mut shortages = Vec::new();
+        for (partition, to) in lossless_moves(self.inspection, &read.map_err(|_| None)?, needed) {
             let action = format!("free space by moving {partition} to {}", to.display());
             let to = to.display().to_string();
             let step = self.step(Request::Move { partition, to });
-            self.trial(&step).ok()??;
-            Some(step.propose(&action, Some(code_name(FindingCode::NoSpace))))
-        })
+            match self.trial(&step) {
+                Ok(Some(_)) => {
+                    return Ok(step.propose(&action, Some(code_name(FindingCode::NoSpace))));
+                }
+                Ok(None) => {}
+                Err(refusal) => shortages.extend(refusal.shortage),
+            }
+        }
+        Err(shortages.into_iter().min_by_key(|it| it.bytes))
     }
 }

@@ -10,13 +10,13 @@ use crate::ops::cleanup::group_reader;
 use crate::ops::preflight::config::lost_partitions;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::{Unsure, read_host_logs};
-use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{
     AcceptedKind, Cause, Copies, Holders, LossAccount, LossEntry, Outlook, RecordState, Unchecked,
 };
 use crate::plan::preflight::{LogDirFacts, StartupFacts};
 use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::plan::{RecoveryPlan, StopState};
 use crate::terms::{Offset, TopicPartition};
 
 use super::accept::Acceptances;
@@ -67,6 +67,9 @@ impl Books<'_> {
         });
         if plan.is_none() || !self.inspection.broken.is_empty() {
             account.unchecked.insert(Unchecked::Batches);
+        }
+        if let Some(plan) = plan.filter(|_| !account.unchecked.contains(&Unchecked::Batches)) {
+            account.unchecked.extend(limits_of_scan(plan));
         }
         account.merge(self.missing_files(&holders));
         let logs = self.facts.dirs.iter().flat_map(LogDirFacts::logs);
@@ -212,6 +215,27 @@ impl Books<'_> {
             && !account.entries.iter().any(is_damaged);
         (commits, is_complete)
     }
+}
+
+/// Returns the losses that a scan cannot show although it has read all that startup reads.
+fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
+    let mut limits = BTreeSet::new();
+    for dir in &plan.log_dirs {
+        let logs = dir.partitions.iter().filter(|log| {
+            let name = DirName::parse(&log.dir_name);
+            matches!(name, DirName::Normal(_)) && !name.is_cluster_metadata()
+        });
+        for log in logs {
+            let mut segments = log.segments.iter();
+            if segments.any(|it| it.bytes > 0 && it.valid_bytes.is_none()) {
+                limits.insert(Unchecked::FlushedBatches);
+            }
+            if dir.stop == StopState::Unclean && log.high_watermark.is_none() {
+                limits.insert(Unchecked::LogEnds);
+            }
+        }
+    }
+    limits
 }
 
 fn offsets_of(

@@ -229,6 +229,10 @@ pub(crate) enum GroupEffect {
 pub(crate) enum Unchecked {
     /// Some batches that startup reads were not read.
     Batches,
+    /// Segments below the recovery point were not read. Startup skips them too, but consumers do not.
+    FlushedBatches,
+    /// After a crash, a partition without a checkpointed high watermark does not show whether its end is lost.
+    LogEnds,
     /// The host lost writes, so any partition can lack its newest records without a trace in its files.
     LostWrites,
     /// The leaders could not be asked where this broker's replicas will truncate.

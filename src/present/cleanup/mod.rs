@@ -239,7 +239,11 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     let costless = costless.map(|it| note("Or", sentence(&it.text), Some(it.next.clone())));
     let ways = offer.ways.iter().map(|it| {
         let (what, command) = way(it);
-        let (freed, risk) = (text::bytes(it.freed), class_word(Some(it.class)));
+        let freed = text::bytes(it.freed);
+        let risk = match it.act {
+            AlternativeAction::Move { .. } => class_word(None),
+            AlternativeAction::Shorten { .. } => class_word(Some(it.class)),
+        };
         note(
             "Or",
             format!("Free {freed}: {what} ({risk})."),
