@@ -13,6 +13,7 @@ mod follower;
 mod inputs;
 pub(crate) mod loss;
 pub mod metadata;
+mod other_replicas;
 mod policy;
 pub mod preflight;
 pub mod recovery;

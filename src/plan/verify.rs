@@ -36,9 +36,7 @@ pub fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
                 Finding::new(FindingCode::OffsetsGoBack, Severity::Loss, text)
                     .file(file)
                     .offset(next.base_offset)
-                    .next(
-                        "Compare with the other replicas, then refetch this one from the leader.",
-                    ),
+                    .next("Check both segments for duplicate records with krescue dump."),
             );
         } else if end < next.base_offset && !log.config.compact {
             let text = format!(
@@ -51,8 +49,7 @@ pub fn verify_segments(log: &PartitionPlan, now: Timestamp) -> Vec<Finding> {
                     .offset(end)
                     .loses(0, None)
                     .next(
-                        "A segment was deleted or truncated. Check whether another replica has \
-                         the records.",
+                        "A segment was deleted or truncated. Restore it from a backup, if you have one.",
                     ),
             );
         }

@@ -9,6 +9,7 @@
 #[path = "../fuzz/checks/mod.rs"]
 mod checks;
 
+mod advice;
 mod apply_job;
 mod architecture;
 mod cases;

@@ -34,7 +34,7 @@ pub struct WrongIndex {
     pub log_dir: PathBuf,
     /// The name of the partition directory.
     pub dir_name: String,
-    /// The name of the `.index` or `.timeindex`.
+    /// The name of the `.index`, `.timeindex` or `.txnindex`.
     pub file: String,
 }
 
@@ -189,7 +189,8 @@ fn plan_rebuild(
                 .filter(|entry| entry.kind == EntryKind::File);
             entry.filter(|_| files.contains(&name))
         });
-        if of_it.iter().all(Option::is_none) {
+        let has_wrong_txn_index = files.contains(&segment_file_name(*base, FileKind::TxnIndex));
+        if of_it.iter().all(Option::is_none) && !has_wrong_txn_index {
             continue;
         }
         let found = match scan(reader, target, *base, *len, &mut buffer) {
@@ -209,10 +210,14 @@ fn plan_rebuild(
                      end.",
                 )
                 .file(segment_file_name(*base, FileKind::Log))
-                .next("Refetch this replica from the leader."),
+                .next("Repair the segment first. krescue preflight names the step."),
             );
             continue;
         };
+        if has_wrong_txn_index {
+            plan.steps.extend(removal_steps(target, *base));
+            continue;
+        }
         for (entry, bytes) in of_it.into_iter().zip(indexes) {
             let Some(entry) = entry else { continue };
             plan.steps.push(Step {
@@ -232,6 +237,23 @@ fn plan_rebuild(
         plan.verdict = nothing();
     }
     Ok(plan)
+}
+
+/// Returns the steps that make the next recovery rebuild a transaction index, which takes the state of the producers.
+///
+/// The offset index is removed first, because only its absence makes Kafka scan the segment.
+fn removal_steps(target: &LogTarget, base: Offset) -> impl Iterator<Item = Step> {
+    let kinds = [FileKind::Index, FileKind::TxnIndex].into_iter();
+    let entries = kinds.filter_map(move |kind| target.entry(&segment_file_name(base, kind)));
+    entries.map(|entry| Step {
+        file: entry.stamp.name.clone(),
+        action: StepAction::Remove {
+            len: entry.stamp.len,
+        },
+        quarantine: Quarantine::Keep,
+        after_sync: true,
+        reason: "the next recovery rebuilds it from the log".to_owned(),
+    })
 }
 
 fn content(index: RebuiltIndex) -> Content {
@@ -276,6 +298,6 @@ pub fn is_wrong_index(finding: &Finding) -> bool {
     finding.code == FindingCode::IndexCorrupt
         && matches!(
             finding.file.as_ref().and_then(kind),
-            Some(FileKind::Index | FileKind::TimeIndex)
+            Some(FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex)
         )
 }

@@ -59,10 +59,7 @@ fn note_irregular_files(target: &LogTarget, plan: &mut PartitionPlan) {
             "This is not a regular file. Kafka will ignore the segment and delete its indexes.";
         Finding::new(FindingCode::NotAFile, Severity::Warning, text)
             .file(entry.stamp.name.clone())
-            .next(
-                "Find the missing file before you start the broker. Other replicas may have its \
-                 records.",
-            )
+            .next("Find the missing file before you start the broker.")
     }));
 }
 

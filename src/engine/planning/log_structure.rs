@@ -119,6 +119,8 @@ fn findings(target: &LogTarget, segments: &[(Offset, u64)]) -> Vec<Finding> {
     findings
 }
 
+const WRITE_TOPIC_ID: &str = "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe.";
+
 /// Checks `partition.metadata`. An empty file prevents startup, and a missing one makes the partition a stray.
 fn metadata_finding(target: &LogTarget) -> Option<Finding> {
     if matches!(target.parsed, DirName::Delete(_) | DirName::Stray(_)) {
@@ -138,7 +140,7 @@ fn metadata_finding(target: &LogTarget) -> Option<Finding> {
                 Severity::Fatal,
                 "The broker will not start: partition.metadata is empty.",
             )
-            .next("Restore the file from another replica of this topic."),
+            .next(WRITE_TOPIC_ID),
         ),
         Some(_) => None,
         None => Some(
@@ -147,9 +149,7 @@ fn metadata_finding(target: &LogTarget) -> Option<Finding> {
                 "partition.metadata is missing. A KRaft broker will treat the partition as a \
                  stray and create an empty one.",
             )
-            .next(
-                "Restore the file from another replica of this topic before you start the broker.",
-            ),
+            .next(WRITE_TOPIC_ID),
         ),
     }
 }

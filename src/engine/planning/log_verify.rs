@@ -18,7 +18,7 @@ use crate::terms::{Offset, Position};
 
 /// The largest index that is read whole; Kafka's are 10 MiB.
 const MAX_INDEX: u64 = 64 << 20;
-const NEXT: &str = "Compare with the other replicas, then refetch this one from the leader.";
+const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
 /// Returns scan requests for the segments that recovery did not read.
 pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> Vec<ScanRequest> {
@@ -162,8 +162,7 @@ fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -
             .file(segment_file_name(scan.base_offset, FileKind::Log))
             .offset(differs.start_offset)
             .next(
-                "Compare with the other replicas. Kafka does not repair this below the recovery \
-                 point.",
+                "Kafka does not repair this below the recovery point. Check the batch with krescue dump.",
             ),
     )
 }

@@ -338,6 +338,10 @@ tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan
             let odd = verify_segments(&plan, self.spec.now);
             plan.findings.extend(odd);
         }
+        let partition = &target.inputs.topic_partition;
+        for finding in &mut plan.findings {
+            finding.advise_other_replicas(|| self.spec.salvage.others_of(partition));
+        }
         driver.reader.contents.keep(&mut plan);
         log_partition_plan(&plan);
         if let Some(counters) = self.context.dir(target.dir_index) {

@@ -16,7 +16,8 @@ use crate::plan::{FileStamp, StopState};
 use crate::terms::Offset;
 
 /// The top-level files whose stamps a plan records.
-pub(in crate::engine) const STAMPED: [&str; 6] = [
+pub(in crate::engine) const STAMPED: [&str; 7] = [
+    ACCEPTED_LOSSES,
     CLEAN_SHUTDOWN_MARKER,
     CLEANER_CHECKPOINT,
     LOG_START_CHECKPOINT,

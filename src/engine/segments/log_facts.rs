@@ -90,7 +90,7 @@ pub(in crate::engine) fn log_facts(
         .unwrap_or(first_base)
         .max(first_base);
     let (segments, end) = reader.segments(&groups, context.recovered_from);
-    let gaps = reader.gaps(&groups, context.gaps);
+    let gaps = reader.gaps(listed, &groups, context.gaps);
     reader.findings.extend(gaps.findings());
     let log_end_offset = match (end, groups.last()) {
         (Some(end), Some(active)) => Some(end.next_offset.unwrap_or(active.base_offset)),

@@ -1,15 +1,17 @@
 //! Detects segments that are missing from the middle of a log, without a full scan.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{Listed, ReadRateLimiter, Storage};
+use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, HeaderTimes, OffsetGap, TimeWalk, gap_suspects};
 use crate::terms::Position;
 
-/// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size. Do
-/// not use this on a compacted log or while a broker writes to it. Once `is_wanted` returns `false`, the remaining
-/// segments count as unread.
+/// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size, or
+/// that files of a missing segment follow. Do not use this on a compacted log or while a broker writes to it. Once
+/// `is_wanted` returns `false`, the remaining segments count as unread.
 pub(in crate::engine) fn offset_gaps(
     storage: &dyn Storage,
     dir: &Path,
@@ -24,7 +26,19 @@ pub(in crate::engine) fn offset_gaps(
         is_wanted,
     };
     let (groups, _) = group(listed);
-    LogRead::new(&files, dir).gaps(&groups, Gaps::Suspects)
+    LogRead::new(&files, dir).gaps(listed, &groups, Gaps::Suspects)
+}
+
+/// Returns the closed segments that have an index or a producer snapshot of another offset in their range. Kafka writes
+/// these files at the base offset of each segment, so they can be what is left of a missing one.
+fn with_orphans(listed: &[Listed], groups: &[Files]) -> impl Iterator<Item = usize> {
+    listed.iter().filter_map(|entry| {
+        let PartitionFile::Segment { offset, .. } = PartitionFile::parse(&entry.name) else {
+            return None;
+        };
+        let next = groups.binary_search_by_key(&offset, |it| it.base_offset);
+        next.err().filter(|it| *it < groups.len())?.checked_sub(1)
+    })
 }
 
 /// The maximum number of bytes walked at the end of a closed segment. The default index interval is 4 KiB, and
@@ -37,13 +51,16 @@ struct TooFar;
 impl LogRead<'_> {
     /// Returns the gaps between segments. A segment with an unreadable end is skipped, and one whose end is too far
     /// from its last index entry is counted as unread.
-    pub(super) fn gaps(&mut self, groups: &[Files], which: Gaps) -> GapSearch {
+    pub(super) fn gaps(&mut self, listed: &[Listed], groups: &[Files], which: Gaps) -> GapSearch {
         let len = |group: &Files| group.log.map_or(0, |stat| stat.len);
         let closed = groups.len().saturating_sub(1);
         let sizes = groups.iter().map(|group| (group.base_offset, len(group)));
-        let numbers = match which {
+        let numbers: BTreeSet<usize> = match which {
             Gaps::Unread => return GapSearch::default(),
-            Gaps::Suspects => gap_suspects(&sizes.collect::<Vec<_>>()),
+            Gaps::Suspects => {
+                let sparse = gap_suspects(&sizes.collect::<Vec<_>>());
+                with_orphans(listed, groups).chain(sparse).collect()
+            }
             Gaps::All => (0..closed).collect(),
         };
         let mut search = GapSearch::default();

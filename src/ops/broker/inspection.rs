@@ -229,6 +229,8 @@ impl Inspection {
         }
         spec.replicas = self.replicas();
         spec.salvage.acknowledged = AcknowledgedCut::Ask;
+        let holders = self.holders();
+        spec.salvage.other_replicas = Some(Arc::new(move |partition| holders(partition).others));
         let state_dir = context.settings.state_dir.as_ref();
         spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
         spec.records_damage = context.forbidden().is_none();

@@ -1,15 +1,16 @@
 //! The next step for a whole broker. The order is that in which the steps depend on each other.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::remedy::Remedy;
 use super::repair::RepairStep;
 use super::{Advisor, Proposal, Step};
 use crate::disk::{RealStorage, Volume};
-use crate::engine::CleanupDraft;
-use crate::format::file_name::DirName;
-use crate::log::{FindingCode, Severity};
-use crate::ops::broker::Presence;
+use crate::engine::{CleanupDraft, WrongIndex};
+use crate::format::file_name::{DirName, FileKind, PartitionFile};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
@@ -72,6 +73,20 @@ fn remedy(problem: &Problem) -> Remedy {
     }
 }
 
+/// Removes the fixed advice of the damage that the next step deals with. A running broker has no such step.
+pub(crate) fn drop_covered_advice<'f>(
+    presence: &Presence,
+    findings: impl Iterator<Item = &'f mut Finding>,
+) {
+    let is_covered = |it: &&mut Finding| {
+        // Only the operator can tell whether that checkpoint is wrong.
+        (it.damage.is_some() || it.is_cut()) && it.code != FindingCode::LogStartBeyondEnd
+    };
+    if presence.is_down() {
+        findings.filter(is_covered).for_each(|it| it.next.clear());
+    }
+}
+
 impl Advisor<'_> {
     /// Returns the step that brings the broker closest to a safe start, and loses the least.
     pub(crate) fn for_broker(&mut self, found: Situation<'_>) -> Proposal {
@@ -92,7 +107,7 @@ impl Advisor<'_> {
                 .salvage_unreadable(problem)
                 .unwrap_or_else(|| outside(problem));
         }
-        let sources = [Self::fix, Self::metadata, Self::recovery];
+        let sources = [Self::fix, Self::metadata, Self::indexes, Self::recovery];
         let mut refused = None;
         if let Some(full) = found.blocking().find(|it| remedy(it) == Remedy::FreeSpace) {
             // One cleanup makes room for the startup and for every repair before it.
@@ -134,7 +149,10 @@ impl Advisor<'_> {
     fn while_running(&mut self, found: Situation<'_>) -> Proposal {
         let full = found.serious().find(|it| remedy(it) == Remedy::FreeSpace);
         let Some(dir) = full.and_then(|it| it.dir.clone()) else {
-            return NextStep::NOTHING.into();
+            // The lock is a reason not to start only if its holder is no broker.
+            let mut blocking = found.blocking();
+            let lock = blocking.find(|it| it.finding.code == FindingCode::LockHeld);
+            return lock.map_or_else(|| NextStep::NOTHING.into(), outside);
         };
         let code = code_name(FindingCode::NoSpace);
         let is_served = matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir));
@@ -148,8 +166,18 @@ impl Advisor<'_> {
         if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
             return Proposal::outside(&error);
         }
-        let freed = self.free_space(&dir, startup_shortage(found.facts, &dir));
-        freed.unwrap_or_else(|| NextStep::NOTHING.into())
+        // A check leaves the metadata log of a running broker unread, but a cleanup needs the topic settings.
+        let candidate = self.inspection.candidate.clone();
+        let read =
+            Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
+                .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
+        let inspection = match read {
+            Ok(inspection) => inspection,
+            Err(error) => return Proposal::outside(&error),
+        };
+        Advisor::new(&self.context, &inspection, None, &mut self.observer)
+            .free_space(&dir, startup_shortage(found.facts, &dir))
+            .unwrap_or_else(|| NextStep::NOTHING.into())
     }
 
     /// Returns the salvage of a partition with a bad sector. Its trial plan is empty after any other read error.
@@ -184,6 +212,26 @@ impl Advisor<'_> {
         })
     }
 
+    /// Kafka cannot load a partition with an invalid transaction index, and neither can a recovery.
+    fn indexes(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let code = FindingCode::IndexCorrupt;
+        let problems = found.serious().filter(|it| it.finding.code == code);
+        let wrong = problems.filter_map(|it| {
+            Some(WrongIndex {
+                log_dir: it.dir.clone()?,
+                dir_name: it.partition.clone()?,
+                file: it.finding.file.clone().filter(|it| is_txn_index(it))?,
+            })
+        });
+        let wrong: BTreeSet<_> = wrong.collect();
+        let names = wrong.iter().map(|it| DirName::parse(&it.dir_name));
+        let partitions = BTreeSet::from_iter(names.filter_map(|it| it.partition().cloned()));
+        partitions.first()?;
+        let step = self.step(Request::RebuildIndexes(Vec::from_iter(partitions), wrong));
+        let action = "remove the invalid transaction indexes".to_owned();
+        Some(Candidate::Try(Box::new(step), action, code))
+    }
+
     fn recovery(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let problems = found.serious().filter(|it| remedy(it) == Remedy::Recover);
         let code = problems
@@ -204,6 +252,8 @@ impl Advisor<'_> {
             base.partitions.first()?;
         }
         match self.repair_step(base) {
+            // Recovering the other partitions does not bring the start closer.
+            Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
             Ok(RepairStep::Recover(step, action)) => Some(Candidate::Try(step, action, code)),
             Ok(RepairStep::Wait(proposal)) => Some(Candidate::Decided(proposal)),
             Ok(RepairStep::Nothing) => None,
@@ -265,6 +315,10 @@ impl Advisor<'_> {
             format!("Check the batches before you start the broker: krescue{options} preflight");
         NextStep::outside(Some(&code_name(FindingCode::NotLookedAt)), text).into()
     }
+}
+
+fn is_txn_index(file: &str) -> bool {
+    matches!(PartitionFile::parse(file), PartitionFile::Segment { kind, .. } if kind == FileKind::TxnIndex)
 }
 
 /// Returns the bytes that startup lacks on the volume of `dir`.

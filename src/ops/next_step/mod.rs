@@ -1,5 +1,6 @@
 //! Chooses the next step from the facts. A step in krescue is a request whose trial plan has passed the gate.
 
+mod by_hand;
 mod host;
 mod refusal;
 mod remedy;
@@ -8,7 +9,7 @@ mod space;
 
 use std::sync::Arc;
 
-pub(crate) use self::host::Situation;
+pub(crate) use self::host::{Situation, drop_covered_advice};
 use super::broker::Inspection;
 use super::offline::gate::{self, Refusal};
 use super::offline::prepare::{Observer, Planner, Purpose};

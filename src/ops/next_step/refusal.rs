@@ -23,7 +23,10 @@ impl Advisor<'_> {
                     partitions: vec![partition.clone()],
                     ..Recovery::default()
                 };
-                self.repair(recovery).filter(|it| it.step.is_some())
+                // A recovery without a decision leaves the damage where it is.
+                let decides = |step: &Step| matches!(&step.request, Request::Recover(it) if !it.decisions.is_empty());
+                self.repair(recovery)
+                    .filter(|it| it.step.as_ref().is_some_and(decides))
             }
             Request::Metadata(action, sources) if *sources == Sources::default() => {
                 let better = recommended_action(&self.context, self.inspection).ok();

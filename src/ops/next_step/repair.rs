@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::{Advisor, Proposal, Step};
+use super::{Advisor, Proposal, Step, by_hand};
 use crate::format::file_name::DirName;
 use crate::log::FindingCode;
 use crate::ops::OpError;
@@ -24,7 +24,7 @@ use crate::present::offline::options::PartitionRepairs;
 pub(super) enum RepairStep {
     /// The step, and what it does.
     Recover(Box<Step>, String),
-    /// Other brokers may have the records that the best option would lose.
+    /// Something outside krescue comes first, because it may keep records that the best option would lose.
     Wait(Proposal),
     Nothing,
 }
@@ -42,10 +42,17 @@ impl Advisor<'_> {
 
     pub(super) fn repair_step(&mut self, mut base: Recovery) -> Result<RepairStep, OpError> {
         let mut scan = self.scan_for(&base)?;
-        if !base.distrusts_marker && hides_zeros(&scan) {
-            base.distrusts_marker = true;
+        if !base.distrusts_marker && fails_under_marker(&scan) {
+            let distrusting = Recovery {
+                distrusts_marker: true,
+                ..base.clone()
+            };
             self.scan = None;
-            scan = self.scan_for(&base)?;
+            let again = self.scan_for(&distrusting)?;
+            if unloadable(&again) < unloadable(&scan) {
+                (base, scan) = (distrusting, again);
+            }
+            self.scan = Some(Arc::clone(&scan));
         }
         let is_open = |log: &PartitionPlan| {
             let partition = log.topic_partition.as_ref();
@@ -65,12 +72,22 @@ impl Advisor<'_> {
         if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), "recover") {
             return Ok(RepairStep::Wait(wait));
         }
+        let options = repeated_options(&self.context);
+        let better = repairs.iter().find_map(|it| {
+            let dir = scan.log_dirs.iter().find(|dir| dir.path == it.log_dir)?;
+            let log = (dir.partitions.iter()).find(|log| log.dir_name == it.dir_name)?;
+            by_hand::keeps_more(log, it, &options)
+        });
+        if let Some(better) = better {
+            return Ok(RepairStep::Wait(better.into()));
+        }
         let chosen = repairs
             .iter()
             .filter_map(|it| Some((it, it.best()?.decision)));
         let chosen: Vec<_> = chosen.collect();
         if chosen.is_empty() && !has_steps(&scan) {
-            return Ok(RepairStep::Nothing);
+            let refused = repairs.iter().find_map(by_hand::for_refused_salvage);
+            return Ok(refused.map_or(RepairStep::Nothing, |it| RepairStep::Wait(it.into())));
         }
         let action = action(&base, &chosen);
         base.decisions.extend(
@@ -80,6 +97,12 @@ impl Advisor<'_> {
         );
         step.request = Request::Recover(base);
         Ok(RepairStep::Recover(Box::new(step), action))
+    }
+
+    /// Checks whether the last search found no option for any partition, although Kafka cannot load one.
+    pub(super) fn is_beyond_repair(&self) -> bool {
+        self.scan.as_deref().is_some_and(|it| unloadable(it) > 0)
+            && self.repairs.iter().all(|it| it.best().is_none())
     }
 
     fn scan_for(&mut self, base: &Recovery) -> Result<Arc<RecoveryPlan>, OpError> {
@@ -185,25 +208,27 @@ fn is_at_end(entry: &LossEntry) -> bool {
     entry.last_offset.is_none() || entry.state != RecordState::Missing
 }
 
-/// Returns what the best option of a partition loses.
+/// Returns what the best option of a partition loses. That can be a whole replica which no leader is proved to have.
 fn lost_by(repairs: &PartitionRepairs) -> impl Iterator<Item = &LossEntry> {
     let entries = repairs.best().into_iter().flat_map(|it| &it.loss.entries);
-    entries.filter(|it| it.is_data_loss() && it.state != RecordState::Replica)
+    entries.filter(|it| it.is_data_loss())
 }
 
-/// Checks whether a clean shutdown marker keeps Kafka from trimming zeros that make its startup fail.
-fn hides_zeros(scan: &RecoveryPlan) -> bool {
+/// Checks whether Kafka cannot load a partition under a clean shutdown marker, which keeps it from trimming the damage.
+fn fails_under_marker(scan: &RecoveryPlan) -> bool {
     let clean = scan
         .log_dirs
         .iter()
         .filter(|dir| dir.stop == StopState::Clean);
-    clean.flat_map(|dir| &dir.partitions).any(|log| {
-        matches!(log.verdict, Verdict::Refused { .. })
-            && log
-                .findings
-                .iter()
-                .any(|it| it.code == FindingCode::ZeroTail)
-    })
+    clean.flat_map(|dir| &dir.partitions).any(is_unloadable)
+}
+
+fn is_unloadable(log: &PartitionPlan) -> bool {
+    matches!(log.verdict, Verdict::Refused { .. })
+}
+
+fn unloadable(scan: &RecoveryPlan) -> usize {
+    scan.partitions().filter(|log| is_unloadable(log)).count()
 }
 
 fn action(base: &Recovery, chosen: &[(&PartitionRepairs, OnLoss)]) -> String {

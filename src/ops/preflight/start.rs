@@ -8,7 +8,7 @@ use crate::engine::{PlanSpec, Reading, start_plan};
 use crate::log::Severity;
 use crate::ops::broker::inspection::has_problems;
 use crate::ops::broker::{Inspection, ReadWhileRunning};
-use crate::ops::next_step::{Advisor, Proposal, Situation};
+use crate::ops::next_step::{Advisor, Proposal, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::{Context, Exit, OpError};
@@ -127,6 +127,11 @@ impl<'a> StartCheck<'a> {
             problems.extend(log_problems(plan, &self.by_rules));
             self.inspection.mark_unknown(&mut problems);
         }
+        let findings = problems.iter_mut().filter(|it| it.rule == LOG_RULE);
+        drop_covered_advice(
+            &self.inspection.presence,
+            findings.map(|it| &mut it.finding),
+        );
         let is_added = |it: &&Problem| it.rule == LOG_RULE || !self.by_rules.contains(it);
         let by_partitions = problems.iter().filter(is_added).cloned().collect();
         let has_findings = exit_of(&problems) == Exit::Findings;

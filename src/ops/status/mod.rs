@@ -17,7 +17,7 @@ use crate::log::Severity;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::inspection::{broken_dir, has_problems};
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::next_step::{Advisor, Situation};
+use crate::ops::next_step::{Advisor, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::{killed_job_advice, repeated_options};
@@ -30,7 +30,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
 use crate::present::next_step::NextStep;
-use crate::present::start_verdict::{Assessment, StartVerdict, problem_of};
+use crate::present::start_verdict::{Assessment, LOG_RULE, StartVerdict, problem_of};
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
 use crate::present::status::{
@@ -198,6 +198,8 @@ impl Problems {
         let mut assessed = by_rules.clone();
         assessed.extend(log_problems(listing, &by_rules));
         inspection.mark_unknown(&mut assessed);
+        let of_logs = assessed.iter_mut().filter(|it| it.rule == LOG_RULE);
+        drop_covered_advice(&inspection.presence, of_logs.map(|it| &mut it.finding));
         let mut listed = host_problems(inspection, listing);
         for dir in &listing.log_dirs {
             for log in &dir.partitions {

@@ -16,6 +16,7 @@ use crate::format::file_name::DirName;
 use crate::log::{Finding, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::broker::inspection::{check_selection, has_problems, overflow_dir};
+use crate::ops::next_step::drop_covered_advice;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::plan::{PartitionPlan, RecoveryPlan};
@@ -140,6 +141,8 @@ impl<'a> Verification<'a> {
         }
         let logs = &mut self.result.logs;
         logs.sort_by(|a, b| (&a.log_dir, &a.dir_name).cmp(&(&b.log_dir, &b.dir_name)));
+        let findings = logs.iter_mut().flat_map(|log| &mut log.findings);
+        drop_covered_advice(&self.inspection.presence, findings);
         Ok(self.result)
     }
 

@@ -125,24 +125,26 @@ pub(crate) fn has_lost_tail(finding: &Finding) -> bool {
     finding.code == FindingCode::EndBelowHighWatermark && finding.lost_records.is_none()
 }
 
-/// Checks whether Kafka's recovery removes the bytes of a finding.
-fn is_cut(finding: &Finding) -> bool {
-    use FindingCode as Code;
-    let removes = matches!(
-        finding.code,
-        Code::TornTail
-            | Code::ZeroTail
-            | Code::CrcMismatch
-            | Code::LengthTooSmall
-            | Code::LengthPastEnd
-            | Code::ControlRecordInvalid
-            | Code::OffsetsGoBack
-            | Code::OffsetOverflow
-            | Code::SegmentDropped
-            | Code::LogStartBeyondEnd
-            | Code::SwapIncomplete
-    );
-    removes && finding.lost_bytes > 0 && !finding.survives_startup()
+impl Finding {
+    /// Checks whether Kafka's recovery removes the bytes of this finding.
+    pub(crate) fn is_cut(&self) -> bool {
+        use FindingCode as Code;
+        let removes = matches!(
+            self.code,
+            Code::TornTail
+                | Code::ZeroTail
+                | Code::CrcMismatch
+                | Code::LengthTooSmall
+                | Code::LengthPastEnd
+                | Code::ControlRecordInvalid
+                | Code::OffsetsGoBack
+                | Code::OffsetOverflow
+                | Code::SegmentDropped
+                | Code::LogStartBeyondEnd
+                | Code::SwapIncomplete
+        );
+        removes && self.lost_bytes > 0 && !self.survives_startup()
+    }
 }
 
 /// One partition that may lose records.
@@ -206,11 +208,18 @@ impl<'a> LogLosses<'a> {
                 dropped.chain(self.tail(None)).collect()
             }
             Verdict::Nothing | Verdict::Recover => self.tail(None).into_iter().collect(),
+            Verdict::Skipped { .. } => self.recorded_cut().into_iter().collect(),
             _ => Vec::new(),
         };
-        // Without a scan, only the damage that earlier scans recorded is known, and not what startup cuts with it.
+        // Kafka does not get to the recorded damage of a partition that it cannot load.
         let is_unread = entries.is_empty() && self.log.log_end_offset.is_none();
-        entries.extend(self.damaged(|it| it.survives_startup() || is_unread));
+        let is_cut_off = |damaged: &LossEntry| {
+            let mut tails = entries.iter().filter(|it| it.last_offset.is_none());
+            tails.any(|it| it.first_offset.is_some() && it.first_offset <= damaged.first_offset)
+        };
+        let damaged = self.damaged(|it| it.survives_startup() || is_unread);
+        let damaged: Vec<_> = damaged.filter(|it| !is_cut_off(it)).collect();
+        entries.extend(damaged);
         let spread: Vec<_> = entries.iter().filter_map(|it| self.spread(it)).collect();
         entries.extend(spread);
         entries
@@ -229,7 +238,7 @@ impl<'a> LogLosses<'a> {
     }
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
-        self.log.findings.iter().filter(|it| is_cut(it))
+        self.log.findings.iter().filter(|it| it.is_cut())
     }
 
     /// Checks for the signs of a power cut: bytes that Kafka wrote are not on disk.
@@ -263,6 +272,21 @@ impl<'a> LogLosses<'a> {
         let mut entry = self.cut_from(first, valid, self.cuts());
         entry.bytes = entry.bytes.max(ask.map_or(0, |it| it.lost_bytes));
         Some(entry)
+    }
+
+    /// Returns what startup cuts at damage that an earlier scan recorded. Only a new scan can count that.
+    fn recorded_cut(&self) -> Option<LossEntry> {
+        let first = self.cuts().filter_map(|it| it.offset).min()?;
+        let entry = LossEntry::new(
+            &self.log.dir_name,
+            (Some(first), None),
+            Cause::StartupRecovery,
+            RecordState::Valid,
+        );
+        Some(LossEntry {
+            other_copies: self.holders.copies_of_range(),
+            ..entry
+        })
     }
 
     /// Returns the entry for everything from `first` on. `cuts` are its findings, and `valid` its intact records.

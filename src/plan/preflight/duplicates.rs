@@ -54,15 +54,13 @@ fn problem(
         ),
         _ => match newest(copies) {
             Some((dir, _)) => format!(
-                "The copy in {} has later offsets. Compare both with the other replicas before \
+                "The copy in {} has later offsets. Compare both with krescue dump before \
                  you move one out of log.dirs. Do not decide by which dir failed last.",
                 dir.path.display()
             ),
-            None => {
-                "Neither copy has later offsets. Compare both with the other replicas before you \
+            None => "Neither copy has later offsets. Compare both with krescue dump before you \
                  move one out of log.dirs."
-                    .to_owned()
-            }
+                .to_owned(),
         },
     };
     if let Some(dir) = assigned(facts, partition, copies) {

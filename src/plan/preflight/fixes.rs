@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use super::facts::{DirState, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts};
 use super::problem::{Fix, Problem};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, DirName, META_PROPERTIES};
+use crate::plan::loss::ACCEPTED_LOSSES;
 use crate::plan::preflight::checkpoints::CHECKPOINTS;
 use crate::plan::{
     FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Repair, SegmentSummary,
@@ -100,7 +101,8 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
 
 /// Returns whether the plan records the state of this file in the log dir.
 fn is_stamped(name: &str) -> bool {
-    name == CLEAN_SHUTDOWN_MARKER || name == META_PROPERTIES || CHECKPOINTS.contains(&name)
+    [ACCEPTED_LOSSES, CLEAN_SHUTDOWN_MARKER, META_PROPERTIES].contains(&name)
+        || CHECKPOINTS.contains(&name)
 }
 
 /// Returns the stamp by which an apply detects that `entry` has changed.

@@ -52,8 +52,7 @@ pub(super) fn partition_metadata(facts: &StartupFacts) -> Vec<Problem> {
                      this host."
                 }
                 None => {
-                    "Write the file with the topic id from another replica or from \
-                     kafka-topics.sh --describe."
+                    "Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe."
                 }
             };
             problems.push(
@@ -133,8 +132,7 @@ pub(super) fn segments(facts: &StartupFacts) -> Vec<Problem> {
                         segment.bytes
                     );
                     Problem::new(FindingCode::SegmentTooLarge, StartupEffect::Exits, text).next(
-                        "Kafka did not write this file. Find out what did, and copy the \
-                             partition directory from another replica.",
+                        "Kafka did not write this file. Find out what did, and restore the segment from a backup.",
                     )
                 } else if emptied
                     .binary_search_by_key(&segment.base_offset, |it| it.0)

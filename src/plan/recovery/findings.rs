@@ -241,7 +241,7 @@ pub(super) fn kept_whole(file: &str) -> Finding {
          keeps the original next to them, with incomplete indexes.",
     )
     .file(file)
-    .next("Check for duplicate records. If there are any, refetch the replica from the leader.")
+    .next("Check for duplicate records.")
 }
 
 /// Returns the finding for a segment that a piece overwrites.

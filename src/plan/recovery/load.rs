@@ -51,7 +51,7 @@ impl Recovery {
                     format!("partition.metadata is missing. {fate}."),
                 )
                 .file(PARTITION_METADATA)
-                .next("Copy the topic id from partition.metadata of another replica."),
+                .next("Write the file with the topic id from another partition of the topic, or from kafka-topics.sh --describe."),
             );
             return Ok(());
         }
@@ -62,9 +62,7 @@ impl Recovery {
             } else {
                 "Kafka takes the log dir offline"
             };
-            refused(format!(
-                "partition.metadata: {error}; {fate}. Restore the file from another replica"
-            ))
+            refused(format!("partition.metadata: {error}; {fate}"))
         })
     }
 
@@ -214,6 +212,14 @@ impl Recovery {
                 entry.version_before_4_4() > 0
             };
             if bad_version {
+                let text = "The transaction index is invalid.";
+                let next = format!(
+                    "Move this file and {} out of the directory, so that Kafka rebuilds both. Check again before you \
+                     start the broker, because Kafka truncates the segment at any damage that it finds then.",
+                    name_of(base, FileKind::Index)
+                );
+                let finding = Finding::new(FindingCode::IndexCorrupt, Severity::Fatal, text);
+                state.findings.push(finding.file(&txn).next(next));
                 return Err(refused(format!(
                     "{txn}: an aborted transaction has version {}, which Kafka does not support",
                     entry.version

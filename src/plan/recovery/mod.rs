@@ -326,8 +326,8 @@ fn stop_finding(verdict: &Verdict, refuses_truncation: bool) -> Option<Finding> 
                 format!("Kafka cannot load this partition: {cause}."),
             )
             .next(
-                "Fix the cause, or move the replica to the quarantine and refetch it from the \
-                 leader.",
+                "Restore that file from a backup, or move it out of the directory. Then check \
+                 again, to see which records are lost without it.",
             ),
         ),
         _ => None,

@@ -12,6 +12,8 @@ use crate::terms::{Offset, ProducerId, shell};
 const LARGE_BATCH: u64 = 1 << 20;
 const USE_DONOR: &str =
     "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
+const USE_BACKUP: &str =
+    "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
 
 /// One reason why a partition is not salvaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -19,6 +21,8 @@ pub(crate) struct Refusal {
     /// In lower case and without a final period.
     pub(crate) cause: String,
     next: String,
+    /// What takes the place of `next` if no other replica exists.
+    next_if_sole: Option<String>,
     /// The first offset of the transaction that needs a decision.
     transaction: Option<Offset>,
 }
@@ -28,14 +32,37 @@ impl Refusal {
         Self {
             cause: cause.into(),
             next: next.into(),
+            next_if_sole: None,
             transaction: None,
         }
     }
 
-    pub(crate) fn finding(&self) -> Finding {
+    /// Returns a refusal that another copy of the batches removes. `or` follows that advice.
+    fn without_donor(cause: String, or: &str) -> Self {
+        let next = |donor| format!("{donor} {or}").trim_end().to_owned();
+        Self::new(cause, next(USE_DONOR)).if_sole(next(USE_BACKUP))
+    }
+
+    /// Returns a refusal that only another kind of repair gets around.
+    pub(crate) fn beyond_repair(cause: String) -> Self {
+        let next =
+            "Refetch the replica from the leader, or choose another repair in krescue recover.";
+        Self::new(cause, next).if_sole("Choose another repair in krescue recover.")
+    }
+
+    fn if_sole(self, next: impl Into<String>) -> Self {
+        Self {
+            next_if_sole: Some(next.into()),
+            ..self
+        }
+    }
+
+    /// Returns the finding. `is_sole` says that the partition has no other replica.
+    pub(crate) fn finding(&self, is_sole: bool) -> Finding {
+        let next = self.next_if_sole.as_ref().filter(|_| is_sole);
         Finding {
             offset: self.transaction,
-            ..refusal::finding(&self.cause).next(&self.next)
+            ..refusal::finding(&self.cause).next(next.unwrap_or(&self.next))
         }
     }
 
@@ -43,13 +70,13 @@ impl Refusal {
         let cause = format!(
             "the transaction of producer {id} from offset {first} may have ended in the damaged bytes, and no file shows how"
         );
-        let next = format!(
-            "{USE_DONOR} Or decide with krescue salvage: --transaction {first}=commit delivers its records to \
+        let or = format!(
+            "Or decide with krescue salvage: --transaction {first}=commit delivers its records to \
              read_committed consumers, and --transaction {first}=abort hides them."
         );
         Self {
             transaction: Some(first),
-            ..Self::new(cause, next)
+            ..Self::without_donor(cause, &or)
         }
     }
 
@@ -57,7 +84,7 @@ impl Refusal {
         let cause = format!(
             "no lost offset is left for the marker of the transaction of producer {id} from offset {first}"
         );
-        Self::new(cause, USE_DONOR)
+        Self::without_donor(cause, "")
     }
 
     pub(crate) fn unlisted_abort(offset: Offset) -> Self {
@@ -67,6 +94,7 @@ impl Refusal {
             ),
             "Refetch the replica from the leader, or copy the missing segment with all its files from a stopped replica.",
         )
+        .if_sole("Restore the missing segment with all its files from a backup.")
     }
 
     pub(super) fn unused_decision(first: Offset) -> Self {
@@ -91,8 +119,8 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
             size_text(header.size()),
             super::findings::chance_text(header.size())
         );
-        let next = format!("{USE_DONOR} To accept the risk, run krescue salvage with --accept-large-correction.");
-        Refusal::new(cause, next)
+        let or = "To accept the risk, run krescue salvage with --accept-large-correction.";
+        Refusal::without_donor(cause, or)
     })
 }
 
@@ -115,7 +143,7 @@ pub(crate) fn check_offsets(
             "the offsets of intact batches overlap near byte {} of {file}, and no file shows which ones are right",
             range.position
         );
-        Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
+        Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader.")).if_sole(USE_BACKUP)
     })
 }
 

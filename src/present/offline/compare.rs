@@ -5,7 +5,7 @@ use std::path::Path;
 use super::options::{PartitionRepairs, Repair};
 use super::salvage::repairs_text;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount};
+use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount, RecordState};
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::loss::{age_text, decision};
 use crate::present::text::{self, with_period};
@@ -160,22 +160,18 @@ impl Trials<'_> {
 
 /// Orders the options: those that repair the partition first, by the valid records and then all records that they lose.
 fn rank(option: &Repair) -> impl Ord + use<> {
-    let lost = option.lost();
     let entries = option.loss.entries.iter().filter(|it| it.is_data_loss());
-    let valid = entries.filter(|it| it.state == crate::plan::loss::RecordState::Valid);
+    let valid = entries.filter(|it| it.state == RecordState::Valid);
     let valid = valid.fold(0_u64, |sum, it| {
         sum.saturating_add(it.valid_records.unwrap_or(u64::MAX))
     });
-    let all = option
-        .loss
-        .entries
-        .iter()
-        .filter(|_| lost != Count::Exact(0));
-    let all = all
-        .filter(|it| it.is_data_loss())
-        .filter_map(|it| it.count.number());
+    // A lower bound must not win against the exact count of the same records.
+    let most = match option.lost() {
+        Count::Exact(records) | Count::AtMost(records) => records,
+        Count::AtLeast(_) | Count::Unknown => u64::MAX,
+    };
     let postpones = [OnLoss::Ask, OnLoss::Leave].map(|it| option.decision == it);
-    let loss = option.outcome.is_ok().then(|| (valid, all.sum::<u64>()));
+    let loss = option.outcome.is_ok().then_some((valid, most));
     (option.outcome.is_err(), postpones, loss)
 }
 

@@ -3,8 +3,8 @@
 use crate::log::{Damage, DamageCause, DamagedPlace, Finding, FindingCode, Severity};
 use crate::terms::Offset;
 
-const NEXT: &str = "If another replica is in sync, refetch this one from the leader. Otherwise move consumers \
-     past the damage.";
+const NEXT: &str = "Stop the broker and run krescue preflight, which names the repair. Until then, move \
+     consumers past the damage.";
 const NEXT_IF_TRUNCATED: &str =
     "Run krescue recover to see what would be lost and choose a repair.";
 

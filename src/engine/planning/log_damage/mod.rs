@@ -190,7 +190,10 @@ impl DamageReport<'_> {
                 DamageSubject::File(finding) => finding.clone(),
             };
             if seen.insert((name, finding.position, finding.code)) {
-                plan.findings.push(finding);
+                // Loading the partition finds an invalid transaction index again.
+                if !plan.findings.contains(&finding) {
+                    plan.findings.push(finding);
+                }
                 records.push(record.clone());
             }
         }

@@ -84,8 +84,10 @@ pub(super) fn plan_salvage(
         ),
         None => with_segments(&target, Verdict::Nothing),
     };
-    plan.findings
-        .extend(refusals.iter().map(Refusal::finding).chain(notes));
+    let others = spec.others_of(&target.inputs.topic_partition);
+    let is_sole = spec.no_other_copy || others.is_some_and(|it| it.is_empty());
+    let refusals = refusals.iter().map(|it| it.finding(is_sole));
+    plan.findings.extend(refusals.chain(notes));
     Ok(plan)
 }
 

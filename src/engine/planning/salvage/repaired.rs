@@ -52,11 +52,7 @@ impl<'a> Planner<'a> {
     /// Returns the repaired partition; `None` if it has no damage.
     pub(super) fn plan(&self, buffer: &mut WindowBuffer) -> Result<Option<Repaired>, Failure> {
         let inputs = &self.target.inputs;
-        let others = self
-            .spec
-            .other_replicas
-            .as_ref()
-            .and_then(|it| it(&inputs.topic_partition));
+        let others = self.spec.others_of(&inputs.topic_partition);
         let is_only_copy = self.spec.no_other_copy || others.as_ref().is_some_and(Vec::is_empty);
         let mut found = Inspection::new(self.reader, self.target, self.spec, is_only_copy);
         found.read_log(self.source)?;

@@ -76,3 +76,10 @@ pub(crate) enum DonorError {
     /// It is not provably the same log.
     Differs(String),
 }
+
+impl SalvageSpec {
+    /// Returns the other brokers that hold a partition, or `None` if they are unknown.
+    pub(in crate::engine) fn others_of(&self, partition: &TopicPartition) -> Option<Vec<i32>> {
+        self.other_replicas.as_ref()?(partition)
+    }
+}

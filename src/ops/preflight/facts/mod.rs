@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use crate::disk::{RealStorage, read_mounts};
 use crate::engine::{StartupReadProgress, read_startup_facts};
-use crate::format::file_name::META_PROPERTIES;
+use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{FindingCode, Severity};
 use crate::observe::{
@@ -287,6 +287,13 @@ pub fn startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Pr
     check_config(inspection, facts, &mut problems);
     inspection.mark_unknown(&mut problems);
     Acceptances::settle(facts, &mut problems);
+    let holders = inspection.holders();
+    for problem in problems.iter_mut().filter(|it| it.fixes.is_empty()) {
+        let name = problem.partition.as_deref().map(DirName::parse);
+        if let Some(DirName::Normal(partition)) = &name {
+            (problem.finding).advise_other_replicas(|| holders(partition).others);
+        }
+    }
     if let Presence::Running { how, pid, locked } = &inspection.presence
         && (locked.is_empty() || pid.is_none_or(may_be_broker))
     {

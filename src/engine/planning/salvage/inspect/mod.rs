@@ -29,8 +29,6 @@ pub(super) const MAX_SMALL_FILE: u64 = 256 << 20;
 const PROGRESS_STEP: u64 = 1 << 20;
 /// Real control batches have fewer than 100 bytes.
 const MAX_CONTROL_BATCH: u64 = 1 << 20;
-const REFETCH: &str =
-    "Refetch the replica from the leader, or choose another repair in krescue recover.";
 
 /// What takes the place of some bytes of a segment.
 #[derive(Debug)]
@@ -207,7 +205,7 @@ impl<'a> Inspection<'a> {
                     let cause = format!(
                         "{name} has a message in a format from before Kafka 0.11 at byte {position}"
                     );
-                    return Err(Refusal::new(cause, REFETCH).into());
+                    return Err(Refusal::beyond_repair(cause).into());
                 }
                 Found::Damaged(range) => self.on_damage(&mut segment, range, &name)?,
             }

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::{Current, Inspection, REFETCH, Replacement};
+use super::{Current, Inspection, Replacement};
 use crate::engine::planning::salvage::Failure;
 use crate::engine::planning::salvage::donors::Wanted;
 use crate::engine::read::log_reader::ReadFailure;
@@ -36,7 +36,7 @@ impl Inspection<'_> {
                 "{name} has too many false batch headers after byte {} to search them all",
                 range.position
             );
-            return Err(Refusal::new(cause, REFETCH).into());
+            return Err(Refusal::beyond_repair(cause).into());
         }
         // A startup can have indexed a wrong base offset.
         segment.damaged.needs_indexes |=
@@ -49,7 +49,7 @@ impl Inspection<'_> {
         while let Some(range) = rest {
             if self.ranges.len() >= MAX_RANGES {
                 let cause = format!("the partition has more than {MAX_RANGES} damaged ranges");
-                return Err(Refusal::new(cause, REFETCH).into());
+                return Err(Refusal::beyond_repair(cause).into());
             }
             if range.is_torn_tail(segment.context) {
                 segment.damaged.tail = range.len;

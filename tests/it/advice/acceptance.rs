@@ -1,0 +1,206 @@
+//! A loss that has already happened can be accepted.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::broker::{Broker, HIGH_WATERMARKS, delete_segment, losses, resize};
+
+/// Consumer groups have committed offsets in it. It has segments at 0, 36, 70, 101 and 137, and high watermark 166.
+const CONSUMED: &str = "consumed-0";
+
+/// A loss, and the entry that describes it.
+struct Loss {
+    cause: fn(&Broker),
+    offsets: (i64, Option<i64>),
+    count: (&'static str, Option<u64>),
+    groups: &'static [&'static str],
+}
+
+/// `audit-0` has committed offset 38, `billing` 39, and the others 70.
+const GROUPS: &[&str] = &[
+    "audit-0",
+    "audit-1",
+    "audit-2",
+    "audit-last",
+    "billing",
+    "search",
+];
+
+const TAIL: Loss = Loss {
+    cause: |it| {
+        for base in [101, 137] {
+            delete_segment(&it.file(CONSUMED, base, "log"));
+        }
+    },
+    offsets: (101, None),
+    count: ("at_least", Some(65)),
+    groups: GROUPS,
+};
+const SEGMENT: Loss = Loss {
+    cause: |it| resize(&it.file(CONSUMED, 36, "log"), 0),
+    offsets: (36, Some(69)),
+    count: ("at_most", Some(34)),
+    groups: &["audit-0", "billing"],
+};
+const PARTITION: Loss = Loss {
+    cause: |it| fs::remove_dir_all(it.partition(CONSUMED)).unwrap(),
+    offsets: (0, None),
+    count: ("unknown", None),
+    groups: GROUPS,
+};
+
+fn after(loss: &Loss) -> Broker {
+    let broker = Broker::sole();
+    (loss.cause)(&broker);
+    broker
+}
+
+fn only_entry(summary: &Value) -> &Value {
+    let [entry] = losses(summary) else {
+        panic!("{summary}")
+    };
+    entry
+}
+
+fn accept(broker: &Broker) {
+    let verdict = broker.verdict();
+    assert_eq!(verdict["verdict"], "do_not_start");
+    assert_eq!(broker.step(&verdict).as_deref(), Some("accept-loss"));
+    broker.follow(&verdict);
+    assert_ne!(broker.verdict()["verdict"], "do_not_start");
+}
+
+#[test]
+fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
+    for loss in [TAIL, SEGMENT, PARTITION] {
+        let broker = after(&loss);
+        let shown = broker.run("accept-loss --json").summary();
+        let entry = only_entry(&shown);
+        let fields = [
+            "partition",
+            "cause",
+            "first_offset",
+            "last_offset",
+            "count",
+            "records",
+            "other_copies",
+        ];
+        let ((first, last), (count, records)) = (loss.offsets, loss.count);
+        assert_eq!(
+            json!(fields.map(|it| &entry[it])),
+            json!([
+                CONSUMED,
+                "already_lost",
+                first,
+                last,
+                count,
+                records,
+                "none"
+            ])
+        );
+        let groups = entry["groups"].as_array().unwrap().iter();
+        assert_eq!(Vec::from_iter(groups.map(|it| &it["group"])), loss.groups);
+        assert_eq!(entry["groups_complete"], true);
+        assert_eq!(broker.verdict()["verdict"], "do_not_start");
+
+        let hash = shown["plan"].as_str().unwrap();
+        let applied = broker.run(&format!("accept-loss --apply --yes {hash} --json"));
+        assert_eq!(only_entry(&applied.exits(0).summary()), entry);
+        let verdict = broker.verdict();
+        assert_ne!(verdict["verdict"], "do_not_start");
+        assert_eq!(verdict["next_text"], "Start the broker.");
+        assert_eq!(only_entry(&verdict)["accepted"], true);
+        assert_ne!(broker.result("status")["verdict"], "do_not_start");
+        let again = broker.run("accept-loss --json").summary();
+        assert_eq!(broker.step(&again), None);
+
+        broker
+            .run(&format!("undo {hash} --apply --yes-to-all"))
+            .exits(0);
+        assert_eq!(broker.verdict()["verdict"], "do_not_start");
+    }
+}
+
+#[test]
+fn a_group_that_has_committed_beyond_the_new_end_is_named() {
+    let broker = after(&TAIL);
+    delete_segment(&broker.file(CONSUMED, 70, "log"));
+    let segment = super::states::segment(&broker, CONSUMED, 36);
+    let mut batches = segment.batches.iter();
+    let (batch, bytes) = batches.find(|(it, _)| it.first > 39).unwrap();
+    resize(&segment.path, bytes.start);
+    let shown = broker.result("accept-loss");
+    let entry = only_entry(&shown);
+    assert_eq!(entry["first_offset"], batch.first);
+    let groups = entry["groups"].as_array().unwrap().iter();
+    let effects = Vec::from_iter(groups.map(|it| &it["effect"]));
+    let (unread, beyond) = ("unread", "beyond_end");
+    assert_eq!(effects, [unread, beyond, beyond, beyond, unread, beyond]);
+}
+
+#[test]
+fn a_further_loss_needs_a_new_acceptance() {
+    let shorter: fn(&Broker) = |it| delete_segment(&it.file(CONSUMED, 70, "log"));
+    let emptied: fn(&Broker) = |it| resize(&it.file(CONSUMED, 70, "log"), 0);
+    let other: fn(&Broker) = super::states::lose_partition;
+    for (loss, further) in [(TAIL, shorter), (SEGMENT, emptied), (PARTITION, other)] {
+        let broker = after(&loss);
+        accept(&broker);
+        further(&broker);
+        accept(&broker);
+    }
+}
+
+#[test]
+fn the_same_offsets_need_a_new_acceptance_after_the_broker_has_run() {
+    for loss in [TAIL, PARTITION] {
+        let broker = after(&loss);
+        accept(&broker);
+        // The broker has written the offsets again, checkpointed them, and lost them in another power cut.
+        let file = format!("data1/{HIGH_WATERMARKS}");
+        broker.write(&file, broker.read(&file));
+        accept(&broker);
+    }
+}
+
+#[test]
+fn an_emptied_segment_stays_accepted_after_the_broker_has_run() {
+    let broker = after(&SEGMENT);
+    accept(&broker);
+    let file = format!("data1/{HIGH_WATERMARKS}");
+    broker.write(&file, broker.read(&file));
+    assert_ne!(broker.verdict()["verdict"], "do_not_start");
+}
+
+#[test]
+fn an_acceptance_outlasts_a_recovery() {
+    for loss in [TAIL, SEGMENT, PARTITION] {
+        let broker = after(&loss);
+        accept(&broker);
+        let recovered = broker.run("recover --apply --yes-to-all --json").summary();
+        assert!(!recovered["job"].is_null());
+        assert_ne!(broker.verdict()["verdict"], "do_not_start");
+    }
+}
+
+#[test]
+fn a_plan_does_not_accept_a_loss_that_happened_after_it_was_shown() {
+    let broker = after(&TAIL);
+    let shown = broker.run("accept-loss --json").summary();
+    delete_segment(&broker.file(CONSUMED, 70, "log"));
+    let hash = shown["plan"].as_str().unwrap();
+    broker.run(&format!("accept-loss --apply --yes {hash}"));
+    assert_eq!(broker.verdict()["verdict"], "do_not_start");
+}
+
+#[test]
+fn records_that_startup_would_cut_cannot_be_accepted() {
+    let broker = Broker::sole();
+    super::states::flip_bit(&broker);
+    let applied = broker
+        .run("accept-loss --apply --yes-to-all --json")
+        .summary();
+    assert!(applied["job"].is_null());
+    assert_eq!(broker.verdict()["verdict"], "do_not_start");
+}

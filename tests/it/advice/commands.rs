@@ -1,0 +1,204 @@
+//! The `next_command` of checks and refusals, and the verdict and the account in their summaries.
+
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::broker::{Broker, HIGH_WATERMARKS, edit, losses, next_command};
+use super::logs::read_logs;
+use super::states::{self, PLAIN};
+use crate::support::program::RunOutput;
+
+/// Returns the arguments of the last command in a text, as a shell splits them.
+fn printed_command(text: &str) -> Vec<String> {
+    let (_, line) = text
+        .rsplit_once("krescue --")
+        .unwrap_or_else(|| panic!("{text}"));
+    let script = format!("printf '%s\\n' --{}", line.lines().next().unwrap());
+    let words = Command::new("sh").args(["-c", &script]).output().unwrap();
+    let words = String::from_utf8(words.stdout).unwrap();
+    words.lines().map(str::to_owned).collect()
+}
+
+/// Checks that a command prints the same step in JSON and in its text, and returns its summary.
+#[track_caller]
+fn same_step_in_text(broker: &Broker, command: &str, text: fn(RunOutput) -> String) -> Value {
+    let summary = broker.result(command);
+    let printed = printed_command(&text(broker.run(command)));
+    assert_eq!(Some(printed), next_command(&summary), "{command}");
+    summary
+}
+
+#[test]
+fn each_check_prints_the_command_that_makes_progress() {
+    let checkpoint: fn(&Broker) = |it| it.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n");
+    let index: fn(&Broker) = |it| edit(&it.file(PLAIN, 47, "index"), |bytes| bytes[7] ^= 1);
+    for (command, state, step) in [
+        (
+            "preflight",
+            states::flip_bit as fn(&Broker),
+            "recover --decide plain-0=salvage",
+        ),
+        ("status", checkpoint, "preflight --fix"),
+        ("status", states::damage_metadata, "metadata repair"),
+        (
+            "verify",
+            states::flip_flushed_bit,
+            "recover --decide plain-0=salvage",
+        ),
+        ("verify", index, "verify --fix"),
+    ] {
+        let broker = Broker::sole();
+        state(&broker);
+        let summary = same_step_in_text(&broker, command, |it| it.out);
+        assert_eq!(broker.step(&summary).as_deref(), Some(step));
+        broker.follow(&summary);
+        let after = broker.result(command);
+        assert_eq!(broker.step(&after), None, "{command}");
+        assert_ne!(after["verdict"], "do_not_start");
+    }
+}
+
+#[test]
+fn status_repairs_the_damage_that_an_earlier_check_found() {
+    let broker = Broker::sole();
+    states::flip_bit(&broker);
+    broker.run("preflight").exits(3);
+    let status = broker.result("status");
+    let [entry] = losses(&status) else {
+        panic!("{status}")
+    };
+    assert_eq!(entry["cause"], "startup_recovery");
+    assert_eq!(
+        (&entry["first_offset"], &entry["last_offset"]),
+        (&json!(157), &Value::Null)
+    );
+    let step = "recover --partition plain-0 --decide plain-0=salvage";
+    assert_eq!(broker.step(&status).as_deref(), Some(step));
+    broker.follow(&status);
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+}
+
+#[test]
+fn the_command_has_the_global_options_that_it_needs() {
+    let broker = Broker::sole();
+    states::flip_bit(&broker);
+    let mut options = broker.options();
+    options.extend(["--state-dir", "my state", "--read-only"].map(str::to_owned));
+    let summary = broker.run_exactly(&options, "preflight --json").summary();
+    let command = next_command(&summary).unwrap();
+    assert!(
+        command
+            .windows(2)
+            .any(|it| it == ["--state-dir", "my state"]),
+        "{command:?}"
+    );
+    for word in ["--read-only", "--json", "--apply"] {
+        assert!(!command.iter().any(|it| it == word), "{command:?}");
+    }
+    let printed = printed_command(&broker.run_exactly(&options, "preflight").out);
+    assert_eq!(printed, command);
+    broker.follow(&summary);
+    assert!(broker.home().join("my state").is_dir());
+}
+
+#[test]
+fn a_refusal_names_the_command_that_works() {
+    let broker = Broker::sole();
+    std::fs::remove_dir_all(broker.partition(super::broker::METADATA)).unwrap();
+    let refused = same_step_in_text(&broker, "metadata repair", |it| it.exits(4).err);
+    assert_eq!(broker.step(&refused).as_deref(), Some("metadata rebuild"));
+    broker.follow(&refused);
+
+    let broker = Broker::replicated().without_peers();
+    edit(&broker.file("orders-1", 246, "log"), |bytes| {
+        bytes[5000..9000].fill(0)
+    });
+    let ran = broker.run("salvage orders-1 --apply --yes-to-all --json");
+    let refused = ran.exits(4).summary();
+    assert_eq!(
+        broker.step(&refused),
+        None,
+        "another broker may have the records"
+    );
+    assert!(refused["next_text"].is_string());
+}
+
+#[test]
+fn without_a_kafka_version_the_step_is_outside_krescue() {
+    let broker = Broker::sole();
+    states::flip_bit(&broker);
+    let summary = broker
+        .run_exactly(&broker.options()[..2], "preflight --json")
+        .summary();
+    assert_eq!(next_command(&summary), None);
+    assert!(
+        summary["next_text"]
+            .as_str()
+            .unwrap()
+            .contains("--kafka-version"),
+        "{summary}"
+    );
+}
+
+#[test]
+fn a_fix_ends_with_the_verdict_and_its_exit_code() {
+    let broker = Broker::sole();
+    broker.write(&format!("data2/{HIGH_WATERMARKS}"), "0\n9\n");
+    let shown = broker.run("preflight --fix --json").exits(3).summary();
+    assert_eq!(shown["verdict"], "do_not_start");
+    let apply = "preflight --fix --apply --yes-to-all --json";
+    assert_eq!(
+        broker.run(apply).exits(0).summary()["verdict"],
+        "start_with_care"
+    );
+
+    states::damage_metadata(&broker);
+    for breaks_checkpoint in [false, true] {
+        if breaks_checkpoint {
+            broker.write(&format!("data2/{HIGH_WATERMARKS}"), "0\n9\n");
+        }
+        let applied = broker.run(apply).exits(3).summary();
+        assert_eq!(applied["job"].is_null(), !breaks_checkpoint);
+        assert_eq!(applied["verdict"], "do_not_start");
+        assert_eq!(broker.step(&applied).as_deref(), Some("metadata repair"));
+    }
+}
+
+#[test]
+fn the_verdict_says_what_retention_deletes_at_startup() {
+    let broker = Broker::sole();
+    assert_eq!(
+        broker.verdict()["loss_account"],
+        json!({"entries": [], "unchecked": []})
+    );
+    broker.pass_time(Duration::from_hours(8 * 24));
+    let verdict = broker.run("preflight --json").exits(0).summary();
+    assert_eq!(verdict["verdict"], "safe_to_start");
+    assert!(
+        losses(&verdict)
+            .iter()
+            .all(|it| it["cause"] == "startup_retention")
+    );
+    let entry = |name: &str| losses(&verdict).iter().find(|it| it["partition"] == name);
+    let log = &read_logs(&broker)[PLAIN];
+    let bytes: usize = log.segments.iter().map(|it| it.len).sum();
+    let plain = entry(PLAIN).unwrap();
+    assert_eq!(plain["first_offset"], 0);
+    assert_eq!(plain["last_offset"], log.on_disk().last().unwrap().last);
+    assert_eq!(plain["bytes"], bytes);
+    assert_eq!(entry("compacted-0"), None);
+}
+
+#[test]
+fn the_audit_log_has_the_account_of_each_apply() {
+    let broker = Broker::sole();
+    states::edit_batch(&broker, 155, |batch| batch[70..90].fill(0xff));
+    let applied = broker.follow(&broker.verdict());
+    assert_eq!(losses(&applied)[0]["cause"], "plan");
+    let entries = broker.run("audit --json").exits(0).lines();
+    let accounts = entries.iter().filter_map(|it| it.get("loss_account"));
+    let accounts: Vec<_> = accounts.filter(|it| !it.is_null()).collect();
+    assert_eq!(accounts, [&applied["loss_account"]], "{entries:?}");
+}

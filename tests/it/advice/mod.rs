@@ -1,0 +1,14 @@
+//! The loss account is true, and every next step works.
+
+mod acceptance;
+mod acknowledged;
+mod any_damage;
+mod broker;
+mod codes;
+mod commands;
+mod damage;
+mod judge;
+mod logs;
+mod replicas;
+mod space;
+mod states;

@@ -1,0 +1,116 @@
+//! The next step on a full volume.
+
+use std::fs;
+
+use super::broker::{Broker, losses};
+use super::states;
+use crate::support::lock::hold_lock;
+use crate::support::namespace::inside;
+
+const RECOVERY: &str = "recover --decide plain-0=salvage";
+
+/// Returns a broker that needs a salvage, on a volume without room for the repaired segment.
+fn full() -> Broker {
+    let broker = Broker::sole_on_a_volume();
+    states::flip_bit(&broker);
+    broker.fill_volume(0);
+    broker
+}
+
+#[test]
+fn the_step_after_a_refusal_for_space_makes_room_for_the_plan() {
+    if !inside() {
+        return;
+    }
+    let broker = full();
+    let apply = format!("{RECOVERY} --apply --yes-to-all --json");
+    let shown = broker.run(&format!("{RECOVERY} --json")).summary();
+    let refused = broker.run(&apply).exits(4).summary();
+    assert!(refused["job"].is_null());
+    assert!(broker.step(&refused).unwrap().starts_with("cleanup --free"));
+    assert_eq!(broker.step(&shown), broker.step(&refused));
+    broker.follow(&refused);
+    broker.run(&apply).exits(0);
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn no_confirmation_is_asked_for_a_plan_that_lacks_space() {
+    use crate::support::terminal::Terminal;
+
+    if !inside() {
+        return;
+    }
+    let broker = full();
+    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    command.env_clear();
+    command.env("XDG_STATE_HOME", broker.home().join("state"));
+    command.cwd(broker.home());
+    command.args(broker.options());
+    command.args(RECOVERY.split(' ').chain(["--apply"]));
+    let mut terminal = Terminal::open(command, (200, 200));
+    // A question would wait for its answer, and the next step would never appear.
+    let screen = terminal.see("cleanup --free");
+    assert!(
+        !screen.contains("to apply this plan:") && !screen.contains("y/N"),
+        "{screen}"
+    );
+    assert!(!terminal.end());
+}
+
+#[test]
+fn other_files_on_the_volume_go_before_any_record() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    broker.write("data1/heap.hprof", vec![1; 4 << 20]);
+    broker.fill_volume(0);
+    let verdict = broker.verdict();
+    assert_eq!(broker.step(&verdict), None, "{verdict}");
+    assert!(
+        verdict["next_text"]
+            .as_str()
+            .unwrap()
+            .contains("heap.hprof")
+    );
+    fs::remove_file(broker.path("data1/heap.hprof")).unwrap();
+    assert_ne!(broker.verdict()["verdict"], "do_not_start");
+}
+
+#[test]
+fn a_full_log_dir_that_is_offline_never_gets_retention_as_advice() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    broker.fill_volume(0);
+    // A broker releases the lock of a log dir that it takes offline.
+    let _online = hold_lock(&broker.path("data2"));
+    for command in ["status", "preflight"] {
+        let text = broker.run(command).out;
+        assert!(!text.to_lowercase().contains("retention"), "{text}");
+        let step = broker.step(&broker.result(command));
+        assert!(
+            step.as_ref()
+                .is_some_and(|it| it.contains("--beside-broker")),
+            "{step:?}"
+        );
+    }
+    let applied = broker.follow(&broker.result("status"));
+    assert!(losses(&applied).iter().all(|it| it["cause"] == "plan"));
+    assert_eq!(broker.step(&broker.result("status")), None);
+}
+
+#[test]
+fn a_full_log_dir_that_is_online_is_not_changed() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    let _online = hold_lock(&broker.path("data1"));
+    broker.fill_volume(0);
+    let status = broker.result("status");
+    assert_eq!(broker.step(&status), None);
+    assert_eq!(status["next_code"], "no_space");
+}
