@@ -48,7 +48,10 @@ impl Proposal {
     /// Returns the step that an error names, which is outside krescue.
     pub(crate) fn outside(error: &OpError) -> Self {
         let mut sentences = vec![sentence(&error.to_string())];
-        sentences.extend(error.hints.iter().cloned());
+        // The last hint may end with a command, which a period would change.
+        if let Some((last, others)) = error.hints.split_last() {
+            sentences.extend(others.iter().map(|it| sentence(it)).chain([last.clone()]));
+        }
         NextStep::outside(Some(error.code.name()), sentences.join(" ")).into()
     }
 }
