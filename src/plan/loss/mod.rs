@@ -4,6 +4,7 @@
 //! the account is stored beside its plan.
 
 mod accepted;
+mod holders;
 mod of_admin;
 mod of_plan;
 
@@ -12,8 +13,9 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses};
+pub(crate) use self::holders::Holders;
 pub(crate) use self::of_admin::DeletedHead;
-pub(crate) use self::of_plan::{Holders, Outlook, has_lost_tail};
+pub(crate) use self::of_plan::{Outlook, has_lost_tail};
 use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;

@@ -1,12 +1,11 @@
 //! Derives the entries of a loss account from the partitions of an offline plan.
 
-use super::{Cause, Copies, Count, LossAccount, LossEntry, RecordState, Unchecked, span};
+use super::{Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, span};
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{
-    EvidenceSource, LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, ReplicaEvidence,
-    StopState, Truncation, Verdict,
+    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Truncation, Verdict,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -17,44 +16,6 @@ pub(crate) enum Outlook {
     StartNow,
     /// The plan is applied, and then Kafka starts.
     AfterPlan,
-}
-
-/// What is known about the other replicas of a partition.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct Holders {
-    /// The other brokers that the partition is assigned to; `None` if they are unknown.
-    pub(crate) others: Option<Vec<i32>>,
-    pub(crate) evidence: Option<ReplicaEvidence>,
-}
-
-impl Holders {
-    pub(crate) fn is_sole_replica(&self) -> bool {
-        self.others.as_ref().is_some_and(Vec::is_empty)
-    }
-
-    /// Returns whether other brokers keep the offsets `first..end` at the end of this replica.
-    fn copies_of_tail(&self, first: Offset, end: Offset) -> Copies {
-        let evidence = self.evidence.as_ref();
-        if evidence.is_some_and(|it| it.leader_to_refetch_from(end).is_some()) {
-            return Copies::Proved;
-        }
-        let answered = evidence.filter(|it| it.source == EvidenceSource::Cluster);
-        let ends = answered.map_or(&[][..], |it| &it.ends);
-        let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
-        match &self.others {
-            Some(others) if others.iter().all(lacks) => Copies::None,
-            _ => Copies::Unknown,
-        }
-    }
-
-    /// Returns whether other brokers keep a range that no log end offset can prove.
-    pub(crate) fn copies_of_range(&self) -> Copies {
-        if self.is_sole_replica() {
-            Copies::None
-        } else {
-            Copies::Unknown
-        }
-    }
 }
 
 impl LossAccount {
