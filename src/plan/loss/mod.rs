@@ -356,6 +356,8 @@ impl LossAccount {
             let new_end = match entry.cause {
                 // Consumers read from the leader, whose log goes on.
                 Cause::StartupTruncation => end_of(&entry.partition),
+                // A salvage keeps the log end offset.
+                Cause::Plan if is_tail => entry.first_offset.max(end_of(&entry.partition)),
                 _ => entry.first_offset.filter(|_| is_tail),
             };
             entry.name_groups(commits, new_end);

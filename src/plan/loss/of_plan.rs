@@ -161,10 +161,11 @@ impl<'a> LogLosses<'a> {
                     let ranges = salvage.ranges.iter();
                     let mut ranges =
                         ranges.filter(|it| it.offsets.is_some_and(|[at, _]| at == first));
-                    LossEntry {
+                    let entry = LossEntry {
                         bytes: ranges.next().map_or(0, |it| it.len),
                         ..exact_if(salvage.is_exact, entry)
-                    }
+                    };
+                    self.open_at_log_end(entry)
                 });
                 dropped.chain(self.tail(None)).collect()
             }
@@ -184,6 +185,19 @@ impl<'a> LogLosses<'a> {
         let spread: Vec<_> = entries.iter().filter_map(|it| self.spread(it)).collect();
         entries.extend(spread);
         entries
+    }
+
+    /// Turns a dropped range at the end of the log into a lower bound, because no batch shows where it ended.
+    fn open_at_log_end(&self, entry: LossEntry) -> LossEntry {
+        if entry.last_offset.map(|last| last.plus(1)) != self.log.log_end_offset {
+            return entry;
+        }
+        let records = entry.count.number().filter(|_| !self.log.config.compact);
+        LossEntry {
+            last_offset: None,
+            count: Count::at_least(records.unwrap_or(0)),
+            ..entry
+        }
     }
 
     fn range(&self, first: Offset, end: Offset, cause: Cause, state: RecordState) -> LossEntry {
@@ -282,7 +296,11 @@ impl<'a> LogLosses<'a> {
         // The checkpoint is some seconds old, so the log reached at least this far.
         let acknowledged = log.high_watermark.unwrap_or(first).max(first);
         let on_disk = self.end_on_disk(first, valid);
-        let known_end = on_disk.filter(|end| *end >= acknowledged);
+        // Only the first header of a damaged range was read. Where no valid batch follows, more can have been in it.
+        let mut places = log.findings.iter().filter_map(|it| it.damage);
+        let ends_in_damage =
+            places.any(|it| it.first_offset >= first && it.resume_offset.is_none());
+        let known_end = on_disk.filter(|end| *end >= acknowledged && !ends_in_damage);
         let reached = on_disk.unwrap_or(first).max(acknowledged);
         let count = match known_end {
             Some(end) if self.is_dense() => Count::Exact(span(first, end)),

@@ -28,12 +28,7 @@ impl Damaged {
         } else {
             batch.first
         };
-        let file = format!("data1/{HIGH_WATERMARKS}");
-        let marks = broker.read(&file);
-        broker.write(
-            &file,
-            marks.replace("plain 0 184", &format!("plain 0 {end}")),
-        );
+        set_high_watermark(&broker, end);
         let original = fs::read(&last.path).unwrap();
         edit(&last.path, damage);
         Self {
@@ -54,12 +49,23 @@ impl Damaged {
     }
 }
 
+fn set_high_watermark(broker: &Broker, offset: i64) {
+    let file = format!("data1/{HIGH_WATERMARKS}");
+    let marks = broker.read(&file);
+    broker.write(
+        &file,
+        marks.replace("plain 0 184", &format!("plain 0 {offset}")),
+    );
+}
+
 fn flip(bytes: &mut Vec<u8>) {
-    *bytes.last_mut().unwrap() ^= 8;
+    let last = bytes.pop().unwrap();
+    bytes.push(last ^ 8);
 }
 
 fn scramble(bytes: &mut Vec<u8>) {
-    bytes.iter_mut().rev().take(9).for_each(|it| *it ^= 0x5a);
+    let end = bytes.split_off(bytes.len() - 9);
+    bytes.extend(end.iter().map(|it| it ^ 0x5a));
 }
 
 fn tear(bytes: &mut Vec<u8>) {
@@ -124,6 +130,30 @@ fn a_torn_batch_above_the_high_watermark_is_trimmed_and_reported() {
     assert!(damaged.bytes() == damaged.original[..damaged.position]);
     assert_eq!(losses(&applied)[0]["first_offset"], damaged.batch.first);
     assert_eq!(losses(&applied)[0]["state"], "incomplete");
+}
+
+#[test]
+fn zeros_from_inside_a_batch_hide_how_many_records_followed() {
+    for is_acknowledged in [false, true] {
+        let broker = Broker::sole();
+        let last = segment(&broker, PLAIN, 179);
+        let (batch, bytes) = &last.batches[1];
+        let end = if is_acknowledged {
+            batch.last + 1
+        } else {
+            batch.first
+        };
+        set_high_watermark(&broker, end);
+        edit(&last.path, |it| it[bytes.start + 70..].fill(0));
+        let verdict = broker.verdict();
+        for summary in [&verdict, &broker.follow(&verdict)] {
+            let entry = &losses(summary)[0];
+            assert_eq!(entry["first_offset"], batch.first);
+            assert_eq!(entry["last_offset"], Value::Null);
+            assert_eq!(entry["count"], "at_least");
+            assert_eq!(entry["records"], batch.records);
+        }
+    }
 }
 
 #[test]

@@ -7,8 +7,7 @@ use super::{Crashed, first_line};
 #[test]
 fn the_verdict_comes_first_and_names_the_largest_loss() {
     let ran = Crashed::new().run(&["preflight"]).exits(3);
-    let expected =
-        "DO NOT START: Kafka would delete 208 records (205 valid) of payments-1 and orders-2.";
+    let expected = "DO NOT START: Kafka would delete at least 208 records (205 valid) of payments-1 and orders-2.";
     assert!(first_line(&ran).starts_with(expected), "{}", ran.out);
 }
 
