@@ -11,6 +11,7 @@ const STOPPED_VERDICTS: [(&str, &str); 3] = [
     ("START WITH CARE", "start_with_care"),
     ("SAFE TO START", "safe_to_start"),
 ];
+const CHECKING: [&str; 2] = ["Next: wait. ", "Next: wait for the end of the check"];
 const PLAN: &str = "w Enable changes";
 /// The hints of the repair options for one partition and for several, with their keys.
 const WAYS_TO_PLAN: [(&str, &str); 2] = [("Enter Review the plan", "\r"), ("a Best option", "a")];
@@ -76,10 +77,10 @@ impl Dashboard {
 
 /// Returns the verdict and the `Next:` line, once the checks have ended.
 fn banner(screen: &str) -> Option<(&'static str, String)> {
-    let top: Vec<_> = screen.lines().take(5).map(str::trim).collect();
+    let top: Vec<_> = screen.lines().take(8).map(str::trim).collect();
     let is_shown = |label: &str| top.iter().any(|line| line.starts_with(label));
     let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
     let next = top.iter().find(|line| line.starts_with("Next:"))?;
-    let is_checking = next.contains("wait for the end of the check");
+    let is_checking = CHECKING.iter().any(|it| next.starts_with(it));
     (!is_checking).then(|| (verdict, (*next).to_owned()))
 }

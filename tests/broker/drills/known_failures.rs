@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::judge::Check::{self, Ends, GroupsGoOn, LossIsAnnounced, VerdictIsTrue};
+use super::judge::Check::{self, Ends, GroupsGoOn, LossIsAnnounced, LossIsLeast, VerdictIsTrue};
 use crate::support::kafka::run;
 
 struct KnownFailure {
@@ -16,6 +16,8 @@ struct KnownFailure {
 /// Kafka 3.9 can keep a sole replica's leader epoch across a crash. Then even a commit with an epoch does not show the cut.
 const COMMIT_BEYOND_END: &str =
     "no step resets a group whose commit is beyond the new end, so it skips new records";
+
+const OFFLINE_DIR: &str = "for a full log dir that is offline, status only advises a larger volume, not a restart and a move";
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
@@ -49,9 +51,29 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: "krescue cannot copy a log dir off a read-only disk, and only advises a remount",
     },
     KnownFailure {
-        drill: "disks::replaced_on_last_in_sync_replica",
+        drill: "disks::replaced_on_last_in_sync_replica::commands_4_4_0",
         checks: &[Ends],
         reason: "krescue advises waiting for another leader, which only an unclean election can bring",
+    },
+    KnownFailure {
+        drill: "outages::all_without_power::commands_4_4_0",
+        checks: &[VerdictIsTrue, LossIsAnnounced, LossIsLeast],
+        reason: "preflight lets a replica with a lost tail start first and lead, and the complete one truncates to it",
+    },
+    KnownFailure {
+        drill: "outages::no_replica_in_sync::commands_4_4_0",
+        checks: &[Ends],
+        reason: "krescue cannot elect a leader, and names no step for a partition without one",
+    },
+    KnownFailure {
+        drill: "space::offline_log_dir",
+        checks: &[Ends],
+        reason: OFFLINE_DIR,
+    },
+    KnownFailure {
+        drill: "space::offline_log_dir_replicated::commands_4_4_0",
+        checks: &[Ends],
+        reason: OFFLINE_DIR,
     },
 ];
 
