@@ -160,11 +160,8 @@ impl VolumeSpace {
 ///
 /// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that nobody gets.
 fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
-    const EXT4_SUPER_MAGIC: i64 = 0xEF53;
-    let kind = rustix::fs::statfs(path)
-        .ok()
-        .map(|it| i64::try_from(it.f_type));
-    if kind != Some(Ok(EXT4_SUPER_MAGIC)) {
+    let is_ext4 = rustix::fs::statfs(path).is_ok_and(|it| it.f_type == 0xEF53);
+    if !is_ext4 {
         return free;
     }
     let device = std::fs::metadata(path).map_or(0, |it| it.dev());

@@ -4,6 +4,7 @@ use super::{Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, 
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
+use crate::plan::salvage::Salvage;
 use crate::plan::{
     LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Truncation, Verdict,
 };
@@ -224,7 +225,7 @@ impl<'a> LogLosses<'a> {
                 && !matches!(self.log.verdict, Verdict::Truncate(_))
         });
         // A salvage fills a lost end up to the checkpoint, which is older than the last write.
-        let lost = self.log.verdict.salvage().map(|it| it.lost_offsets());
+        let lost = self.log.verdict.salvage().map(Salvage::lost_offsets);
         let end = lost.and_then(|it| Some(it.last()?[1].plus(1)));
         is_short
             || end.is_some() && end == self.log.log_end_offset

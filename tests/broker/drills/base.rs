@@ -48,7 +48,9 @@ pub(super) fn restore(kafka: &Arc<Kafka>, shape: Shape, folder: &Path) -> Cluste
 }
 
 fn make(mut cluster: Cluster) {
-    cluster.nodes.iter().for_each(|node| node.format());
+    for node in &cluster.nodes {
+        node.format();
+    }
     cluster.start();
     let shape = cluster.shape;
     let brokers = cluster.brokers().count();

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use super::account::{Account, Copies, Count, Entry, Occasion};
 use super::intact::Intact;
 use super::ledger::{Ledger, Lifetime, Outcome, Record};
-use super::reading::{COMMITTED, Reading, UNCOMMITTED};
+use super::reading::{COMMITTED, Reader, Reading, UNCOMMITTED};
 
 /// What must hold in every drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,7 +97,7 @@ pub(super) fn judge(evidence: &Evidence) -> Judgement {
         ledger, reading, ..
     } = evidence;
     let all = reading.readers.get(UNCOMMITTED);
-    let present = all.map(|it| it.ids()).unwrap_or_default();
+    let present = all.map(Reader::ids).unwrap_or_default();
     let absent = ledger.acknowledged();
     let (missing, unreachable): (Vec<_>, Vec<_>) = absent
         .filter(|(record, _)| !present.contains(&record.id))

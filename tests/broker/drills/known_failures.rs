@@ -17,8 +17,6 @@ struct KnownFailure {
 const COMMIT_BEYOND_END: &str =
     "no step resets a group whose commit is beyond the new end, so it skips new records";
 
-const OFFLINE_DIR: &str = "for a full log dir that is offline, status only advises a larger volume, not a restart and a move";
-
 const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         drill: "combined::each_damage::commands_3_9_1",
@@ -67,13 +65,8 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     },
     KnownFailure {
         drill: "space::offline_log_dir",
-        checks: &[Ends],
-        reason: OFFLINE_DIR,
-    },
-    KnownFailure {
-        drill: "space::offline_log_dir_replicated::commands_4_4_0",
-        checks: &[Ends],
-        reason: OFFLINE_DIR,
+        checks: &[LossIsLeast],
+        reason: "the step for a full volume deletes records, although the other log dir has room for a move",
     },
 ];
 

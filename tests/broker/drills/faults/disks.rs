@@ -25,7 +25,9 @@ impl Scene {
 
     /// Stops the nodes `ids` at the same moment. Those on a volume lose what they had not synced.
     pub(in crate::drills) fn cut_power(&mut self, ids: &[u32]) {
-        ids.iter().for_each(|id| self.cluster.node(*id).freeze());
+        for id in ids {
+            self.cluster.node(*id).freeze();
+        }
         let volumes = self.volumes.iter().filter(|(id, _)| ids.contains(id));
         let copies: Vec<_> = volumes.map(|(id, it)| (*id, it.written_bytes())).collect();
         self.stop_at_once(ids);

@@ -38,7 +38,9 @@ impl Scene {
     }
 
     pub(super) fn stop_at_once(&mut self, ids: &[u32]) {
-        ids.iter().for_each(|id| self.cluster.node(*id).freeze());
+        for id in ids {
+            self.cluster.node(*id).freeze();
+        }
         for id in ids {
             self.cluster.node(*id).stop(Signal::SIGKILL);
         }
