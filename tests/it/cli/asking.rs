@@ -137,7 +137,12 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
         offered.sort_unstable();
         expected.sort_unstable();
         assert_eq!(offered, expected, "{reason}: {}", ran.out);
-        let decided = run_suggested(&tree.path("."), &ran.out).exits(3).out;
+        // In two cases the operator can keep every record by hand, so the command is only the second choice.
+        let second_choice = ran.out.split_once("instead, run: ").map(|(_, it)| it);
+        let is_by_hand = ["LogStartBeyondEnd", "SwapIncomplete"].contains(&reason);
+        assert_eq!(second_choice.is_some(), is_by_hand, "{reason}: {}", ran.out);
+        let suggestion = second_choice.unwrap_or(&ran.out);
+        let decided = run_suggested(&tree.path("."), suggestion).exits(3).out;
         assert!(decided.contains("--apply --yes"), "{reason}: {decided}");
         for option in ["like-kafka", "cut-here", "leave"] {
             let decide = format!("t-0={option}");

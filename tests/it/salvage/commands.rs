@@ -27,7 +27,7 @@ fn the_crashed_demo_loses_no_record_where_kafka_would_lose_205() {
     let broker = write_crashed(home.path()).unwrap();
     let ran = |words: &[&str]| on_demo(home.path(), &broker, words);
     for (command, offer) in [
-        ("verify", " salvage payments-1"),
+        ("verify", "--decide payments-1=salvage"),
         ("preflight", "--decide payments-1=salvage"),
         ("recover", "--decide payments-1=salvage"),
     ] {
