@@ -128,6 +128,12 @@ impl Advisor<'_> {
             };
             match proposal {
                 Some(proposal) if proposal.step.is_some() => return proposal,
+                // Damage that stays does not forbid the start, so whatever does comes first.
+                Some(proposal)
+                    if proposal.shown.code == Some(code_name(FindingCode::DecisionRefused)) =>
+                {
+                    refused = Some(proposal);
+                }
                 // What Kafka makes of the partitions depends on the small files and on the metadata log.
                 Some(proposal) if found.blocking().next().is_some() => return proposal,
                 other => refused = refused.or(other),

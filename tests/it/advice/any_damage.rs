@@ -164,7 +164,8 @@ impl Case {
     }
 
     fn check_end(&self, verdict: &Value, logs: &Logs) -> Result<(), String> {
-        if verdict["verdict"] == "do_not_start" || verdict["next_text"] != "Start the broker." {
+        let is_done = verdict["next_text"] == "Start the broker." || self.has_lost_marker(verdict);
+        if verdict["verdict"] == "do_not_start" || !is_done {
             if self.needs_the_operator(verdict) {
                 return Ok(());
             }
@@ -183,6 +184,12 @@ impl Case {
             ranges_text(&untold),
             serde_json::json!(told)
         ))
+    }
+
+    /// Checks whether a salvage is refused after the damage destroyed a marker. Only the operator knows its outcome.
+    fn has_lost_marker(&self, verdict: &Value) -> bool {
+        let destroyed = missing(&self.written, &batches(&self.damaged, Log::on_disk));
+        verdict["next_code"] == "decision_refused" && destroyed.iter().any(|(_, it)| it.is_marker())
     }
 
     /// Checks whether the damage explains a step outside krescue.

@@ -20,6 +20,12 @@ pub(super) struct Batch {
     content: Content,
 }
 
+impl Batch {
+    pub(super) fn is_marker(&self) -> bool {
+        matches!(self.content, Content::Marker { .. })
+    }
+}
+
 /// What tells two batches at the same offsets apart.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Content {
