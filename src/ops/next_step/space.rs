@@ -35,14 +35,10 @@ impl Advisor<'_> {
             let action = format!("free {size} in {place} of data that Kafka no longer needs");
             return Some(step.clone().propose(&action, Some(code)));
         }
-        match self.move_away(&request, needed) {
+        let for_move = match self.move_away(&request, needed) {
             Ok(found) => return Some(found),
-            // A move needs a little space itself. Freeing only that much loses less.
-            Err(Some(less)) if less.bytes < needed && is_on_it(&&less.path) => {
-                return self.free_space(&dir, less.bytes);
-            }
-            Err(_) => {}
-        }
+            Err(shortage) => shortage,
+        };
         let others = reclaimable_files(&volume.mount_point, &dir);
         if let Some((largest, _)) = others
             .first()
@@ -54,6 +50,10 @@ impl Advisor<'_> {
                 shell::quote(largest)
             );
             return Some(NextStep::outside(Some(&code), text).into());
+        }
+        // A move needs a little space itself. Freeing only that much loses less.
+        if let Some(less) = for_move.filter(|it| it.bytes < needed && is_on_it(&&it.path)) {
+            return self.free_space(&dir, less.bytes);
         }
         Some(match cleanup {
             Ok((step, _)) => {

@@ -79,7 +79,7 @@ fn a_plain_recovery_corrects_the_last_acknowledged_batch() {
     let applied = damaged.recover("", 0);
     assert_eq!(
         applied["loss_account"],
-        json!({"entries": [], "unchecked": []})
+        json!({"entries": [], "unchecked": ["flushed_batches"]})
     );
     assert!(damaged.bytes() == damaged.original);
     assert_eq!(damaged.broker.verdict()["verdict"], "safe_to_start");
@@ -166,5 +166,8 @@ fn zeros_in_place_of_acknowledged_batches_are_reported_as_a_lower_bound() {
     assert_eq!(verdict["verdict"], "do_not_start");
     assert_eq!(losses(&verdict)[0]["count"], "at_least");
     assert_eq!(losses(&verdict)[0]["records"], damaged.batch.records);
-    assert_eq!(verdict["loss_account"]["unchecked"], json!(["lost_writes"]));
+    assert_eq!(
+        verdict["loss_account"]["unchecked"],
+        json!(["flushed_batches", "lost_writes"])
+    );
 }

@@ -188,6 +188,23 @@ impl Broker {
         applied
     }
 
+    /// Follows the steps that `command` names for a lack of space, and returns them. None may delete a record.
+    #[track_caller]
+    pub(super) fn make_room(&self, command: &str) -> Vec<String> {
+        let mut steps = Vec::new();
+        loop {
+            let summary = self.result(command);
+            if summary["next_code"] != "no_space" {
+                return steps;
+            }
+            steps.extend(self.step(&summary));
+            assert!(steps.len() <= 6, "{steps:?}");
+            let applied = self.follow(&summary);
+            let deletes = losses(&applied).iter().any(|it| it["cause"] == "plan");
+            assert!(!deletes, "{steps:?}: {applied}");
+        }
+    }
+
     /// Returns the `next_command` of a summary without the global options of this broker, which it must have.
     #[track_caller]
     pub(super) fn step(&self, summary: &Value) -> Option<String> {

@@ -276,7 +276,12 @@ fn the_step_for_a_full_volume_removes_its_finding() {
         if let Next::OnFullVolume(step) = next_of(*code) {
             let broker = Broker::sole_on_a_volume();
             broker.fill_volume(0);
-            settles(&broker, "preflight", *code, step).unwrap();
+            assert!(is_serious(&check(&broker, "preflight", *code).1));
+            let steps = broker.make_room("preflight");
+            assert!(steps[0].starts_with(step), "{steps:?}");
+            let (after, found) = check(&broker, "preflight", *code);
+            assert!(!is_serious(&found), "{after}");
+            assert_ne!(after["verdict"], "do_not_start");
         }
     }
 }

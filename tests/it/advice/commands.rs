@@ -171,7 +171,7 @@ fn the_verdict_says_what_retention_deletes_at_startup() {
     let broker = Broker::sole();
     assert_eq!(
         broker.verdict()["loss_account"],
-        json!({"entries": [], "unchecked": []})
+        json!({"entries": [], "unchecked": ["flushed_batches"]})
     );
     broker.pass_time(Duration::from_hours(8 * 24));
     let verdict = broker.run("preflight --json").exits(0).summary();

@@ -29,8 +29,21 @@ fn the_step_after_a_refusal_for_space_makes_room_for_the_plan() {
     assert!(refused["job"].is_null());
     assert!(broker.step(&refused).unwrap().starts_with("cleanup --free"));
     assert_eq!(broker.step(&shown), broker.step(&refused));
-    broker.follow(&refused);
+    broker.make_room(RECOVERY);
     broker.run(&apply).exits(0);
+}
+
+#[test]
+fn partitions_that_free_enough_only_together_are_moved_before_a_record_is_deleted() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    broker.fill_volume(0);
+    let steps = broker.make_room("preflight");
+    let moves = steps.iter().filter(|it| it.starts_with("move "));
+    assert!(moves.count() > 1, "{steps:?}");
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
 
 #[cfg(feature = "tui")]
