@@ -254,26 +254,26 @@ impl AdminRun<'_> {
             Class::B => Tone::Warn,
             Class::C => Tone::Danger,
         };
-        let plain = |(label, text): (&'static str, String)| line(label, Tone::Plain, text);
+        let row = |(label, text): (&'static str, String)| line(label, Tone::Plain, text);
         let risk = format!("{} (class {:?})", admin::risk_label(plan), plan.class());
         let mut rows = vec![line("Risk", tone, risk)];
         rows.extend(
             changed_values(plan)
                 .into_iter()
-                .map(|it| plain(("Changes", it))),
+                .map(|it| row(("Changes", it))),
         );
         rows.extend(if output::verbose() && !made.loss.is_empty() {
             account::detail_lines(&made.loss)
         } else {
             account::admin_lines(&made.loss)
         });
-        rows.extend(plan_effects(plan).into_iter().map(plain));
+        rows.extend(plan_effects(plan).into_iter().map(row));
         if plan.can_be_restored() {
             let text = "krescue saves the previous value, and --restore sets it again.";
             rows.push(line("Undo", Tone::Plain, text));
         }
         let cluster = plan.cluster_id.as_deref().unwrap_or("unknown");
-        rows.push(plain(("Cluster", cluster.escape_debug().to_string())));
+        rows.push(row(("Cluster", cluster.escape_debug().to_string())));
         writeln!(self.out)?;
         write_lines(self.out, &rows)?;
         writeln!(self.out)?;

@@ -91,5 +91,8 @@ pub(super) fn refused(refusal: &Refusal, next: &NextStep) -> Refused {
 /// Returns an error with its hints, in full sentences.
 pub(super) fn error_text(error: &OpError) -> String {
     let cause = std::iter::once(sentence(&error.to_string()));
-    Vec::from_iter(cause.chain(error.hints.iter().cloned())).join(" ")
+    cause
+        .chain(error.hints.iter().cloned())
+        .collect::<Vec<_>>()
+        .join(" ")
 }

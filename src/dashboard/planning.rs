@@ -256,10 +256,10 @@ impl Worker {
     fn answer(&self, answer: FormAnswer) {
         match (&self.asked, answer) {
             (Asked::Form(request), answer) => {
-                self.reply(FormReply::Answer(request.clone(), answer))
+                self.reply(FormReply::Answer(request.clone(), answer));
             }
             (Asked::Plan(_), FormAnswer::Progress { done, total }) => {
-                self.reply(FormReply::Planning { done, total })
+                self.reply(FormReply::Planning { done, total });
             }
             (Asked::Plan(_), _) => {}
         }

@@ -111,7 +111,7 @@ fn partitions_of(entries: &[&LossEntry]) -> String {
         *records = records.saturating_add(entry.count.number().unwrap_or(0));
         *bytes = bytes.saturating_add(entry.bytes);
     }
-    let mut names = Vec::from_iter(sizes.keys().copied());
+    let mut names = sizes.keys().copied().collect::<Vec<_>>();
     names.sort_by_key(|name| Reverse(sizes.get(name)));
     match names.as_slice() {
         [largest, rest @ ..] if names.len() > MAX_NAMES => {
@@ -203,7 +203,7 @@ pub(crate) fn deleted_text(account: &LossAccount) -> Option<String> {
 /// Returns a line for each broker on which a change to the running cluster frees nothing.
 pub(crate) fn offline_lines(account: &LossAccount) -> Vec<PlanLine> {
     let replicas = account.entries.iter().flat_map(|it| &it.offline_replicas);
-    let lines = BTreeSet::from_iter(replicas).into_iter().map(|replica| {
+    let lines = replicas.collect::<BTreeSet<_>>().into_iter().map(|replica| {
         let broker = replica.broker;
         let dir = match replica.log_dirs.as_slice() {
             _ if !replica.broker_running => {
@@ -345,7 +345,11 @@ fn groups_text(entries: &[&LossEntry]) -> Option<String> {
     let names = |effect| {
         let groups = entries.iter().flat_map(|it| &it.groups);
         let groups = groups.filter(move |it| it.effect == effect);
-        let names = Vec::from_iter(BTreeSet::from_iter(groups.map(|it| it.group.as_str())));
+        let names = groups
+            .map(|it| it.group.as_str())
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect::<Vec<_>>();
         let shown = names.get(..MAX_NAMES).unwrap_or(&names).join(", ");
         match names.len() {
             0 => None,
@@ -381,7 +385,10 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
         entries => format!("This plan deleted {}.", entries_text(entries)),
     };
     let others = outlook(account).into_iter().map(|it| text::sentence(&it));
-    Vec::from_iter(std::iter::once(by_plan).chain(others)).join(" ")
+    std::iter::once(by_plan)
+        .chain(others)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.

@@ -135,7 +135,7 @@ impl Assessment {
         let is_listed = is_about_records || loss.entries.iter().any(LossEntry::is_data_loss);
         if self.verdict == StartVerdict::DoNotStart {
             // A verdict that forbids the start has no use for what is normal after one.
-            statements.truncate(if is_listed { 1 } else { 0 });
+            statements.truncate(usize::from(is_listed));
         }
         if !is_about_records || statements.is_empty() {
             statements.insert(0, self.reason);
@@ -147,7 +147,12 @@ impl Assessment {
         }
         let (first, rest) = statements.split_at(1);
         let rest = rest.iter().map(|it| capitalized(it));
-        self.reason = Vec::from_iter(first.iter().cloned().chain(rest)).join(". ");
+        self.reason = first
+            .iter()
+            .cloned()
+            .chain(rest)
+            .collect::<Vec<_>>()
+            .join(". ");
         self
     }
 

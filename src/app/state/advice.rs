@@ -19,6 +19,7 @@ pub struct StartOutlook {
 
 /// The next step for the whole broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct Advice {
     pub(crate) step: StepKind,
     /// What the key of the step opens.

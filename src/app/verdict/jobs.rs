@@ -36,6 +36,7 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
 }
 
 /// A job that ended before its last step.
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 struct Unfinished {
     text: String,
     /// Whether the check cannot see what is left to do, so that only the job's own command finishes it.

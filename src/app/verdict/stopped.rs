@@ -131,7 +131,7 @@ fn measured_full_volume(world: &World) -> Option<HostVerdict> {
 pub(crate) fn start_reason(
     logs: &Logs,
     assessment: &Assessment,
-    loss: Option<&LossAccount>,
+    account: Option<&LossAccount>,
 ) -> String {
     let main = sentence(&assessment.reason);
     let reason = assessment.cause.as_ref().map_or_else(
@@ -145,14 +145,14 @@ pub(crate) fn start_reason(
             }
         },
     );
-    let Some(loss) = loss else {
+    let Some(account) = account else {
         return reason;
     };
     let worded = Assessment {
         reason: reason.trim_end_matches('.').to_owned(),
         ..assessment.clone()
     };
-    sentence(&worded.with_account(loss).reason)
+    sentence(&worded.with_account(account).reason)
 }
 
 fn all_clear(logs: &Logs) -> String {

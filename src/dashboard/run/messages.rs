@@ -80,7 +80,7 @@ impl Dashboard {
             Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
             Event::Planned { .. } | Event::PlanFailed(_) => self.planning = None,
             Event::FormRead(reply) if matches!(**reply, FormReply::Refused(_)) => {
-                self.planning = None
+                self.planning = None;
             }
             // The damage that a verify finds can change the next step.
             Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {

@@ -40,7 +40,7 @@ pub(crate) struct Situation<'a> {
 enum Candidate {
     /// The step, what it does, and the code of the problem.
     Try(Box<Step>, String, FindingCode),
-    Decided(Proposal),
+    Decided(Box<Proposal>),
 }
 
 impl Situation<'_> {
@@ -123,7 +123,7 @@ impl Advisor<'_> {
                 Some(Candidate::Try(step, action, code)) => {
                     self.propose_step(*step, &action, Some(code_name(code)))
                 }
-                Some(Candidate::Decided(proposal)) => Some(proposal),
+                Some(Candidate::Decided(proposal)) => Some(*proposal),
                 None => None,
             };
             match proposal {
@@ -214,7 +214,7 @@ impl Advisor<'_> {
                 let action = "repair the metadata log".to_owned();
                 Candidate::Try(Box::new(step), action, problem.finding.code)
             }
-            Err(error) => Candidate::Decided(Proposal::outside(&error)),
+            Err(error) => Candidate::Decided(Proposal::outside(&error).into()),
         })
     }
 
@@ -231,9 +231,14 @@ impl Advisor<'_> {
         });
         let wrong: BTreeSet<_> = wrong.collect();
         let names = wrong.iter().map(|it| DirName::parse(&it.dir_name));
-        let partitions = BTreeSet::from_iter(names.filter_map(|it| it.partition().cloned()));
+        let partitions = names
+            .filter_map(|it| it.partition().cloned())
+            .collect::<BTreeSet<_>>();
         partitions.first()?;
-        let step = self.step(Request::RebuildIndexes(Vec::from_iter(partitions), wrong));
+        let step = self.step(Request::RebuildIndexes(
+            partitions.into_iter().collect::<Vec<_>>(),
+            wrong,
+        ));
         let action = "remove the invalid transaction indexes".to_owned();
         Some(Candidate::Try(Box::new(step), action, code))
     }
@@ -263,7 +268,7 @@ impl Advisor<'_> {
             Ok(RepairStep::Recover(step, action)) => Some(Candidate::Try(step, action, code)),
             Ok(RepairStep::Wait(proposal)) => Some(Candidate::Decided(proposal)),
             Ok(RepairStep::Nothing) => None,
-            Err(error) => Some(Candidate::Decided(Proposal::outside(&error))),
+            Err(error) => Some(Candidate::Decided(Proposal::outside(&error).into())),
         }
     }
 

@@ -63,7 +63,7 @@ impl Advisor<'_> {
         let mut shortage = refusal.shortage.clone();
         for way in ways {
             match self.trial(&way) {
-                Ok(Some(plan)) if self.follows_decisions(&way, &plan) => {
+                Ok(Some(plan)) if Self::follows_decisions(&way, &plan) => {
                     return way.propose(action, code);
                 }
                 Err(Refusal {

@@ -25,7 +25,7 @@ pub(super) enum RepairStep {
     /// The step, and what it does.
     Recover(Box<Step>, String),
     /// Something outside krescue comes first, because it may keep records that the best option would lose.
-    Wait(Proposal),
+    Wait(Box<Proposal>),
     Nothing,
 }
 
@@ -34,7 +34,7 @@ impl Advisor<'_> {
     pub(crate) fn repair(&mut self, base: Recovery) -> Option<Proposal> {
         match self.repair_step(base) {
             Ok(RepairStep::Recover(step, action)) => self.propose_step(*step, &action, None),
-            Ok(RepairStep::Wait(proposal)) => Some(proposal),
+            Ok(RepairStep::Wait(proposal)) => Some(*proposal),
             Ok(RepairStep::Nothing) => None,
             Err(error) => Some(Proposal::outside(&error)),
         }
@@ -70,7 +70,7 @@ impl Advisor<'_> {
         }
         self.repairs.clone_from(&repairs);
         if let Some(wait) = self.wait_for_others(repairs.iter().flat_map(lost_by), "recover") {
-            return Ok(RepairStep::Wait(wait));
+            return Ok(RepairStep::Wait(Box::new(wait)));
         }
         let options = repeated_options(&self.context);
         let better = repairs.iter().find_map(|it| {
@@ -79,7 +79,7 @@ impl Advisor<'_> {
             by_hand::keeps_more(log, it, &options)
         });
         if let Some(better) = better {
-            return Ok(RepairStep::Wait(better.into()));
+            return Ok(RepairStep::Wait(Box::new(better.into())));
         }
         let chosen = repairs
             .iter()
@@ -87,7 +87,9 @@ impl Advisor<'_> {
         let chosen: Vec<_> = chosen.collect();
         if chosen.is_empty() && !has_steps(&scan) {
             let refused = repairs.iter().find_map(by_hand::for_refused_salvage);
-            return Ok(refused.map_or(RepairStep::Nothing, |it| RepairStep::Wait(it.into())));
+            return Ok(refused.map_or(RepairStep::Nothing, |it| {
+                RepairStep::Wait(Box::new(it.into()))
+            }));
         }
         let action = action(&base, &chosen);
         base.decisions.extend(
@@ -122,7 +124,7 @@ impl Advisor<'_> {
     }
 
     /// Checks that a plan follows every decision of its step. Some options need a backup.
-    pub(super) fn follows_decisions(&self, step: &Step, plan: &RecoveryPlan) -> bool {
+    pub(super) fn follows_decisions(step: &Step, plan: &RecoveryPlan) -> bool {
         let Request::Recover(recovery) = &step.request else {
             return true;
         };

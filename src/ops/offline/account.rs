@@ -77,7 +77,9 @@ impl Books<'_> {
             DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
             _ => None,
         });
-        let replicated = Vec::from_iter(replicated.filter(|it| !holders(it).is_sole_replica()));
+        let replicated = replicated
+            .filter(|it| !holders(it).is_sole_replica())
+            .collect::<Vec<_>>();
         if !replicated.is_empty() {
             account.unchecked.insert(Unchecked::Leader);
         }
@@ -186,8 +188,10 @@ impl Books<'_> {
             .entries
             .iter()
             .map(|it| DirName::parse(&it.partition));
-        let partitions = BTreeSet::from_iter(names.filter_map(|it| it.partition().cloned()));
-        let partitions = Vec::from_iter(partitions);
+        let partitions = names
+            .filter_map(|it| it.partition().cloned())
+            .collect::<BTreeSet<_>>();
+        let partitions = partitions.into_iter().collect::<Vec<_>>();
         let asked = match cluster_losses::commits(self.context, inspection, &partitions) {
             Some(asked) if asked.unread.is_empty() => return (asked, true),
             asked => asked.unwrap_or_default(),

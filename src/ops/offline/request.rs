@@ -53,6 +53,10 @@ pub(crate) enum Request {
 
 /// The operator's choices for a recovery.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each bool is a command-line flag"
+)]
 pub(crate) struct Recovery {
     pub(crate) hand_over: Option<HandOver>,
     /// No partitions means all.
@@ -66,6 +70,10 @@ pub(crate) struct Recovery {
 
 /// The operator's choices for a salvage.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each bool is a command-line flag"
+)]
 pub(crate) struct SalvageChoices {
     pub(crate) from: Option<PathBuf>,
     pub(crate) no_other_copy: bool,
@@ -258,7 +266,7 @@ fn switch(name: &str, is_on: bool) -> Option<String> {
 }
 
 /// Returns an option and its value. A value that looks like an option is joined to its name.
-pub(super) fn option(name: &str, value: impl ToString) -> Vec<String> {
+pub(super) fn option(name: &str, value: impl std::fmt::Display) -> Vec<String> {
     match value.to_string() {
         value if value.starts_with('-') => vec![format!("{name}={value}")],
         value => vec![name.to_owned(), value],

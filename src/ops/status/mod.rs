@@ -135,7 +135,7 @@ pub(crate) fn inspect(
         .then(|| log_ends::ends(inspection, &facts))
         .flatten();
     let total = |sum: u64| unreadable.is_empty().then_some(sum);
-    let logs = || listing.partitions();
+    let partitions = || listing.partitions();
     let state_dir = context.settings.state_dir.as_ref().map(|dir| &dir.value);
     let jobs = state_dir
         .and_then(|dir| list_jobs(dir).ok())
@@ -146,10 +146,10 @@ pub(crate) fn inspect(
         verdict,
         verdict_text: assessment.as_ref().map(Assessment::headline),
         damaged: found.assessed.iter().filter_map(KnownDamage::of).collect(),
-        logs: total(logs().count() as u64),
-        segments: total(logs().map(|log| log.segments.len() as u64).sum()),
-        bytes: total(logs().map(segment_bytes).sum()),
-        scan_bytes: total(logs().map(|log| log.scan_bytes).sum()),
+        logs: total(partitions().count() as u64),
+        segments: total(partitions().map(|log| log.segments.len() as u64).sum()),
+        bytes: total(partitions().map(segment_bytes).sum()),
+        scan_bytes: total(partitions().map(|log| log.scan_bytes).sum()),
         unreadable: unreadable
             .iter()
             .map(|it| it.display().to_string())

@@ -31,6 +31,7 @@ pub(crate) struct LossAccount {
 
 /// A range of one partition that is lost for one cause.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "each bool is a JSON field")]
 pub(crate) struct LossEntry {
     /// The name of the partition's directory.
     pub(crate) partition: String,
@@ -427,9 +428,9 @@ mod tests {
             let groups = account.entries[0].groups.iter();
             groups.map(|it| it.effect).collect::<Vec<_>>()
         };
-        use GroupEffect::{BeyondEnd, Unread};
-        assert_eq!(effects(30), [Unread, Unread]);
-        assert_eq!(effects(10), [Unread, BeyondEnd, BeyondEnd]);
+        let (unread, beyond) = (GroupEffect::Unread, GroupEffect::BeyondEnd);
+        assert_eq!(effects(30), [unread, unread]);
+        assert_eq!(effects(10), [unread, beyond, beyond]);
     }
 
     #[test]

@@ -67,12 +67,10 @@ pub(crate) fn compare(
 
 /// Checks whether `option` is worth a trial.
 pub(crate) fn may_apply(option: OnLoss, scanned: &PartitionPlan) -> bool {
-    match (&scanned.verdict, option) {
-        (Verdict::Ask(_), _)
-        | (_, OnLoss::Salvage)
-        | (Verdict::Refused { .. }, OnLoss::SetAside) => true,
-        _ => false,
-    }
+    matches!(
+        (&scanned.verdict, option),
+        (Verdict::Ask(_), _) | (_, OnLoss::Salvage) | (Verdict::Refused { .. }, OnLoss::SetAside)
+    )
 }
 
 fn problem(log: &PartitionPlan) -> String {

@@ -15,9 +15,9 @@ use crate::present::recovery;
 use crate::present::text::{self, plural, with_period};
 
 pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
-    let plain = |label, text: String| vec![line(label, Tone::Plain, text)];
+    let row = |label, text: String| vec![line(label, Tone::Plain, text)];
     match plan.act {
-        _ if !has_work(plan) => plain("Changes", summary::nothing_to_do(plan)),
+        _ if !has_work(plan) => row("Changes", summary::nothing_to_do(plan)),
         _ if plan.undoes.is_some() => undo(plan),
         PlanKind::CleanUp => {
             let names = names_where(plan, |log| matches!(log.verdict, Verdict::Delete(_)));
@@ -28,13 +28,13 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
                 format!("{freed} in {}.", names_text(&names)),
             )]
         }
-        PlanKind::Mend if plan.accepts_losses() => plain(
+        PlanKind::Mend if plan.accepts_losses() => row(
             "Changes",
             "Records your decision, so that the verdict allows the start.".to_owned(),
         ),
-        PlanKind::Mend => plain("Fixes", fixes(plan)),
+        PlanKind::Mend => row("Fixes", fixes(plan)),
         PlanKind::Metadata(_) => metadata_repair(plan),
-        PlanKind::Move => plain("Moves", moves(plan)),
+        PlanKind::Move => row("Moves", moves(plan)),
         PlanKind::Recover | PlanKind::Truncate | PlanKind::Salvage => {
             let roundings = plan.partitions().filter_map(rounding);
             let roundings = roundings.map(|text| line("Log end", Tone::Warn, text));
@@ -173,7 +173,7 @@ fn fixes(plan: &RecoveryPlan) -> String {
             let (name, steps) = (&log.dir_name, log.steps.iter());
             steps.map(move |step| format!("{name}: {} ({}).", recovery::step(step), step.reason))
         });
-    first_few(&Vec::from_iter(of_dirs.chain(of_partitions)), MAX_NAMES)
+    first_few(&of_dirs.chain(of_partitions).collect::<Vec<_>>(), MAX_NAMES)
 }
 
 pub(super) fn remains(plan: &RecoveryPlan) -> Option<PlanLine> {
@@ -198,11 +198,10 @@ pub(crate) fn remaining_problem(log: &PartitionPlan) -> Option<PlanLine> {
     let tone = blocker.as_ref().map_or(Tone::Warn, |_| Tone::Danger);
     let refusals = log.findings.iter();
     let refusals = refusals.filter(|finding| finding.code == FindingCode::DecisionRefused);
-    let all = Vec::from_iter(
-        blocker
-            .into_iter()
-            .chain(refusals.map(|it| it.text.clone())),
-    );
+    let all = blocker
+        .into_iter()
+        .chain(refusals.map(|it| it.text.clone()))
+        .collect::<Vec<_>>();
     (!all.is_empty()).then(|| line("Remains", tone, all.join(" ")))
 }
 

@@ -34,15 +34,17 @@ fn the_step_after_a_refusal_for_space_makes_room_for_the_plan() {
 }
 
 #[test]
-fn partitions_that_free_enough_only_together_are_moved_before_a_record_is_deleted() {
+fn a_partition_is_moved_before_a_record_is_deleted() {
     if !inside() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
     broker.fill_volume(0);
     let steps = broker.make_room("preflight");
-    let moves = steps.iter().filter(|it| it.starts_with("move "));
-    assert!(moves.count() > 1, "{steps:?}");
+    // The move itself needs two blocks, which stale files give.
+    assert_eq!(steps.len(), 2, "{steps:?}");
+    assert!(steps[0].starts_with("cleanup --free 8192 "), "{steps:?}");
+    assert!(steps[1].starts_with("move "), "{steps:?}");
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
 

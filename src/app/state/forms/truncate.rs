@@ -116,8 +116,8 @@ impl TruncateForm {
 impl TruncateEffect {
     /// Describes the plan of a truncation.
     pub(crate) fn of(plan: &RecoveryPlan, loss: &LossAccount) -> Self {
-        let mut logs = plan.partitions();
-        let Some(log) = logs.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
+        let mut all = plan.partitions();
+        let Some(log) = all.find(|log| !matches!(log.verdict, Verdict::Skipped { .. })) else {
             return Self::Invalid(
                 "This directory is not a partition that can be truncated.".to_owned(),
             );

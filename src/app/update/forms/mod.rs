@@ -148,7 +148,7 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
             notify(state, effects, Level::Error, &text);
         }
         (Some(OpenForm::Recover(form)), answer) => {
-            recover::on_answer(state, form, (request, answer), effects)
+            recover::on_answer(state, form, (request, answer), effects);
         }
         _ => {}
     }

@@ -77,7 +77,7 @@ pub(in crate::app::update) fn after_refusal(
 pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects: &mut Vec<Effect>) {
     match offer {
         Offer::Plan { arguments, .. } => {
-            recover::plan(state, FormRequest::Step(arguments), effects)
+            recover::plan(state, FormRequest::Step(arguments), effects);
         }
         Offer::Version => {
             let form = VersionForm {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::findings::write_next_step;
 use super::plan_observer::Printer;
+use super::plan_text::PlanText;
 use super::repair_options::write_options;
 use crate::cli::apply::{Applied, apply};
 use crate::cli::args::Answers;
@@ -189,7 +190,7 @@ impl<'a> PlanRun<'a> {
     fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
         match gate::check_plan(self.context, shown.inspection, shown.plan, false) {
             Ok(()) if is_stored => {
-                self.with_text(shown, |text| text.how_to_apply())?;
+                self.with_text(shown, |text| PlanText::how_to_apply(text))?;
                 let kind = StepKind::Plan {
                     action: "apply this plan".to_owned(),
                     arguments: self.request.arguments(self.context),
@@ -197,7 +198,7 @@ impl<'a> PlanRun<'a> {
                 Ok(NextStep { kind, code: None })
             }
             Ok(()) => {
-                self.with_text(shown, |text| text.only_preview())?;
+                self.with_text(shown, |text| PlanText::only_preview(text))?;
                 Ok(NextStep::NOTHING)
             }
             Err(refusal) => {
@@ -281,7 +282,7 @@ impl<'a> PlanRun<'a> {
                 .hints
                 .push(format!("{}: {command}", text.trim_end_matches('.'))),
             (Some(text), None) if next.code.as_deref() != Some(error.code.name()) => {
-                error.hints.push(text)
+                error.hints.push(text);
             }
             _ => {}
         }

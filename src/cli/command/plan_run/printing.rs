@@ -64,7 +64,7 @@ impl PlanRun<'_> {
             })?)
         })?;
         if !self.json {
-            self.with_text(shown, |text| text.review())?;
+            self.with_text(shown, |text| PlanText::review(text))?;
         }
         let unit = inspection.candidate.unit.as_ref();
         if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {

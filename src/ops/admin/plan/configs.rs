@@ -66,9 +66,9 @@ async fn plan(
 ) -> Result<AdminPlan, OpError> {
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
-    let lost = loss_of(client, &metadata, values, &changes, clock::now()).await?;
-    let mirrors = mirrors_below(client, topic, lost.ranges.as_ref()).await?;
-    let groups = groups_below(client, lost.ranges.as_ref()).await?;
+    let deleted = loss_of(client, &metadata, values, &changes, clock::now()).await?;
+    let mirrors = mirrors_below(client, topic, deleted.ranges.as_ref()).await?;
+    let groups = groups_below(client, deleted.ranges.as_ref()).await?;
     let plan = LivePlan {
         schema: 1,
         topic_id: None,
@@ -79,18 +79,18 @@ async fn plan(
             changes,
         },
         restores,
-        loss: lost.amount,
+        loss: deleted.amount,
         groups: groups.below,
         groups_unasked: groups.unchecked,
-        notes: lost.notes,
+        notes: deleted.notes,
         mirrors,
     };
-    let mut loss = LossAccount::of_heads(&plan, &lost.heads);
-    if lost.is_estimated && !loss.entries.is_empty() {
+    let mut loss = LossAccount::of_heads(&plan, &deleted.heads);
+    if deleted.is_estimated && !loss.entries.is_empty() {
         loss.unchecked.insert(Unchecked::RecordSizes);
     }
     // The brokers may have listed no partition of the topic.
-    if lost.ranges.is_none() && loss.is_empty() {
+    if deleted.ranges.is_none() && loss.is_empty() {
         loss = LossAccount::of_admin_plan(&plan);
     }
     name_offline_replicas(client, &metadata, &mut loss).await;
