@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use super::findings::write_next_step;
 use super::plan_observer::Printer;
-use super::plan_text::PlanText;
 use super::repair_options::write_options;
 use crate::cli::apply::{Applied, apply};
 use crate::cli::args::Answers;
@@ -187,10 +186,14 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Asks the gate about a plan that is only shown. Prints the command that applies it, or the refusal.
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "the method is not generic over the lifetime"
+    )]
     fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
         match gate::check_plan(self.context, shown.inspection, shown.plan, false) {
             Ok(()) if is_stored => {
-                self.with_text(shown, |text| PlanText::how_to_apply(text))?;
+                self.with_text(shown, |text| text.how_to_apply())?;
                 let kind = StepKind::Plan {
                     action: "apply this plan".to_owned(),
                     arguments: self.request.arguments(self.context),
@@ -198,7 +201,7 @@ impl<'a> PlanRun<'a> {
                 Ok(NextStep { kind, code: None })
             }
             Ok(()) => {
-                self.with_text(shown, |text| PlanText::only_preview(text))?;
+                self.with_text(shown, |text| text.only_preview())?;
                 Ok(NextStep::NOTHING)
             }
             Err(refusal) => {

@@ -32,6 +32,10 @@ impl PlanRun<'_> {
         self.with_report(|report| Ok(report.run(&run)?))
     }
 
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "the method is not generic over the lifetime"
+    )]
     pub(super) fn print_plan(&mut self, shown: Shown<'_>) -> Result<(), OpError> {
         let Shown {
             inspection, plan, ..
@@ -64,7 +68,7 @@ impl PlanRun<'_> {
             })?)
         })?;
         if !self.json {
-            self.with_text(shown, |text| PlanText::review(text))?;
+            self.with_text(shown, |text| text.review())?;
         }
         let unit = inspection.candidate.unit.as_ref();
         if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {
