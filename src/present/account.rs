@@ -384,7 +384,9 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
         }
         entries => format!("This plan deleted {}.", entries_text(entries)),
     };
-    let others = outlook(account).into_iter().map(|it| text::sentence(&it));
+    let others = outlook(account, None)
+        .into_iter()
+        .map(|it| text::sentence(&it));
     std::iter::once(by_plan)
         .chain(others)
         .collect::<Vec<_>>()
@@ -392,12 +394,17 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
 }
 
 /// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
-pub(crate) fn outlook(account: &LossAccount) -> Vec<String> {
+/// The statements about the partition `first` come before the others.
+pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
     let statement = |cause, is_proved: bool, text: fn(String) -> String| {
         let entries = account.of_cause(cause);
         let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
         let entries: Vec<_> = entries.collect();
-        (!entries.is_empty()).then(|| text(brief(&entries)))
+        let is_first = cause != Cause::StartupRetention
+            && entries
+                .iter()
+                .any(|it| Some(it.partition.as_str()) == first);
+        (!entries.is_empty()).then(|| (!is_first, text(brief(&entries))))
     };
     let statements = [
         statement(Cause::StartupRecovery, false, |it| {
@@ -410,7 +417,7 @@ pub(crate) fn outlook(account: &LossAccount) -> Vec<String> {
             format!("Kafka will truncate {it} to follow the leader")
         }),
         statement(Cause::StartupRecovery, true, |it| {
-            format!("Kafka would delete {it} here, and fetch them again from the leader")
+            format!("Kafka would delete and refetch {it}")
         }),
         statement(Cause::AlreadyLost, true, |it| {
             format!("Kafka will fetch {it} again")
@@ -419,7 +426,9 @@ pub(crate) fn outlook(account: &LossAccount) -> Vec<String> {
             format!("retention will delete {it}")
         }),
     ];
-    statements.into_iter().flatten().collect()
+    let mut statements: Vec<_> = statements.into_iter().flatten().collect();
+    statements.sort_by_key(|(is_later, _)| *is_later);
+    statements.into_iter().map(|(_, text)| text).collect()
 }
 
 /// Sums up entries without their offsets.

@@ -128,7 +128,8 @@ impl Assessment {
 
     /// Takes the statements about records from the loss account of a start. The verdict stays.
     pub(crate) fn with_account(mut self, loss: &LossAccount) -> Self {
-        let mut statements = account::outlook(loss);
+        let partition = self.cause.as_ref().and_then(|it| it.partition.as_deref());
+        let mut statements = account::outlook(loss, partition);
         let is_about_records = self.cause.as_ref().is_some_and(|cause| {
             Impact::of(cause) == Impact::DataLoss && cause.at_boot != StartupEffect::MarksStray
         });

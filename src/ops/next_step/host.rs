@@ -286,7 +286,7 @@ impl Advisor<'_> {
         if let Some(wait) = self.wait_for_others(open.entries.iter(), "accept-loss") {
             return wait;
         }
-        let what = outlook(&open).into_iter().next();
+        let what = outlook(&open, None).into_iter().next();
         let action = what.map_or_else(
             || "accept the loss".to_owned(),
             |it| format!("accept that {it}"),

@@ -248,7 +248,7 @@ fn alarm(
 ) -> Option<String> {
     let mut open = LossAccount::default();
     open.merge(decisions.into_iter().flat_map(|it| it.loss.clone()));
-    let reason = account::outlook(&open).into_iter().next();
+    let reason = account::outlook(&open, None).into_iter().next();
     let danger = reason.map(|it| format!("{}: {it}", StartVerdict::DoNotStart.label()));
     match (&inspection.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,

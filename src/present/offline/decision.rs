@@ -12,7 +12,7 @@ pub(crate) fn start_warning(plan: &RecoveryPlan) -> Option<String> {
     let open = plan.partitions().filter(is_open);
     let mut loss = LossAccount::default();
     loss.merge(open.flat_map(|log| LossAccount::of_log(log, &|_| Holders::default()).entries));
-    let reason = account::outlook(&loss).into_iter().next()?;
+    let reason = account::outlook(&loss, None).into_iter().next()?;
     Some(format!("{}: {reason}.", StartVerdict::DoNotStart.label()))
 }
 

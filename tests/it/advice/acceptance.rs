@@ -100,7 +100,10 @@ fn an_acceptance_is_a_plan_that_is_shown_applied_by_its_hash_and_undone() {
             ])
         );
         let groups = entry["groups"].as_array().unwrap().iter();
-        assert_eq!(Vec::from_iter(groups.map(|it| &it["group"])), loss.groups);
+        assert_eq!(
+            groups.map(|it| &it["group"]).collect::<Vec<_>>(),
+            loss.groups
+        );
         assert_eq!(entry["groups_complete"], true);
         assert_eq!(broker.verdict()["verdict"], "do_not_start");
 
@@ -134,7 +137,7 @@ fn a_group_that_has_committed_beyond_the_new_end_is_named() {
     let entry = only_entry(&shown);
     assert_eq!(entry["first_offset"], batch.first);
     let groups = entry["groups"].as_array().unwrap().iter();
-    let effects = Vec::from_iter(groups.map(|it| &it["effect"]));
+    let effects = groups.map(|it| &it["effect"]).collect::<Vec<_>>();
     let (unread, beyond) = ("unread", "beyond_end");
     assert_eq!(effects, [unread, beyond, beyond, beyond, unread, beyond]);
 }

@@ -200,7 +200,7 @@ impl Case {
         lacks_topic_id && text.contains("partition.metadata")
     }
 
-    /// Checks that DeleteRecords had not deleted a batch before the damage.
+    /// Checks that `DeleteRecords` had not deleted a batch before the damage.
     fn is_served(&self, (name, batch): &(String, Batch)) -> bool {
         batch.last >= self.before[name].start
     }

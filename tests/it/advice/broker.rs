@@ -146,7 +146,7 @@ impl Broker {
     }
 
     /// Returns the global options that select this broker.
-    pub(super) fn options(&self) -> Vec<String> {
+    pub(super) fn options() -> Vec<String> {
         let config = format!("{FOLDER}/server.properties");
         let words = ["--config", &config, "--kafka-version", "4.4.0"];
         words.map(str::to_owned).to_vec()
@@ -154,7 +154,7 @@ impl Broker {
 
     /// Runs a command, given as words with spaces between them, on this broker.
     pub(super) fn run(&self, command: &str) -> RunOutput {
-        self.run_exactly(&self.options(), command)
+        self.run_exactly(&Self::options(), command)
     }
 
     /// Runs `arguments`, followed by the words of `more`.
@@ -207,9 +207,10 @@ impl Broker {
 
     /// Returns the `next_command` of a summary without the global options of this broker, which it must have.
     #[track_caller]
+    #[expect(clippy::unused_self, reason = "the step belongs to this broker")]
     pub(super) fn step(&self, summary: &Value) -> Option<String> {
         let command = next_command(summary)?;
-        let own = command.strip_prefix(self.options().as_slice());
+        let own = command.strip_prefix(Self::options().as_slice());
         Some(own.unwrap_or_else(|| panic!("{command:?}")).join(" "))
     }
 }

@@ -162,7 +162,7 @@ fn break_marker(broker: &Broker) {
 
 fn repeat_batches(broker: &Broker) {
     edit(&broker.file(PLAIN, 155, "log"), |bytes| {
-        bytes.extend_from_within(..)
+        bytes.extend_from_within(..);
     });
 }
 

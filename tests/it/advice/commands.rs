@@ -84,7 +84,7 @@ fn status_repairs_the_damage_that_an_earlier_check_found() {
 fn the_command_has_the_global_options_that_it_needs() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
-    let mut options = broker.options();
+    let mut options = Broker::options();
     options.extend(["--state-dir", "my state", "--read-only"].map(str::to_owned));
     let summary = broker.run_exactly(&options, "preflight --json").summary();
     let command = next_command(&summary).unwrap();
@@ -113,7 +113,7 @@ fn a_refusal_names_the_command_that_works() {
 
     let broker = Broker::replicated().without_peers();
     edit(&broker.file("orders-1", 246, "log"), |bytes| {
-        bytes[5000..9000].fill(0)
+        bytes[5000..9000].fill(0);
     });
     let ran = broker.run("salvage orders-1 --apply --yes-to-all --json");
     let refused = ran.exits(4).summary();
@@ -130,7 +130,7 @@ fn without_a_kafka_version_the_step_is_outside_krescue() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
     let summary = broker
-        .run_exactly(&broker.options()[..2], "preflight --json")
+        .run_exactly(&Broker::options()[..2], "preflight --json")
         .summary();
     assert_eq!(next_command(&summary), None);
     assert!(

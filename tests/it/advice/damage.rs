@@ -30,6 +30,7 @@ const PARTITIONS: [&str; 12] = [
 
 /// What was done to a broker.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub(super) struct Damages {
     pub(super) described: Vec<String>,
     /// Whether bytes are damaged in a segment that startup does not read, so that only `verify` can find them.
@@ -101,7 +102,9 @@ impl Damager<'_> {
             let dir = self.broker.partition(name);
             let log = Log::read(&dir);
             let firsts = log.on_disk().into_iter().map(|it| it.first);
-            let firsts = Vec::from_iter(firsts.filter(|it| *it >= log.recovery_point));
+            let firsts = firsts
+                .filter(|it| *it >= log.recovery_point)
+                .collect::<Vec<_>>();
             let (topic, number) = name.rsplit_once('-').unwrap();
             let line = |offset| format!("\n{topic} {number} {offset}\n");
             let file = dir.with_file_name(HIGH_WATERMARKS);
@@ -206,7 +209,7 @@ impl Damager<'_> {
             "empty" => resize(path, 0),
             "halve" => resize(path, len / 2),
             _ => {
-                let noise = [(); 24].map(|()| self.random.next().to_le_bytes()[0]);
+                let noise = [(); 24].map(|()| self.random.next().to_be_bytes()[7]);
                 let file = fs::File::options().write(true).open(path).unwrap();
                 std::os::unix::fs::FileExt::write_all_at(&file, &noise, 0).unwrap();
             }

@@ -69,5 +69,5 @@ pub(super) fn ranges_text(batches: &[(String, Batch)]) -> String {
             run[run.len() - 1].1.last
         )
     });
-    Vec::from_iter(runs).join(", ")
+    runs.collect::<Vec<_>>().join(", ")
 }

@@ -123,7 +123,7 @@ impl Log {
     pub(super) fn read(dir: &Path) -> Self {
         let files = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path());
         let files = files.filter(|it| it.extension().is_some_and(|it| it == "log"));
-        let files = BTreeSet::from_iter(files);
+        let files = files.collect::<BTreeSet<_>>();
         Self {
             segments: files.into_iter().map(Segment::read).collect(),
             high_watermark: checkpointed(dir, HIGH_WATERMARKS).unwrap_or(0),

@@ -62,10 +62,10 @@ fn a_sole_replica_is_never_sent_to_another_replica() {
     broker.write("data1/zstd-0/partition.metadata", "");
     fs::remove_file(broker.path("data1/small-index-1/partition.metadata")).unwrap();
     edit(&broker.file("many-producers-0", 23, "log"), |bytes| {
-        bytes.extend_from_within(..)
+        bytes.extend_from_within(..);
     });
     edit(&broker.file("many-producers-1", 38, "log"), |bytes| {
-        bytes[15] ^= 0x40
+        bytes[15] ^= 0x40;
     });
     resize(&broker.file("transactions-0", 32, "log"), 100);
     for command in COMMANDS
@@ -115,7 +115,7 @@ fn a_finding_that_the_next_step_covers_names_no_command_of_its_own() {
 fn the_leader_replaces_what_a_salvage_would_lose() {
     let broker = Broker::replicated();
     edit(&broker.file("payments-1", 1783, "log"), |bytes| {
-        bytes[5000..9000].fill(0)
+        bytes[5000..9000].fill(0);
     });
     let applied = broker.follow(&broker.verdict());
     let mut own = losses(&applied).iter().filter(|it| it["cause"] == "plan");
@@ -131,7 +131,7 @@ fn the_leader_replaces_what_a_salvage_would_lose() {
 fn no_record_is_given_up_while_the_other_replicas_are_unreachable() {
     let broker = Broker::replicated().without_peers();
     edit(&broker.file("payments-1", 1783, "log"), |bytes| {
-        bytes[5000..9000].fill(0)
+        bytes[5000..9000].fill(0);
     });
     let verdict = broker.verdict();
     assert_eq!(broker.step(&verdict), None);
@@ -159,7 +159,7 @@ fn a_cleanup_lists_what_the_other_brokers_delete_as_a_result() {
     let cleanup = "cleanup --free 900KiB --quarantine none --on kafka's files/data2";
     let (command, dir) = cleanup.split_once(" --on ").unwrap();
     for (broker, is_replicated) in [(Broker::replicated(), true), (Broker::sole(), false)] {
-        let mut arguments = broker.options();
+        let mut arguments = Broker::options();
         arguments.extend(command.split(' ').chain(["--on", dir]).map(str::to_owned));
         let shown = broker.run_exactly(&arguments, "--json").summary();
         let ranges = |cause: &str| -> Vec<_> {

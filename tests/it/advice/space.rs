@@ -61,7 +61,7 @@ fn no_confirmation_is_asked_for_a_plan_that_lacks_space() {
     command.env_clear();
     command.env("XDG_STATE_HOME", broker.home().join("state"));
     command.cwd(broker.home());
-    command.args(broker.options());
+    command.args(Broker::options());
     command.args(RECOVERY.split(' ').chain(["--apply"]));
     let mut terminal = Terminal::open(command, (200, 200));
     // A question would wait for its answer, and the next step would never appear.

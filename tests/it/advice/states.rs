@@ -20,7 +20,7 @@ pub(super) fn segment(broker: &Broker, partition: &str, base: i64) -> Segment {
 pub(super) fn edit_batch(broker: &Broker, base: i64, change: impl FnOnce(&mut [u8])) {
     let segment = segment(broker, PLAIN, base);
     edit(&segment.path, |bytes| {
-        change(&mut bytes[segment.bytes_of(1)])
+        change(&mut bytes[segment.bytes_of(1)]);
     });
 }
 

@@ -129,7 +129,7 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
         let rows = ran.out.lines().skip_while(|line| !line.contains("OPTION"));
         let rows = rows.skip(1).take_while(|line| !line.is_empty());
         let rows = rows.filter(|line| !line.contains("Not available."));
-        let mut offered: Vec<_> = rows.flat_map(|it| it.split_whitespace().next()).collect();
+        let mut offered: Vec<_> = rows.filter_map(|it| it.split_whitespace().next()).collect();
         let mut expected = options.to_vec();
         let salvaged = recover(&tree, &["--json", "--decide", "t-0=salvage"]);
         let can_salvage = salvaged.exit == 3 && salvaged.summary()["ask"] == 0;

@@ -200,7 +200,7 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     assert!(host.line("Recover the broker").contains("DATA LOSS"));
     let session = &mut host.session;
     session.assert_readable("207 records of payments-1 (offsets 333 to 539, 205 valid,");
-    session.assert_readable("It is unknown whether another replica of notifications-0, orders-2 and payments-1 has them.");
+    session.assert_readable("It is unknown whether another replica of payments-1, orders-2 and notifications-0 has them.");
     session.assert_readable("In /var/lib/krescue/quarantine, so the plan can be undone.");
     keep("recover-plan", session);
     session.type_keys("y");
@@ -223,10 +223,10 @@ fn the_whole_loss_is_visible_at_80x24_while_the_plan_is_confirmed() {
     }
     let screen = host.session.screen(80, 24);
     for text in [
-        "1 record of orders-2 (offset 247, corrupt, 6.66 KiB)",
+        "At least 1 record of orders-2 (from offset 247, corrupt, 6.66 KiB)",
         "207 records of payments-1 (offsets 333 to 539, 205 valid, 100 KiB)",
         "The incomplete last batch of notifications-0",
-        "other replicas of orders-2 and payments-1 delete the same records.",
+        "other replicas of payments-1 and orders-2 delete the same records.",
         "To confirm, type:",
     ] {
         assert!(shows_whole(&screen, text), "{text}\n{screen}");

@@ -288,9 +288,14 @@ fn a_partition_is_corrupt() {
     book.replace("/mnt/copy/clicks-0", copy.to_str().unwrap());
 
     let found = book.json("verify").exits(3);
+    let next = found.summary()["next_command"].to_string();
+    assert!(next.contains("payments-1=salvage"), "{next}");
+    let findings = found.kind("finding");
     for name in ["payments-1", "clicks-0"] {
         assert!(
-            found.out.contains(&format!("krescue salvage {name}")),
+            findings
+                .iter()
+                .any(|it| it["partition"] == name && it["severity"] == "loss"),
             "{name}"
         );
     }

@@ -141,7 +141,7 @@ fn the_demo_fills_all_four_panes_without_a_key_press() {
     for text in [
         "broker 3 on kafka-03",
         "DO NOT START",
-        "773 valid records",
+        "(773 valid) of payments-1",
         "clicks-0",
         "data2",
         "37 records",
@@ -170,7 +170,7 @@ fn the_demo_ignores_the_log_dirs_that_the_environment_names() {
     let env = [("KRESCUE_LOG_DIRS", tree.log_dirs[0].as_path())];
     let (_temp, mut terminal) = demo_with(&[], (120, 32), &env);
     terminal.see("broker 3 on kafka-03");
-    terminal.see("773 valid records");
+    terminal.see("(773 valid) of payments-1");
     quit(terminal);
 }
 

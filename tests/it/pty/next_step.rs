@@ -141,7 +141,13 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) {
         .iter()
         .filter(|(key, old)| !after.get(key).is_some_and(|new| is_kept(old, new)));
     let lost: BTreeSet<&String> = changed.map(|((partition, _), _)| partition).collect();
-    let is_counted = shows_whole(&all, &format!("No other copy of {} partitions", lost.len()));
+    let is_counted = shows_whole(
+        &all,
+        &format!(
+            "and {} other partitions has these records",
+            lost.len().saturating_sub(1)
+        ),
+    );
     for partition in &lost {
         assert!(
             is_counted || shows_whole(&all, &format!(" of {partition} (")),
@@ -153,10 +159,11 @@ fn assert_demo_can_start(words: &[&str], steps: usize, told: &[&str]) {
     }
 }
 
-const CRASH_LOSS: [&str; 3] = [
-    "5 records of orders-2 (offsets 1,888 to 1,892, corrupt,",
+const CRASH_LOSS: [&str; 4] = [
+    "At least 5 records of orders-2 (from offset 1,888, corrupt,",
     "The incomplete last batch of notifications-0 (from offset 1,494,",
-    "Kafka fetches the records of notifications-0 and orders-2 again from the leader.",
+    "Kafka fetches the records of orders-2 and notifications-0 again from the leader.",
+    "37 records of telemetry-0 (offsets 1,894 to 1,930)",
 ];
 
 #[test]
@@ -183,7 +190,10 @@ fn the_metadata_demo_ends_with_a_broker_that_may_start() {
 
 #[test]
 fn the_large_demo_ends_with_a_broker_that_may_start() {
-    let told = ["11 records of 5 partitions", "Not read yet by audit-0"];
+    let told = [
+        "At least 11 records of clicks-13 and 4 other partitions",
+        "Not read yet by audit-0",
+    ];
     assert_demo_can_start(&["large", "--size", "24MiB"], 1, &told);
 }
 

@@ -130,7 +130,8 @@ fn the_first_screen_answers_four_questions_without_a_key() {
     let mut user = User::launch(&["demo"]);
     let answers = [
         "DO NOT START",
-        "773 valid records from payments-1",
+        "773 valid",
+        "payments-1",
         "% ",
         " free",
         "(this one) is down",
@@ -240,8 +241,7 @@ fn undoing_takes_at_most_6_keys() {
     user.follow("Press U to undo", "U");
     user.follow("Enter Review the undo", ENTER);
     user.apply();
-    user.terminal
-        .see_wrapped("773 valid records from payments-1");
+    user.terminal.see_wrapped("(773 valid) of payments-1");
     user.terminal.see("press R to salvage");
     assert!(user.segments() == before);
     user.finish_within(6);

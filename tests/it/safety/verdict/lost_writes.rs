@@ -27,7 +27,7 @@ fn the_salvage_of_a_lost_end_says_that_more_may_be_lost() {
     let tree = Tree::t4();
     let salvage = ["salvage", "t-0", "--no-other-copy"];
     tree.edit(&tree.t0(3000, "log"), |bytes| {
-        bytes[BATCH..2 * BATCH].fill(0)
+        bytes[BATCH..2 * BATCH].fill(0);
     });
     assert!(!warns(&tree, &salvage));
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
