@@ -103,7 +103,12 @@ impl<'a> Element<'a> {
 
     /// Returns an integer that is not negative.
     pub(super) fn integer(self) -> Option<u32> {
-        let is_natural = self.tag == INTEGER && *self.content.first()? < 0x80;
+        self.implicit_integer().filter(|_| self.tag == INTEGER)
+    }
+
+    /// Like [`Self::integer`], for a field that has a tag of its own.
+    pub(super) fn implicit_integer(self) -> Option<u32> {
+        let is_natural = *self.content.first()? < 0x80;
         number(self.content).filter(|_| is_natural)
     }
 

@@ -6,18 +6,17 @@
 //!               public key, [3] extensions
 //! ```
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use jiff::Timestamp;
 use jiff::tz::Offset;
 
-use super::asn1::{BOOLEAN, Element, INTEGER};
+use super::asn1::Element;
+use super::extensions::Extensions;
 
 const COMMON_NAME: &str = "2.5.4.3";
-const SERVER_AUTH: &str = "1.3.6.1.5.5.7.3.1";
-const ANY_USAGE: &str = "2.5.29.37.0";
-/// The bit of `keyCertSign` in the first byte of a key usage.
-const CERTIFICATE_SIGNING: u8 = 0x04;
+const EMAIL_ADDRESS: &str = "1.2.840.113549.1.9.1";
 
 /// A parsed certificate.
 #[derive(Debug)]
@@ -37,28 +36,14 @@ pub(in crate::client) struct Certificate<'a> {
     /// The content of the signature's algorithm identifier.
     pub(in crate::client) signature_algorithm: &'a [u8],
     pub(in crate::client) signature: &'a [u8],
-    pub(in crate::client) extensions: Extensions<'a>,
+    pub(in crate::client) extensions: Extensions,
 }
 
-/// The extensions that decide what a certificate is good for.
-#[derive(Debug, Default)]
-pub(in crate::client) struct Extensions<'a> {
-    pub(in crate::client) dns_names: Vec<String>,
-    /// The IP addresses among the subject alternative names, of 4 or 16 bytes.
-    pub(in crate::client) addresses: Vec<&'a [u8]>,
-    /// For a certificate authority, the number of authorities that may follow it in a chain.
-    pub(in crate::client) authority: Option<u32>,
-    /// The first byte of the key usage, if the certificate has one.
-    key_usage: Option<u8>,
-    /// The extended key usages, if the certificate limits them.
-    purposes: Option<Vec<String>>,
-    /// The id of an extension that must not be ignored and is not evaluated here, such as name constraints.
-    pub(in crate::client) unevaluated: Option<String>,
-}
-
-/// A distinguished name, as pairs of attribute id and value. As in Java, comparison ignores case and string type.
+/// A distinguished name. Each part is a set of attribute ids with their values.
+///
+/// As in Java, comparison ignores case, repeated spaces and the string type.
 #[derive(Debug, Clone)]
-pub(in crate::client) struct Name(Vec<(String, String)>);
+pub(in crate::client) struct Name(Vec<Vec<(String, String)>>);
 
 impl<'a> Certificate<'a> {
     /// Parses a DER certificate. Returns `None` if it is malformed.
@@ -98,91 +83,66 @@ impl<'a> Certificate<'a> {
             extensions,
         })
     }
-}
 
-impl<'a> Extensions<'a> {
-    fn of(list: Element<'a>) -> Option<Self> {
-        let mut this = Self::default();
-        for extension in list.items()? {
-            let fields = extension.items()?;
-            let id = fields.first()?.oid()?;
-            let value = Element::first_in(fields.last()?.content);
-            match id.as_str() {
-                "2.5.29.15" => this.key_usage = Some(*value?.bits()?.first().unwrap_or(&0)),
-                "2.5.29.17" => this.add_names(&value?.items()?),
-                "2.5.29.19" => {
-                    let constraints = value?.items()?;
-                    let limit = constraints.iter().find(|it| it.tag == INTEGER);
-                    let limit = limit.map_or(Some(u32::MAX), |it| it.integer())?;
-                    this.authority = constraints.iter().any(is_true).then_some(limit);
-                }
-                "2.5.29.37" => {
-                    let purposes = value?.items()?.into_iter().map(Element::oid);
-                    this.purposes = Some(purposes.collect::<Option<_>>()?);
-                }
-                // Name constraints bind even if they are not marked critical.
-                _ if id == "2.5.29.30" || fields.iter().any(is_true) => this.unevaluated = Some(id),
-                _ => {}
-            }
-        }
-        Some(this)
-    }
-
-    fn add_names(&mut self, names: &[Element<'a>]) {
-        for name in names {
-            match name.tag {
-                0x82 => self.dns_names.push(text(name)),
-                0x87 => self.addresses.push(name.content),
-                _ => {}
-            }
-        }
-    }
-
-    /// Returns whether the key usage permits signing certificates.
-    pub(in crate::client) fn may_sign_certificates(&self) -> bool {
-        self.key_usage
-            .is_none_or(|usage| usage & CERTIFICATE_SIGNING != 0)
-    }
-
-    /// Returns whether the extended key usage permits a TLS server.
-    pub(in crate::client) fn may_serve_tls(&self) -> bool {
-        let permits = |purpose: &String| purpose == SERVER_AUTH || purpose == ANY_USAGE;
-        let purposes = self.purposes.as_ref();
-        purposes.is_none_or(|purposes| purposes.iter().any(permits))
+    /// Returns whether issuer and subject are the same, as in a root or in the certificate for an authority's new key.
+    pub(in crate::client) fn is_self_issued(&self) -> bool {
+        self.issuer == self.subject
     }
 }
 
 impl Name {
     /// Parses a DER name. Returns `None` if it is malformed.
     pub(in crate::client) fn parse(bytes: &[u8]) -> Option<Self> {
-        let mut attributes = Vec::new();
-        for set in Element::first_in(bytes)?.items()? {
-            for attribute in set.items()? {
-                let [id, value] = attribute.fields()?;
-                attributes.push((id.oid()?, text(&value)));
-            }
-        }
-        Some(Self(attributes))
+        let attribute = |pair: Element<'_>| {
+            let [id, value] = pair.fields()?;
+            Some((id.oid()?, text(&value)))
+        };
+        let sets = Element::first_in(bytes)?.items()?.into_iter();
+        let parts = sets.map(|set| set.items()?.into_iter().map(attribute).collect());
+        parts.collect::<Option<_>>().map(Self)
+    }
+
+    pub(in crate::client) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// Returns the most specific common name.
     pub(in crate::client) fn common_name(&self) -> Option<&str> {
-        let found = self.0.iter().rfind(|(id, _)| id == COMMON_NAME);
+        self.values(COMMON_NAME).last()
+    }
+
+    pub(in crate::client) fn email_addresses(&self) -> impl Iterator<Item = &str> {
+        self.values(EMAIL_ADDRESS)
+    }
+
+    fn values(&self, id: &'static str) -> impl Iterator<Item = &str> {
+        let found = self.0.iter().flatten().filter(move |it| it.0 == id);
         found.map(|(_, value)| value.as_str())
+    }
+
+    /// Returns whether this name is `base` or below it.
+    pub(in crate::client) fn starts_with(&self, base: &Self) -> bool {
+        let normal = |part: &[(String, String)]| -> BTreeSet<_> {
+            let words = |value: &str| value.split_whitespace().collect::<Vec<_>>().join(" ");
+            let attributes = part.iter();
+            attributes
+                .map(|(id, value)| (id.clone(), words(value).to_lowercase()))
+                .collect()
+        };
+        let mut pairs = self.0.iter().zip(&base.0);
+        self.0.len() >= base.0.len() && pairs.all(|(one, two)| normal(one) == normal(two))
     }
 }
 
 impl PartialEq for Name {
     fn eq(&self, other: &Self) -> bool {
-        let mut pairs = self.0.iter().zip(&other.0);
-        self.0.len() == other.0.len()
-            && pairs.all(|(one, two)| one.0 == two.0 && one.1.eq_ignore_ascii_case(&two.1))
+        self.0.len() == other.0.len() && self.starts_with(other)
     }
 }
 
 impl fmt::Display for Name {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (index, (id, value)) in self.0.iter().rev().enumerate() {
+        for (index, (id, value)) in self.0.iter().flatten().rev().enumerate() {
             let label = match id.as_str() {
                 COMMON_NAME => "CN",
                 "2.5.4.6" => "C",
@@ -198,11 +158,7 @@ impl fmt::Display for Name {
     }
 }
 
-fn is_true(element: &Element<'_>) -> bool {
-    element.tag == BOOLEAN && element.content != [0]
-}
-
-fn text(string: &Element<'_>) -> String {
+pub(super) fn text(string: &Element<'_>) -> String {
     const BMP_STRING: u8 = 0x1e;
     if string.tag != BMP_STRING {
         return String::from_utf8_lossy(string.content).into_owned();

@@ -4,6 +4,7 @@
 
 mod asn1;
 pub(super) mod certificate;
+pub(super) mod extensions;
 mod jks;
 mod pbe;
 mod pem;

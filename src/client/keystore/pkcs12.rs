@@ -156,7 +156,7 @@ impl Bags {
 /// Returns `first` and the certificates of its issuers. The format does not store their order.
 fn chain_of(first: &[u8], all: &[(Option<Vec<u8>>, Vec<u8>)]) -> Vec<Vec<u8>> {
     let issuer_of = |bytes: &&[u8]| {
-        let child = Certificate::parse(bytes).filter(|it| it.issuer != it.subject)?;
+        let child = Certificate::parse(bytes).filter(|it| !it.is_self_issued())?;
         let mut all = all.iter().map(|(_, bytes)| bytes.as_slice());
         all.find(|it| Certificate::parse(it).is_some_and(|it| it.subject == child.issuer))
     };

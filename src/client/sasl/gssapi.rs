@@ -9,10 +9,9 @@ use std::sync::OnceLock;
 use libloading::Library;
 
 const LIBRARY: &str = "libgssapi_krb5.so.2";
-/// The encoded object identifiers of the Kerberos mechanism, a principal name and a `SERVICE@HOST` name.
+/// The encoded object identifiers of the Kerberos mechanism and of a principal name.
 const KERBEROS: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02";
 const PRINCIPAL_NAME: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01";
-const SERVICE_NAME: &[u8] = b"\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04";
 /// Requests mutual authentication, sequence checks and integrity.
 const FLAGS: u32 = 2 | 8 | 32;
 const INITIATE: c_int = 1;
@@ -53,7 +52,7 @@ macro_rules! functions {
         struct Api {
             $($name: unsafe extern "C" fn(&mut u32, $($parameter),*) -> u32,)*
             /// Keeps the functions loaded.
-            _library: Library,
+            library: Library,
         }
 
         impl Api {
@@ -61,7 +60,7 @@ macro_rules! functions {
                 // SAFETY: the library's initializers have no preconditions, and each type is the function's C signature.
                 unsafe {
                     let library = Library::new(LIBRARY)?;
-                    Ok(Self { $($name: *library.get(concat!("gss_", stringify!($name)))?,)* _library: library })
+                    Ok(Self { $($name: *library.get(concat!("gss_", stringify!($name)))?,)* library })
                 }
             }
         }
@@ -83,14 +82,21 @@ functions! {
     delete_sec_context(&mut Handle, *mut Output);
 }
 
+pub(super) fn not_loaded(error: &libloading::Error) -> String {
+    format!(
+        "cannot load {LIBRARY} ({error}). Install the package libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (RHEL)"
+    )
+}
+
+/// Returns the loaded library. The functions of `libkrb5`, on which it depends, are found through it too.
+pub(super) fn library() -> Result<&'static Library, String> {
+    Api::get().map(|api| &api.library)
+}
+
 impl Api {
     fn get() -> Result<&'static Self, String> {
         static API: OnceLock<Result<Api, libloading::Error>> = OnceLock::new();
-        API.get_or_init(Self::load).as_ref().map_err(|error| {
-            format!(
-                "cannot load {LIBRARY} ({error}). Install the package libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (RHEL)"
-            )
-        })
+        API.get_or_init(Self::load).as_ref().map_err(not_loaded)
     }
 
     /// Makes one call with a minor status and an output buffer. Returns both statuses and the buffer's bytes.
@@ -128,8 +134,8 @@ impl Api {
             .to_owned())
     }
 
-    fn import(&self, name: &str, kind: &'static [u8], handle: &mut Handle) -> Result<(), String> {
-        let (name, kind) = (Input::of(name.as_bytes()), Oid::of(kind));
+    fn import(&self, name: &str, handle: &mut Handle) -> Result<(), String> {
+        let (name, kind) = (Input::of(name.as_bytes()), Oid::of(PRINCIPAL_NAME));
         // SAFETY: the references are valid for the call, and the library copies the name.
         self.call(|minor, _| unsafe { (self.import_name)(minor, &name, &kind, handle) })
             .map(drop)
@@ -159,7 +165,7 @@ pub(super) struct Context {
 unsafe impl Send for Context {}
 
 impl Context {
-    /// Acquires the credentials of `principal` for `target`, which is `SERVICE@HOST`. It may wait for the KDC.
+    /// Acquires the credentials of `principal` for the principal `target`. It may wait for the KDC.
     pub(super) fn new(
         source: &TicketSource,
         principal: Option<&str>,
@@ -174,9 +180,9 @@ impl Context {
             session: none,
             is_established: false,
         };
-        api.import(target, SERVICE_NAME, &mut this.target)?;
+        api.import(target, &mut this.target)?;
         if let Some(principal) = principal {
-            api.import(principal, PRINCIPAL_NAME, &mut this.user)?;
+            api.import(principal, &mut this.user)?;
         }
         let (count, cache, keytab) = match source {
             TicketSource::Cache(file) => (

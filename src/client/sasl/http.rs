@@ -113,10 +113,18 @@ impl Response {
         let not_http = || "the response is not valid HTTP".to_owned();
         let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
         let mut head = httparse::Response::new(&mut headers);
-        let Status::Complete(head_len) = head.parse(bytes).map_err(|_| not_http())? else {
-            return Ok(None);
+        let mut rest = bytes;
+        let status = loop {
+            let Status::Complete(head_len) = head.parse(rest).map_err(|_| not_http())? else {
+                return Ok(None);
+            };
+            rest = rest.get(head_len..).unwrap_or_default();
+            match head.code.unwrap_or_default() {
+                // An interim response has no body, and the final one follows it. Parsing shortened the list of headers.
+                100 | 102..200 => head = httparse::Response::new(&mut headers),
+                status => break status,
+            }
         };
-        let rest = bytes.get(head_len..).unwrap_or_default();
         let header = |name: &str| {
             let found = head
                 .headers
@@ -128,7 +136,9 @@ impl Response {
                     .to_ascii_lowercase()
             })
         };
-        let body = if header("transfer-encoding").is_some_and(|coding| coding == "chunked") {
+        let body = if matches!(status, 101 | 204 | 304) {
+            Some(Vec::new())
+        } else if header("transfer-encoding").is_some_and(|coding| coding == "chunked") {
             join_chunks(rest).map_err(|_| not_http())?
         } else if let Some(len) = header("content-length") {
             let len: usize = len.parse().map_err(|_| not_http())?;
@@ -136,7 +146,6 @@ impl Response {
         } else {
             is_closed.then(|| rest.to_vec())
         };
-        let status = head.code.unwrap_or_default();
         Ok(body.map(|body| Self { status, body }))
     }
 }
@@ -181,6 +190,7 @@ mod tests {
     fn a_response_is_complete_only_with_its_whole_body() {
         for whole in [
             "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello",
+            "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 X\r\nContent-Length: 1\r\n\r\nHTTP/1.1 200 OK\r\nA: b\r\nContent-Length: 5\r\n\r\nhello",
             "HTTP/1.1 200 OK\r\nTransfer-Encoding: Chunked\r\n\r\n2\r\nhe\r\n3;x=y\r\nllo\r\n0\r\n",
         ] {
             let bytes = whole.as_bytes();

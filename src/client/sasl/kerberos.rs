@@ -7,6 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use super::Exchange;
 use super::gssapi::{Context, TicketSource};
+use super::service_principal::service_principal;
 use super::settings::{Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
 use crate::client::keys::{Keys, open_file, shown};
@@ -139,9 +140,9 @@ impl Kerberos {
 
     /// Gets a ticket for the broker on `host`, and returns the context with its first token.
     fn start(&self, host: &str) -> Result<(Context, Vec<u8>), String> {
+        let target = service_principal(&self.service, host)?;
         // Logins to several brokers share one ticket cache, which only one of them may initialize. So they take turns.
         let mut rejected = REJECTED.lock().unwrap_or_else(PoisonError::into_inner);
-        let target = format!("{}@{host}", self.service);
         let mut causes = Vec::new();
         for source in &self.sources {
             let key = self.key_of(source);
@@ -174,9 +175,9 @@ impl Kerberos {
         }
         let user = self.principal.as_deref().map(shown);
         let user = user.map(|name| format!(" as {name}")).unwrap_or_default();
-        let service = shown(&self.service);
         Err(format!(
-            "cannot get a ticket for {service}/{host}{user} {}",
+            "cannot get a ticket for {}{user} {}",
+            shown(&target),
             causes.join("; ")
         ))
     }

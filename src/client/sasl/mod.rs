@@ -4,7 +4,9 @@ mod gssapi;
 pub(super) mod http;
 mod kerberos;
 mod oauth;
+mod retry;
 mod scram;
+mod service_principal;
 mod settings;
 
 use std::time::Duration;

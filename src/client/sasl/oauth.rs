@@ -15,6 +15,7 @@ use tokio_rustls::rustls;
 
 use super::Exchange;
 use super::http::{Url, form_encoded};
+use super::retry::{Failure, Retry};
 use super::settings::{Jaas, USE_KAFKAS_TOOLS};
 use crate::client::error::ClientError;
 use crate::client::keys::{Keys, read_file, shown};
@@ -50,8 +51,8 @@ pub(in crate::client) struct OAuth {
     source: TokenSource,
     /// The SASL extensions, each as `NAME=VALUE` and a separator.
     extensions: String,
-    /// The latest token from the endpoint, and the time until which it is reused.
-    cached: Mutex<Option<(Secret, Instant)>>,
+    /// The latest result from the endpoint. It serves the logins that asked before the given time.
+    cached: Mutex<Option<(Result<Secret, String>, Instant)>>,
 }
 
 enum TokenSource {
@@ -68,7 +69,9 @@ struct Endpoint {
     /// The client's id and secret, encoded for HTTP basic authentication.
     basic: Secret,
     form: String,
+    /// The limit of one request.
     timeout: Duration,
+    retry: Retry,
 }
 
 impl OAuth {
@@ -148,17 +151,21 @@ impl OAuth {
             }
             TokenSource::Endpoint(endpoint) => endpoint,
         };
-        // The lock is held during the request, so connections to many brokers cause one request.
+        // The lock is held during the attempts, so connections to many brokers share them, and their failure too.
+        let asked = Instant::now();
         let mut cached = self.cached.lock().await;
-        let now = Instant::now();
-        if let Some((token, _)) = cached.as_ref().filter(|(_, until)| now < *until) {
-            return Ok(token.clone());
+        if let Some((result, _)) = cached.as_ref().filter(|(_, until)| asked < *until) {
+            return result.clone();
         }
-        let fetched = endpoint.fetch().await;
-        let (token, lifetime) = fetched
-            .map_err(|cause| format!("cannot get a token from {}: {cause}", endpoint.url))?;
-        *cached = Some((token.clone(), now + (lifetime / 2).min(MAX_REUSE)));
-        Ok(token)
+        let (result, reuse) = match endpoint.retry.run(|| endpoint.fetch()).await {
+            Ok((token, lifetime)) => (Ok(token), (lifetime / 2).min(MAX_REUSE)),
+            Err(cause) => {
+                let cause = format!("cannot get a token from {}: {cause}", endpoint.url);
+                (Err(cause), Duration::ZERO)
+            }
+        };
+        *cached = Some((result.clone(), Instant::now() + reuse));
+        result
     }
 }
 
@@ -228,17 +235,21 @@ impl Endpoint {
             basic: Secret::new(STANDARD.encode(pair)),
             form,
             timeout: limit("sasl.login.connect.timeout.ms")? + limit("sasl.login.read.timeout.ms")?,
+            retry: Retry::read(keys)?,
         })
     }
 
     /// Returns a new token and its lifetime, which is zero if the endpoint does not give it.
-    async fn fetch(&self) -> Result<(Secret, Duration), String> {
+    async fn fetch(&self) -> Result<(Secret, Duration), Failure> {
         tracing::debug!(endpoint = %self.url, "requesting an OAuth token");
         let authorization = format!("Basic {}", self.basic.expose());
         let request = self.url.post(self.tls.as_ref(), &authorization, &self.form);
         let response = tokio::time::timeout(self.timeout, request).await;
-        let response =
-            response.map_err(|_| format!("no answer within {} ms", self.timeout.as_millis()))??;
+        let late = |_| format!("no answer within {} ms", self.timeout.as_millis());
+        let response = response
+            .map_err(late)
+            .flatten()
+            .map_err(Failure::Temporary)?;
         let json: Value = serde_json::from_slice(&response.body).unwrap_or_default();
         let text = |name: &str| json.get(name).and_then(Value::as_str);
         if !matches!(response.status, 200 | 201) {
@@ -246,10 +257,14 @@ impl Endpoint {
             for detail in ["error", "error_description"].into_iter().filter_map(text) {
                 let _ = write!(cause, ": {}", shown(&self.without_secrets(detail)));
             }
-            return Err(cause);
+            return Err(Failure::of_status(response.status, cause));
+        }
+        if response.body.is_empty() {
+            return Err(Failure::Temporary("the response is empty".to_owned()));
         }
         let token = text("access_token").or_else(|| text("id_token"));
-        let token = token.ok_or("the response has no access_token")?;
+        let token = token
+            .ok_or_else(|| Failure::Permanent("the response has no access_token".to_owned()))?;
         let seconds = json.get("expires_in").and_then(Value::as_u64);
         let seconds = seconds.or_else(|| text("expires_in")?.parse().ok());
         Ok((

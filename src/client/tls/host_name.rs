@@ -1,25 +1,23 @@
 //! Matches a host against a certificate, by the rules of Java's HTTPS check.
 
-use std::net::IpAddr;
-
 use crate::client::keystore::certificate::Certificate;
+use crate::client::keystore::extensions::{GeneralName, ip_address};
 
 /// Checks that the certificate is for `host`.
 ///
 /// An IP address must be among the alternative names. The common name counts only if none of them is a DNS name.
 pub(super) fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<(), String> {
-    let extensions = &certificate.extensions;
-    let mut names: Vec<String> = extensions.dns_names.clone();
+    let (mut names, mut addresses) = (Vec::new(), Vec::new());
+    for name in &certificate.extensions.names {
+        match name {
+            GeneralName::Dns(name) => names.push(name.clone()),
+            GeneralName::Address(bytes) => addresses.extend(ip_address(bytes)),
+            _ => {}
+        }
+    }
     if names.is_empty() {
         names.extend(certificate.subject.common_name().map(str::to_owned));
     }
-    let addresses = extensions.addresses.iter().filter_map(|bytes| {
-        let version_4 = <[u8; 4]>::try_from(*bytes).map(IpAddr::from);
-        version_4
-            .or_else(|_| <[u8; 16]>::try_from(*bytes).map(IpAddr::from))
-            .ok()
-    });
-    let addresses: Vec<IpAddr> = addresses.collect();
     let is_match = match host.parse() {
         Ok(address) => addresses.contains(&address),
         Err(_) => names.iter().any(|name| covers(name, host)),
@@ -40,9 +38,13 @@ pub(super) fn check_host(certificate: &Certificate<'_>, host: &str) -> Result<()
     Err(format!("the certificate is for {names}, not for {host}"))
 }
 
+/// Returns the form in which DNS names are compared.
+pub(super) fn normal(name: &str) -> String {
+    name.trim_end_matches('.').to_ascii_lowercase()
+}
+
 /// Returns whether `pattern` covers `host`. A `*` stands for any part of the first label.
-fn covers(pattern: &str, host: &str) -> bool {
-    let normal = |name: &str| name.trim_end_matches('.').to_ascii_lowercase();
+pub(super) fn covers(pattern: &str, host: &str) -> bool {
     let (pattern, host) = (normal(pattern), normal(host));
     let (Some((first, domain)), Some((label, host_domain))) =
         (pattern.split_once('.'), host.split_once('.'))

@@ -1,7 +1,10 @@
 //! Configures rustls from Kafka's `ssl.*` settings.
 
+mod chain;
 mod host_name;
 mod identity;
+mod name_constraints;
+mod policies;
 mod settings;
 mod verify;
 

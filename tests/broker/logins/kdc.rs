@@ -41,6 +41,9 @@ pub(super) fn start(folder: &Path) -> Process {
     );
     for line in [
         "addprinc -randkey kafka/localhost",
+        "addprinc -randkey kafka/alias.test",
+        "addprinc -randkey kafka/node-1.test",
+        "addprinc -randkey kafka/node-1",
         "addprinc -randkey +requires_preauth anna",
         "ktadd -k kafka.keytab kafka/localhost",
         "ktadd -k old.keytab anna",

@@ -3,6 +3,7 @@
 mod cases;
 #[path = "../../it/security/fixtures.rs"]
 mod fixtures;
+mod host_names;
 mod idle;
 mod issuer;
 mod kdc;

@@ -90,7 +90,7 @@ fn the_endpoint_gets_the_secret_only_if_its_certificate_is_trusted() {
     let (url, forms) = token_endpoint(Some(tls("untrusted")));
     host.is_refused(
         &broker,
-        &oauth(&url, CLIENT_SECRET, trust),
+        &(oauth(&url, CLIENT_SECRET, trust) + "sasl.login.retry.backoff.max.ms=300"),
         1,
         &[&url, "is not trusted"],
     );

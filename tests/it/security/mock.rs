@@ -48,6 +48,15 @@ pub(super) fn tls_with_key(name: &str, key_file: &str, is_mutual: bool) -> Arc<S
     Arc::new(config.with_cert_resolver(Arc::new(SingleCertAndKey::from(key))))
 }
 
+/// Returns the TLS settings of a server with a PEM chain and a DER key.
+pub(super) fn tls_with_chain(chain: &[u8], key: &[u8]) -> Arc<ServerConfig> {
+    let chain = CertificateDer::pem_slice_iter(chain).map(Result::unwrap);
+    let key = any_supported_type(&PrivateKeyDer::try_from(key).unwrap());
+    let key = SingleCertAndKey::from(CertifiedKey::new(chain.collect(), key.unwrap()));
+    let config = ServerConfig::builder().with_no_client_auth();
+    Arc::new(config.with_cert_resolver(Arc::new(key)))
+}
+
 pub(super) fn tls(name: &str) -> Arc<ServerConfig> {
     tls_with_key(name, "server-san.pem", false)
 }
@@ -76,14 +85,27 @@ fn listen(
     port
 }
 
-/// Starts a token endpoint. Returns its URL and the forms that it receives.
-pub(super) fn token_endpoint(tls: Option<Arc<ServerConfig>>) -> (String, Arc<Mutex<Vec<String>>>) {
+/// The URL of a token endpoint, and the forms that it receives.
+type Endpoint = (String, Arc<Mutex<Vec<String>>>);
+
+pub(super) fn token_endpoint(tls: Option<Arc<ServerConfig>>) -> Endpoint {
+    start_endpoint(tls, Vec::new())
+}
+
+/// Starts a token endpoint that answers its first requests with the texts of `script`.
+pub(super) fn scripted_endpoint(script: Vec<String>) -> Endpoint {
+    start_endpoint(None, script)
+}
+
+fn start_endpoint(tls: Option<Arc<ServerConfig>>, script: Vec<String>) -> Endpoint {
     let scheme = if tls.is_some() { "https" } else { "http" };
     let forms = Arc::new(Mutex::new(Vec::new()));
     let received = Arc::clone(&forms);
     let port = listen(tls, move |stream, _| {
         if let Some((form, response)) = token_response(&mut *stream, |_| TOKEN.to_owned()) {
-            received.lock().unwrap().push(form);
+            let mut received = received.lock().unwrap();
+            let response = script.get(received.len()).unwrap_or(&response);
+            received.push(form);
             let _ = stream.write_all(response.as_bytes());
         }
     });

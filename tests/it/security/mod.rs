@@ -1,9 +1,11 @@
 //! Connections with the client properties that operators have. `tests/broker/logins` repeats them with real brokers.
 
 mod certificates;
+mod chains;
 mod fixtures;
 mod logins;
 mod mock;
 mod providers;
 mod reconnect;
 mod stores;
+mod token_retries;
