@@ -17,11 +17,13 @@ use super::state::advice::{Advice, StartOutlook};
 use super::state::forms::FormReply;
 use super::state::volumes::VolumeUpdate;
 use super::state::{KilledJob, LogId, RetentionFacts, StoredReplicas, TemporaryChange, WorkKind};
+use crate::app::state::lifecycle::Lifecycle;
 use crate::present::admin::freeing::Freeing;
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts};
 use crate::present::mirror::MirrorRead;
 use crate::present::replicas::facts::ClusterFacts;
+use crate::present::startup::last_stop::LastStop;
 use crate::present::volumes::VolumesFacts;
 
 /// The level of a notice or a log line.
@@ -94,6 +96,12 @@ pub enum CheckEvent {
     Stopped,
     /// The scan failed for this reason.
     Failed(String),
+    /// The server log of the stopped broker was read.
+    LastStop(Arc<LastStop>),
+    /// The process that holds the log dirs entered a phase.
+    Lifecycle(Lifecycle),
+    /// The configuration, a log dir or a result of the rules has changed.
+    HostChanged,
 }
 
 /// Something that happened outside of the state.

@@ -1,17 +1,25 @@
-//! Watches the broker's startup in a thread, and sends its progress to the dashboard.
+//! Watches the broker's startup and shutdown in threads, and sends their progress to the dashboard.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
+use super::clock::now;
 use super::inspect::Message;
+use crate::app::event::CheckEvent;
+use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{Event, Level};
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
-use crate::ops::startup::background::{BackgroundWatch, broker_process};
+use crate::ops::startup::background::{BackgroundWatch, broker_process, launched_at};
+use crate::ops::startup::lifecycle::ShutdownWatch;
+
+/// The time between two checks of whether the shutdown has begun.
+const SHUTDOWN_INTERVAL: Duration = Duration::from_millis(400);
 
 /// Watches a startup until it ends or this value is dropped.
 #[derive(Debug)]
@@ -38,6 +46,13 @@ impl BootObserver {
             Arc::clone(inspection),
             messages.clone(),
         );
+        let has_ended = Arc::new(AtomicBool::new(false));
+        watch_lifecycle(
+            process,
+            Arc::clone(&inspection),
+            [&has_ended, &stop].map(Arc::clone),
+            messages.clone(),
+        );
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
             let send = |event| drop(messages.send(Message::Event(event)));
@@ -53,6 +68,7 @@ impl BootObserver {
                 let level = Level::Warn;
                 send(Event::Notice { level, text });
             }
+            has_ended.store(true, Ordering::Relaxed);
         });
         Some(observer)
     }
@@ -61,6 +77,35 @@ impl BootObserver {
     pub(super) fn watches(&self, pid: Option<u32>) -> bool {
         pid.and_then(|pid| ProcessIdentity::of(Path::new("/proc"), pid)) == Some(self.process)
     }
+}
+
+/// Reports that `process` is launching, until the watch of its startup `has_ended`, and later that it is shutting down.
+fn watch_lifecycle(
+    process: ProcessIdentity,
+    inspection: Arc<Inspection>,
+    [has_ended, stop]: [Arc<AtomicBool>; 2],
+    messages: UnboundedSender<Message>,
+) {
+    std::thread::spawn(move || {
+        let launched_at = launched_at(&inspection, process);
+        let (mut watch, mut last) = (ShutdownWatch::new(process), None);
+        while !stop.load(Ordering::Relaxed) {
+            let phase = match (watch.poll(), last, launched_at) {
+                (true, Some(Phase::Stopping(since)), _) => Phase::Stopping(since),
+                (true, ..) => Phase::Stopping(now()),
+                (false, _, Some(at)) if !has_ended.load(Ordering::Relaxed) => Phase::Launching(at),
+                (false, ..) => Phase::Running,
+            };
+            if last.replace(phase) != Some(phase) {
+                let event = CheckEvent::Lifecycle(Lifecycle {
+                    pid: Some(process.pid),
+                    phase,
+                });
+                drop(messages.send(Message::Event(Event::Check(event))));
+            }
+            std::thread::sleep(SHUTDOWN_INTERVAL);
+        }
+    });
 }
 
 impl Drop for BootObserver {

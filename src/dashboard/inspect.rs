@@ -2,12 +2,13 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::time::SystemTime;
+use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::event::{CheckEvent, RuleResults};
 use crate::app::state::KilledJob;
+use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{Event, Level};
 use crate::engine::{JobId, JobState, JobSummary, Reading};
 use crate::log::Severity;
@@ -17,13 +18,14 @@ use crate::ops::broker::presence::wait_for_job_exit;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::offline::find_plan;
 use crate::ops::preflight::checks::skipped_checks;
-use crate::ops::preflight::{Ports, startup_facts, startup_problems};
+use crate::ops::startup::lifecycle::locking_krescue;
 use crate::ops::{Context, broker};
 use crate::plan::preflight::Problem;
 use crate::present::start_verdict::Impact;
 
 use super::advice::Offered;
 use super::clock::now;
+use super::host_watch::{Modified, RuleDigest, reread, run_rules};
 use super::listing::add_problems;
 use super::log_view;
 use super::run::ScanMessage;
@@ -38,34 +40,22 @@ pub(super) enum Message {
     InspectionEnded,
     /// The broker was inspected.
     Inspected(Arc<Inspection>),
-    /// The preflight rules ran on the files as they were at `modified`.
-    RulesDone(Modified),
+    /// The inspection began with this configuration and these files.
+    Began(Box<Candidate>, Modified),
+    /// The preflight rules ran.
+    RulesDone(RuleDigest),
+    /// The rules ran again, in this time. There is no result unless the broker is stopped.
+    RulesPolled(Option<RuleDigest>, Duration),
     /// News from the check's scan with this number.
     CheckScan(u64, ScanMessage),
     /// The step that leads on from the newest refusal.
     Offered(Option<Box<Offered>>),
     /// The broker was inspected for a requested scan, or that failed.
     ReadyToScan(Result<Arc<Inspection>, String>),
-    /// The result of a poll.
-    Presence(broker::Presence, Modified),
+    /// The result of a poll. The presence is polled only once a log dir could be inspected.
+    Presence(Option<broker::Presence>, Modified),
     /// A job is running on these log dirs.
     JobRuns(JobId),
-}
-
-/// The modification times of the configuration and the log dirs. A startup or another krescue changes them.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Modified(Vec<Option<SystemTime>>);
-
-impl Modified {
-    fn read(candidate: &Candidate) -> Self {
-        let broker = &candidate.broker;
-        let paths = broker.log_dirs.value.iter().chain(&broker.path);
-        Self(
-            paths
-                .map(|path| path.metadata().and_then(|it| it.modified()).ok())
-                .collect(),
-        )
-    }
 }
 
 /// Makes an event in a thread of its own, and sends it.
@@ -128,15 +118,34 @@ impl InspectionThread {
             wait_for_job_exit(&candidate);
         }
         let context = &*self.context;
-        let modified = Modified::read(&candidate);
+        let candidate = match self.purpose {
+            Purpose::Again => reread(context, candidate),
+            Purpose::First | Purpose::AfterJob => candidate,
+        };
+        self.send(Message::Began(
+            Box::new(candidate.clone()),
+            Modified::read(&candidate),
+        ));
         let inspection =
             match Inspection::of(context, candidate.clone(), ReadWhileRunning::StructureOnly) {
                 Ok(inspection) => Arc::new(inspection),
                 Err(error) => return self.without_log_dirs(candidate, error.to_string()),
             };
-        let job = (self.purpose == Purpose::First)
+        // The locks of a job show no process id.
+        let may_be_job = inspection.presence.is_running() && inspection.presence.pid().is_none();
+        let is_first = self.purpose == Purpose::First;
+        let job = (is_first || may_be_job)
             .then(|| inspection.last_job(context))
             .flatten();
+        let job = job.filter(|job| is_first || job.state == JobState::Running);
+        if may_be_job {
+            let other = locking_krescue(&inspection.presence);
+            let phase = other.map_or(Phase::Running, Phase::OtherKrescue);
+            self.emit(Event::Check(CheckEvent::Lifecycle(Lifecycle {
+                pid: None,
+                phase,
+            })));
+        }
         let facts = broker_facts_with_job(context, &inspection, job.as_ref(), now());
         let job = job.and_then(|job| job_message(context, job));
         let is_job_running = matches!(job, Some(Message::JobRuns(_)));
@@ -162,11 +171,15 @@ impl InspectionThread {
         if let Ok(mut listed) = listed
             && checks
         {
-            let problems = self.run_rules(&inspection);
+            let (problems, last_stop) = run_rules(context, &inspection);
+            let digest = RuleDigest::of(&problems, last_stop.as_ref());
+            if let Some(stop) = last_stop {
+                self.emit(Event::Check(CheckEvent::LastStop(Arc::new(stop))));
+            }
             add_problems(&mut listed, &problems);
             self.emit(Event::Listed(listed));
             self.emit(rules_event(&inspection, problems));
-            self.send(Message::RulesDone(modified));
+            self.send(Message::RulesDone(digest));
         }
         if let (Some(unit), broker::Presence::Down) =
             (&inspection.candidate.unit, &inspection.presence)
@@ -184,17 +197,12 @@ impl InspectionThread {
             .ok()
             .filter(|inspection| inspection.presence.is_down())
         {
-            self.emit(rules_event(&inspection, self.run_rules(&inspection)));
+            self.emit(rules_event(
+                &inspection,
+                run_rules(&self.context, &inspection).0,
+            ));
         }
         self.emit(Event::ListFailed(cause));
-    }
-
-    /// Runs the preflight rules. It binds no port, because a broker that starts at the same moment would fail on it.
-    fn run_rules(&self, inspection: &Inspection) -> Vec<Problem> {
-        startup_problems(
-            inspection,
-            &startup_facts(&with_current_time(&self.context), inspection, Ports::Look),
-        )
     }
 
     fn emit(&self, event: Event) {
@@ -247,14 +255,16 @@ pub(super) fn inspect_for_scan(
 }
 
 /// Looks whether the broker is running and whether its files were modified, in a thread.
-pub(super) fn poll_presence(inspection: &Arc<Inspection>, messages: &UnboundedSender<Message>) {
-    let (inspection, messages) = (Arc::clone(inspection), messages.clone());
+pub(super) fn poll_presence(
+    candidate: &Candidate,
+    inspection: Option<&Arc<Inspection>>,
+    messages: &UnboundedSender<Message>,
+) {
+    let (candidate, inspection, messages) =
+        (candidate.clone(), inspection.cloned(), messages.clone());
     std::thread::spawn(move || {
-        let presence = broker::presence_of(&inspection.candidate, &inspection.guarded);
-        let _ = messages.send(Message::Presence(
-            presence,
-            Modified::read(&inspection.candidate),
-        ));
+        let presence = inspection.map(|it| broker::presence_of(&it.candidate, &it.guarded));
+        let _ = messages.send(Message::Presence(presence, Modified::read(&candidate)));
     });
 }
 

@@ -11,6 +11,7 @@ mod cleanup;
 mod clock;
 mod cluster;
 mod effects;
+mod host_watch;
 mod input;
 mod inspect;
 mod listing;

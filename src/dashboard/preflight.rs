@@ -11,7 +11,8 @@ use crate::log::Severity;
 use crate::ops::Context;
 use crate::ops::broker::facts::list_log_dirs;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
-use crate::ops::preflight::{Ports, startup_facts_with_progress, startup_problems};
+use crate::ops::preflight::{Ports, startup_facts_with_progress};
+use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::plan::preflight::{Problem, StartupFacts};
 
 use super::clock::now;
@@ -60,7 +61,7 @@ impl Preflight {
         if self.read.is_stopped() {
             return self.emit(Event::PlanCancelled);
         }
-        let problems = startup_problems(&inspection, &facts);
+        let (problems, _) = problems_and_last_stop(&self.context, &inspection, &facts);
         match list_log_dirs(&self.context, &inspection) {
             Ok(mut listed) => {
                 add_problems(&mut listed, &problems);

@@ -45,6 +45,7 @@ pub use job::handle::{
     BriefEvent, JOB_SUBCOMMAND, JobHandle, JobState, JobSummary, Tail, interrupted_clock,
     list_jobs, request_stop, start_job,
 };
+pub(crate) use job::job_dir::jobs_dir;
 pub use job::job_run::run_job;
 pub use job::job_spec::{Confirmed, JobId, JobSpec, ParseJobIdError, Who};
 pub use mirror_facts::{

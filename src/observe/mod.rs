@@ -21,6 +21,7 @@ mod time_span;
 mod unit;
 mod unit_setting;
 
+pub(crate) use boot::server_log_of;
 pub use boot::{
     Attempt, BootMeter, BootProgress, BootReport, BootSource, BootSources, BootWatch, CatchUp,
     DirReport, EventSource, FirstPass, History, InferenceSources, InferredBoot, LoadedDir,

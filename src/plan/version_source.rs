@@ -10,7 +10,8 @@ pub(crate) fn guessed(basis: &str) -> String {
     format!("{basis}, {NOT_DETECTED}")
 }
 
-fn is_guessed(source: &str) -> bool {
+/// Checks whether the source of a version marks it as a guess.
+pub(crate) fn is_guessed(source: &str) -> bool {
     source.ends_with(NOT_DETECTED)
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use super::account;
+use super::startup::last_stop::LAST_STOP;
 use super::text::{bytes, capitalized, count, plural};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
@@ -111,7 +112,8 @@ impl Assessment {
         let main = failure_reason(&fatal)
             .or_else(|| loss_reason(&loss))
             .or_else(|| unreadable_reason(&unchecked))
-            .or_else(|| damage_reason(&damage));
+            .or_else(|| damage_reason(&damage))
+            .or_else(|| last_stop_reason(&warnings));
         let (reason, cause) = match main {
             Some((reason, cause)) => (reason, Some(cause)),
             None => (
@@ -303,6 +305,12 @@ fn damage_reason<'a>(damage: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     let first = damage.first()?;
     let text = damage_text(&subject(first)?, first.finding.damage?, damage.len() - 1);
     Some((format!("{text}. Startup does not repair it"), first))
+}
+
+fn last_stop_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem)> {
+    let failure = warnings.iter().find(|it| it.rule == LAST_STOP)?;
+    let reason = "the broker failed the last time, and the cause may remain";
+    Some((reason.to_owned(), failure))
 }
 
 /// Describes the first damaged place of a host, and counts the `more` others.

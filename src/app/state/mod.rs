@@ -6,6 +6,7 @@ mod event_clock;
 mod field;
 pub mod forms;
 pub(crate) mod free_space;
+pub(crate) mod lifecycle;
 pub(crate) mod live;
 pub(crate) mod logs;
 pub(crate) mod mirror_order;

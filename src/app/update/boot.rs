@@ -52,13 +52,14 @@ pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut
         state.view.table.touch();
     }
     state.world.logs.measure_startup(&report);
-    let end = report.end.clone();
+    let (end, at) = (report.end.clone(), report.at);
     let kernel = report.kernel_kill.clone();
     if let Some(boot) = &mut state.world.boot {
         boot.report = report;
     }
     if let Some(end) = end {
         let level = if end == BootEnd::Up {
+            state.world.logs.on_broker_up(at);
             Level::Note
         } else {
             // The next startup repeats the whole recovery.

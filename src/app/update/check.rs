@@ -2,8 +2,8 @@
 //!
 //! The check never changes the pane, a dialog or a plan that is on screen.
 
-use super::forms;
 use super::work::finish_scan;
+use super::{forms, volumes};
 use crate::app::action::Action;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::{CheckEvent, Level, RuleResults};
@@ -92,6 +92,9 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
             state.world.logs.on_check_scanned(&plan, state.now);
             effects.push(summary(state, &plan));
         }
+        CheckEvent::LastStop(stop) => world.logs.on_last_stop(stop),
+        CheckEvent::Lifecycle(seen) => world.logs.on_lifecycle(seen),
+        CheckEvent::HostChanged => volumes::read(state, effects),
         CheckEvent::Accounted(outlook) => world.logs.on_accounted(outlook),
         CheckEvent::Advised(advice) => {
             world.logs.on_advised(advice);

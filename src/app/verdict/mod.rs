@@ -3,6 +3,7 @@
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
 mod jobs;
+mod lifecycle;
 mod next;
 mod running;
 mod starting;
@@ -13,12 +14,16 @@ use self::next::{Next, press};
 pub(crate) use self::running::ClusterHealth;
 pub(crate) use self::stopped::start_reason;
 pub(crate) use self::wording::{gist, place, sentence};
-use super::state::{State, World};
+use super::state::{State, Subject, World};
 use crate::plan::StopState;
 use crate::present::facts::Presence;
 use crate::present::start_verdict::StartVerdict;
-use crate::present::text::plural;
+use crate::present::text::{age, plural};
 use crate::present::urgency::Urgency;
+
+/// The age in ms from which the verdict gives the age of the scan, and of the cluster's answer.
+const OLD_SCAN_MS: i64 = 600_000;
+const OLD_SAMPLE_MS: i64 = 60_000;
 
 /// The verdicts that the dashboard gives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -27,6 +32,7 @@ pub(crate) enum Label {
     /// The verdict of `preflight` on a stopped broker.
     Start(StartVerdict),
     Starting,
+    Stopping,
     CrashLoop,
     StartupFailed,
     CatchingUp,
@@ -49,6 +55,7 @@ impl Label {
             Self::Checking => "CHECKING",
             Self::Start(verdict) => verdict.label(),
             Self::Starting => "STARTING",
+            Self::Stopping => "STOPPING",
             Self::CrashLoop => "CRASH LOOP",
             Self::StartupFailed => "STARTUP FAILED",
             Self::CatchingUp => "CATCHING UP",
@@ -66,7 +73,7 @@ impl Label {
             Self::Healthy | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => {
                 Urgency::Fine
             }
-            Self::Checking | Self::Starting => Urgency::Busy,
+            Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
             Self::Start(StartVerdict::StartWithCare)
             | Self::CatchingUp
             | Self::DiskFilling
@@ -108,8 +115,17 @@ pub(crate) struct HostVerdict {
 
 impl HostVerdict {
     pub(crate) fn of(state: &State) -> Self {
+        let verdict = Self::of_facts(state);
+        match old_facts(state) {
+            Some(age) => verdict.before(&age),
+            None => verdict,
+        }
+    }
+
+    fn of_facts(state: &State) -> Self {
         let world = state.shown();
-        if let Some(verdict) = starting::in_progress(state).or_else(|| jobs::in_progress(world)) {
+        let in_progress = jobs::in_progress(world).or_else(|| lifecycle::verdict(state));
+        if let Some(verdict) = in_progress.or_else(|| starting::in_progress(state)) {
             return verdict;
         }
         if let Some(cause) = &world.list_error {
@@ -146,6 +162,34 @@ impl HostVerdict {
         let reason = format!("{sentence} {}", self.reason);
         Self { reason, ..self }
     }
+
+    /// Puts `sentence` after the reason.
+    fn before(self, sentence: &str) -> Self {
+        let reason = format!("{} {sentence}", self.reason);
+        Self { reason, ..self }
+    }
+}
+
+/// Gives the age of the facts that the verdict rests on, if they are old.
+fn old_facts(state: &State) -> Option<String> {
+    let world = state.shown();
+    if state.setup.subject == Subject::Recording || world.running().is_some() {
+        return None;
+    }
+    let (what, at, limit) = match world.presence()? {
+        Presence::Down => (
+            "The partitions were read",
+            world.logs.checked_at()?,
+            OLD_SCAN_MS,
+        ),
+        _ if world.cluster.lost.is_some() => return None,
+        _ => (
+            "The cluster last answered",
+            world.cluster.facts.as_ref()?.at,
+            OLD_SAMPLE_MS,
+        ),
+    };
+    (state.now.0 - at.0 >= limit).then(|| format!("{what} {}.", age(at, state.now)))
 }
 
 /// Returns the verdict on a host whose log dirs could not be listed.
@@ -195,6 +239,7 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                 ("STOPPED", Urgency::Work)
             }
         }
+        _ if let Some(state) = lifecycle::broker_state(state) => state,
         _ if world.booting().is_some() => ("STARTING", Urgency::Busy),
         Presence::Unknown { .. } => ("STATE UNKNOWN", Urgency::Work),
         Presence::Running { .. } => running::broker_state(world),

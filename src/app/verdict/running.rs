@@ -1,7 +1,7 @@
 //! The verdict on a running broker. HEALTHY needs a current answer from the cluster.
 
 use super::next::advised;
-use super::wording::{dir_label, progress, sentence};
+use super::wording::{dir_label, first_sentence, progress, sentence};
 use super::{HostVerdict, Label, Next, press, starting};
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{State, Subject, World};
@@ -11,9 +11,15 @@ use crate::plan::volumes::DirState;
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
 use crate::present::text::{age, bytes, count, duration, plural};
 use crate::present::urgency::Urgency;
+use crate::terms::Timestamp;
 
 /// A volume that fills within this many seconds decides the verdict.
 const FILLING_SECONDS: u64 = 86_400;
+/// A volume that fills within this many seconds is worse than replicas that are missing.
+const URGENT_SECONDS: u64 = 3_600;
+
+/// The ms after a startup in which the cluster need not have answered yet.
+const ANSWER_MS: i64 = 15_000;
 
 fn see_replicas() -> Next {
     press('5', "to see the replicas.")
@@ -41,6 +47,8 @@ pub struct ClusterHealth {
     under_replicated: u64,
     /// The replicas of this host's broker that are not in the ISR.
     behind_here: u64,
+    /// The lowest id of another broker that holds replicas and is not alive.
+    dead_peer: Option<i32>,
 }
 
 impl ClusterHealth {
@@ -57,7 +65,12 @@ impl ClusterHealth {
             .find(|(id, _)| Some(*id) == facts.node_id);
         let partitions = facts.rows.chunk_by(|a, b| a.partition == b.partition);
         let incomplete = partitions.filter(|rows| rows.iter().any(|row| !row.is_in_sync()));
+        let is_alive = |id: &i32| facts.brokers.iter().any(|(alive, _)| alive == id);
+        let holders = facts.rows.iter().map(|row| row.broker);
         Self {
+            dead_peer: holders
+                .filter(|id| Some(*id) != facts.node_id && !is_alive(id))
+                .min(),
             sums: facts.sums(),
             membership: match listed {
                 Some((_, None)) => Membership::Active,
@@ -90,9 +103,11 @@ impl ClusterHealth {
     }
 }
 
-/// Returns the sums, unless the cluster has stopped answering.
+/// Returns the sums, unless the cluster has stopped answering or the broker was still starting when it answered.
 fn health(world: &World) -> Option<&ClusterHealth> {
-    (world.cluster.facts.is_some() && world.cluster.lost.is_none()).then_some(&world.health)
+    let facts = world.cluster.facts.as_ref()?;
+    (world.cluster.lost.is_none() && !world.logs.is_before_startup(facts.at))
+        .then_some(&world.health)
 }
 
 /// Returns what the local metadata log shows about a broker that has just started.
@@ -114,15 +129,27 @@ pub(super) fn broker_state(world: &World) -> (&'static str, Urgency) {
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
-    let verdict = full_volume(state)
-        .or_else(|| failed_volume(world))
-        .or_else(|| absent(world))
-        .or_else(|| unavailable(world))
-        .or_else(|| catching_up(state))
-        .or_else(|| filling_volume(world))
-        .or_else(|| under_replicated(world))
-        .or_else(|| emergency_setting(state))
-        .or_else(|| damaged(world));
+    // The problems of the cluster are consequences of each other, so only the worst of them counts.
+    let outage = absent(world).or_else(|| unavailable(world));
+    let lag = catching_up(state).or_else(|| under_replicated(world));
+    let filling = filling_volume(world, FILLING_SECONDS);
+    let urgent = filling_volume(world, URGENT_SECONDS);
+    let full = full_volume(state);
+    let (is_full, is_urgent, is_outage) = (full.is_some(), urgent.is_some(), outage.is_some());
+    let problems = [
+        full.or_else(|| failed_volume(world)),
+        outage,
+        urgent.filter(|_| !is_full),
+        lag.filter(|_| !is_outage),
+        filling.filter(|_| !is_full && !is_urgent),
+        emergency_setting(state),
+        damaged(world),
+    ];
+    let mut problems = problems.into_iter().flatten();
+    let verdict = problems.next().map(|worst| match problems.next() {
+        Some(second) => worst.before(&format!("Also: {}", first_sentence(&second.reason))),
+        None => worst,
+    });
     let losses = world
         .boot
         .as_ref()
@@ -182,11 +209,11 @@ fn failed_volume(world: &World) -> Option<HostVerdict> {
     Some(verdict.with_urgency(Urgency::Danger))
 }
 
-fn filling_volume(world: &World) -> Option<HostVerdict> {
+fn filling_volume(world: &World, within_seconds: u64) -> Option<HostVerdict> {
     let rows = world.volumes.as_ref()?.report.rows.iter();
     let forecasts = rows.filter_map(|row| Some((row.full_in[0]?, row)));
     let (seconds, row) = forecasts.min_by_key(|(seconds, _)| *seconds)?;
-    (seconds <= FILLING_SECONDS).then(|| {
+    (seconds <= within_seconds).then(|| {
         let reason = format!(
             "{} will be full in {} at the current rate.",
             dir_label(world, &row.facts.dir),
@@ -235,7 +262,10 @@ fn catching_up(state: &State) -> Option<HostVerdict> {
             _ => None,
         };
         let left = progress(None, seconds);
-        is_catching_up.then(|| format!("{behind} not in sync yet{left}."))?
+        let peer = health
+            .dead_peer
+            .map_or_else(String::new, |id| format!(", and broker {id} is down"));
+        is_catching_up.then(|| format!("{behind} not in sync yet{left}{peer}."))?
     } else {
         let seen = catch_up(world).filter(|seen| seen.is_behind())?;
         match seen.fenced {
@@ -255,7 +285,11 @@ fn catching_up(state: &State) -> Option<HostVerdict> {
 fn under_replicated(world: &World) -> Option<HostVerdict> {
     let count = Some(health(world)?.under_replicated).filter(|count| *count > 0)?;
     let reason = format!("{} under-replicated.", partitions_are(count));
-    let next = press('5', "to see who is behind. Do not stop this broker yet.");
+    let purpose = match health(world)?.dead_peer {
+        Some(id) => format!("to see broker {id}, which is down."),
+        None => "to see who is behind.".to_owned(),
+    };
+    let next = press('5', &format!("{purpose} Do not stop this broker yet."));
     Some(HostVerdict::new(Label::Degraded, reason, next))
 }
 
@@ -292,7 +326,13 @@ fn without_problems(state: &State) -> HostVerdict {
     let unknown =
         |reason: &str| HostVerdict::new(Label::Unknown, reason, press('5', "to see why."));
     let Some(health) = health(world) else {
-        return match (&world.cluster.lost, state.setup.subject) {
+        // No broker answers while the only one is starting.
+        let lost = world.cluster.lost.as_ref().filter(|_| {
+            !world
+                .logs
+                .is_before_startup(Timestamp(state.now.0 - ANSWER_MS))
+        });
+        return match (lost, state.setup.subject) {
             (Some(_), _) => {
                 unknown("krescue cannot reach the cluster, so the replicas' state is unknown.")
             }

@@ -5,10 +5,10 @@ use super::{HostVerdict, Label, Next, press};
 use crate::app::state::{Boot, State, World};
 use crate::engine::JobOutcome;
 use crate::observe::BootReport;
-use crate::observe::server_log::BootPhase;
+use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::present::startup::crash_loop::{while_down, without_label};
 use crate::present::startup::status::ended_by;
-use crate::present::text::{clock, percent, plural};
+use crate::present::text::{clock, percent, plural, recent_age};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
 
@@ -86,19 +86,40 @@ fn activity(report: &BootReport) -> String {
 
 /// Adds the failed startups of a stopped broker to the verdict on its `disk`.
 ///
-/// They count until a job has repaired something or the operator asks for a new check.
-pub(super) fn with_failures(world: &World, disk: HostVerdict) -> HostVerdict {
-    let Some((label, reason)) = failure(world) else {
+/// They count until their cause is gone, a job has repaired something or the operator asks for a new check.
+pub(super) fn with_failures(state: &State, disk: HostVerdict) -> HostVerdict {
+    let world = state.shown();
+    let last_stop = world.logs.last_stop();
+    let failure = failure(world).filter(|_| !last_stop.is_some_and(|it| it.is_cause_gone));
+    let Some((label, reason)) = failure else {
         return disk;
     };
+    let brief = last_stop.and_then(|it| it.brief.as_deref());
+    let reason = match (label, brief, &world.boot) {
+        (Label::CrashLoop, Some(brief), _) if last_stop.is_some_and(|it| it.is_error) => {
+            brief.to_owned()
+        }
+        (Label::CrashLoop, ..) | (_, _, None) => reason,
+        // Only the watch knows of a kill by the kernel.
+        (_, Some(brief), Some(boot)) if matches!(boot.report.end, Some(BootEnd::Died { .. })) => {
+            brief.to_owned()
+        }
+        (_, _, Some(boot)) => format!(
+            "{reason} That was {}.",
+            recent_age(boot.report.at, state.now)
+        ),
+    };
     if disk.is(Label::DO_NOT_START) {
-        return disk.after(match label {
-            Label::CrashLoop => "The broker is in a crash loop.",
-            _ => "The last startup failed.",
-        });
+        return match label {
+            Label::CrashLoop => disk.after("The broker is in a crash loop."),
+            _ if brief.is_some() => disk,
+            _ => disk.after("The last startup failed."),
+        };
     }
     let next = match world.logs.advice() {
         Some(advice) if advice.offer.is_some() => disk.next,
+        // A recovery does not help against an error.
+        Some(_) if last_stop.is_some_and(|it| it.is_error && it.problem.is_some()) => disk.next,
         Some(advice) if advice.can_recover => {
             press('R', "to recover offline.").after("press 2 for details, or")
         }

@@ -1,16 +1,17 @@
 //! The verdict on a stopped broker. It is that of `preflight`, and so is its next step.
 
 use super::next::{Next, advised, press, start_command};
-use super::wording::{dir_label, first_sentence, place, sentence, work_progress};
+use super::wording::{dir_label, first_sentence, gist, place, sentence, work_progress};
 use super::{CheckStage, HostVerdict, Label, jobs, starting};
 use crate::app::state::{Logs, State, Subject, WorkKind, World};
 use crate::plan::loss::LossAccount;
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
+use crate::present::startup::last_stop::LAST_STOP;
 use crate::present::text::{bytes, plural};
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
-    starting::with_failures(world, jobs::with_last_job(world, of_disk(state)))
+    starting::with_failures(state, jobs::with_last_job(world, of_disk(state)))
 }
 
 /// Returns the verdict when it is unknown whether a broker uses the log dirs. No check starts by itself then.
@@ -31,11 +32,14 @@ fn of_disk(state: &State) -> HostVerdict {
     let is_blocked = verdict == StartVerdict::DoNotStart;
     let is_recording = state.setup.subject == Subject::Recording;
     let assessed = || {
-        HostVerdict::new(
+        let assessed = HostVerdict::new(
             Label::Start(verdict),
             world.logs.start_reason(),
             next_step(state),
-        )
+        );
+        let last_stop = world.logs.last_stop().and_then(|it| it.brief.clone());
+        let more = second_problem(&world.logs).into_iter().chain(last_stop);
+        more.fold(assessed, |verdict, more| verdict.before(&more))
     };
     let check_again = || press('r', "to check again.");
     match (progress(state), world.logs.check_stage()) {
@@ -78,6 +82,16 @@ fn of_disk(state: &State) -> HostVerdict {
         }
         (None, _) => assessed(),
     }
+}
+
+/// Describes another problem that forbids the start, besides the one that the verdict is about.
+fn second_problem(logs: &Logs) -> Option<String> {
+    let first = logs.assessment().cause.as_ref()?;
+    let mut problems = logs.rule_results()?.problems.iter();
+    let second = problems
+        .find(|it| Impact::of(it) == Impact::Fatal && it.finding.code != first.finding.code)?;
+    let place = place(second).map_or_else(String::new, |place| format!(" in {place}"));
+    Some(format!("Also{place}: {}", gist(&second.finding.text)))
 }
 
 /// Returns the progress of the check, or of a requested scan of all partitions. Returns `None` if neither is under way.
@@ -140,6 +154,7 @@ pub(crate) fn start_reason(
             let detail = sentence(first_sentence(&cause.finding.text));
             match (Impact::of(cause), place(cause)) {
                 (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => main.clone(),
+                _ if cause.rule == LAST_STOP => main.clone(),
                 (Impact::Warning, Some(place)) => format!("{main} {place}: {detail}"),
                 _ => format!("{main} {detail}"),
             }

@@ -12,6 +12,7 @@ use crate::present::account;
 use crate::present::findings::{Layout, Occasion, Row, printable, sections};
 use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Impact, StartVerdict};
+use crate::present::startup::last_stop::LastStop;
 
 /// A longer subject gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
@@ -51,6 +52,12 @@ fn impact_style(impact: Impact) -> Style {
 /// Prints a command's answer.
 pub(super) fn write_answer(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
     output::paragraph(out, 0, style.paint(printable(text)))
+}
+
+/// Prints why the broker stopped, unless a finding shows that.
+pub(super) fn write_last_stop(out: &mut dyn Write, stop: Option<&LastStop>) -> io::Result<()> {
+    let note = stop.and_then(LastStop::note);
+    note.map_or(Ok(()), |text| write_answer(out, Style::Plain, text))
 }
 
 /// Prints one section for each impact that occurs, each after an empty line.

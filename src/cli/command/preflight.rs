@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::findings::{
     layout, verdict_style, worst_style, write_account, write_answer, write_findings,
-    write_next_step, write_provenance,
+    write_last_stop, write_next_step, write_provenance,
 };
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
@@ -84,6 +84,7 @@ fn start(
         run.note(&printable(&headline))?;
     } else {
         write_answer(run.out, verdict_style(verdict), &headline)?;
+        write_last_stop(run.out, check.last_stop.as_ref())?;
         write_findings(run.out, &result.problems, Occasion::Startup, layout())?;
         write_account(run.out, &result.loss)?;
         write_provenance(run.out, &line)?;
@@ -105,7 +106,8 @@ fn start(
         .next_step(context, (&result, plan.map(Arc::new)), &mut progress)
         .shown;
     if run.json {
-        let mut advice = Advice::of(&next, Some(&result.loss));
+        let mut advice =
+            Advice::of(&next, Some(&result.loss)).with_last_stop(check.last_stop.as_ref());
         advice.set_verdict(&result.assessment);
         JsonReport::new(run.out).end(&Summary {
             exit,

@@ -111,15 +111,19 @@ pub(crate) struct BootFindingLine<'a> {
     /// The bytes truncated from a segment; `null` if that is unknown or nothing was truncated.
     pub(crate) lost_bytes: Option<u64>,
     pub(crate) text: &'a str,
-    pub(crate) next: &'static str,
+    pub(crate) next: &'a str,
 }
 
 /// The outcome of a startup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(crate) struct BootEndLine<'a> {
     pub(crate) at: Option<String>,
-    /// `up`, `up_sync_unknown`, `failed`, `hung`, `stopped`, `killed`, `died_after_start` or `exited_after_start`.
+    /// `up`, `up_sync_unknown`, `failed`, `hung`, `stopped`, `killed`, `stopped_after_start`, `died_after_start` or
+    /// `exited_after_start`.
     pub(crate) outcome: &'static str,
+    /// The time of the outcome, as the server log has it. It is absent for a broker that is up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) logged_at: Option<String>,
     pub(crate) text: &'a str,
     /// The remedy. It is absent if none is needed or known.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -17,6 +17,7 @@ use crate::plan::preflight::StartupEffect;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
 use crate::present::next_step::{NextFields, NextStep};
 use crate::present::start_verdict::{Assessment, StartVerdict};
+use crate::present::startup::last_stop::LastStop;
 use crate::terms::Timestamp;
 
 /// One line of JSON output. Its `kind` field is the name of the variant, unless that is renamed.
@@ -350,6 +351,8 @@ pub(crate) struct Advice {
     pub(crate) verdict_text: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     loss_account: Option<LossAccount>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_stop: Option<Box<LastStop>>,
     #[serde(flatten)]
     next: NextFields,
 }
@@ -361,6 +364,11 @@ impl Advice {
             next: next.fields(),
             ..Self::default()
         }
+    }
+
+    pub(crate) fn with_last_stop(self, last_stop: Option<&LastStop>) -> Self {
+        let last_stop = last_stop.cloned().map(Box::new);
+        Self { last_stop, ..self }
     }
 
     pub(crate) fn set_verdict(&mut self, assessment: &Assessment) {

@@ -5,7 +5,6 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use super::check_scan::{CheckScan, ScanMessage};
@@ -15,12 +14,9 @@ use crate::app::verdict::CheckStage;
 use crate::app::{Event, PlanRequest};
 use crate::dashboard::advice::Offered;
 use crate::dashboard::clock::now;
-use crate::dashboard::inspect::{Modified, Purpose};
+use crate::dashboard::inspect::Purpose;
 use crate::plan::RecoveryPlan;
 use crate::plan::volumes::DirState;
-
-/// Changes on the host start a new check at most this often.
-const MIN_RECHECK_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
@@ -40,10 +36,6 @@ pub(in crate::dashboard) struct AutoCheck {
     pub(super) waiting: Option<PlanRequest>,
     /// The log dirs that were full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
-    /// The modification times that the last inspection saw.
-    modified: Option<Modified>,
-    /// When a change on the host last started a check.
-    rechecked_at: Option<Instant>,
 }
 
 impl Dashboard {
@@ -58,8 +50,7 @@ impl Dashboard {
     }
 
     /// Notes that an inspection has run the rules, so that the scan can follow.
-    pub(super) fn on_rules_done(&mut self, modified: Modified) {
-        self.check.modified = Some(modified);
+    pub(super) fn on_rules_done(&mut self) {
         self.check.is_due |= self.check.scan.is_none();
         self.start_due_check();
     }
@@ -211,25 +202,6 @@ impl Dashboard {
             }
         }
         self.check.short_of_space = short;
-    }
-
-    /// Checks the host again if its configuration or a log dir was modified since the last inspection.
-    pub(super) fn on_modified(&mut self, modified: &Modified) {
-        let has_changed = self
-            .check
-            .modified
-            .as_ref()
-            .is_some_and(|seen| seen != modified);
-        let is_allowed = self
-            .check
-            .rechecked_at
-            .is_none_or(|at| at.elapsed() >= MIN_RECHECK_INTERVAL);
-        let is_free = self.state.world.running().is_none() && !self.is_inspecting();
-        if has_changed && is_allowed && is_free && self.is_broker_down() {
-            tracing::info!(target: "krescue", "The configuration or a log dir changed. Checking again.");
-            self.check.rechecked_at = Some(Instant::now());
-            self.start_inspection(Purpose::Again);
-        }
     }
 
     /// Ends the scan before the program exits.

@@ -44,6 +44,10 @@ impl Dashboard {
         );
     }
 
+    pub(super) fn newest_inspection(&self) -> u64 {
+        self.inspections.newest
+    }
+
     pub(super) fn is_inspecting(&self) -> bool {
         self.inspections.is_running
     }
@@ -63,14 +67,27 @@ impl Dashboard {
             Message::Inspection(..) => {}
             Message::InspectionEnded => self.inspections.is_running = false,
             Message::Inspected(inspection) => self.on_inspected(inspection),
-            Message::RulesDone(modified) => self.on_rules_done(modified),
+            Message::Began(candidate, modified) => {
+                self.changes.modified = Some(modified);
+                if let Some(chosen) = self.candidates.get_mut(self.chosen) {
+                    *chosen = *candidate;
+                }
+            }
+            Message::RulesDone(rules) => {
+                self.changes.on_rules(rules);
+                self.on_rules_done();
+            }
+            Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_ref(), took),
             Message::Offered(offered) => self.offered = offered,
             Message::CheckScan(id, messages) => self.on_scan_message(id, messages),
             Message::ReadyToScan(inspection) => self.on_inspected_for_scan(inspection),
             Message::Presence(presence, modified) => {
-                self.on_presence(&presence);
+                if let Some(presence) = presence {
+                    self.on_presence(&presence);
+                }
                 self.on_modified(&modified);
             }
+            Message::JobRuns(id) if self.job.as_ref().is_some_and(|job| *job.id() == id) => {}
             Message::JobRuns(id) => self.watch_job(&id),
         }
     }
@@ -142,10 +159,11 @@ impl Dashboard {
     pub(super) fn poll_presence(&mut self) {
         if self.polled_at.elapsed() >= PRESENCE_INTERVAL
             && !self.is_job_running()
-            && let Some(inspection) = &self.inspection
+            && self.changes.modified.is_some()
+            && let Some(candidate) = self.candidates.get(self.chosen)
         {
             self.polled_at = Instant::now();
-            poll_presence(inspection, &self.messages);
+            poll_presence(candidate, self.inspection.as_ref(), &self.messages);
         }
     }
 

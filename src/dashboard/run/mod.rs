@@ -1,5 +1,6 @@
 //! The event loop: it waits, handles what has arrived, and draws at most once a frame.
 
+mod changes;
 mod check;
 mod check_scan;
 mod messages;
@@ -29,6 +30,7 @@ use crate::terms::Timestamp;
 use crate::tui::terminal::Screen;
 use crate::tui::{Appearance, Root};
 
+use self::changes::Changes;
 use self::check::AutoCheck;
 pub(super) use self::check_scan::ScanMessage;
 use self::messages::Inspections;
@@ -141,6 +143,7 @@ pub(super) struct Dashboard {
     pub(super) inspection: Option<Arc<Inspection>>,
     inspections: Inspections,
     check: AutoCheck,
+    changes: Changes,
     /// The scan for which the broker is being inspected.
     requested: Option<PlanRequest>,
     scan: Option<RunningScan>,
@@ -233,6 +236,7 @@ impl Dashboard {
             inspection: None,
             inspections: Inspections::default(),
             check: AutoCheck::default(),
+            changes: Changes::default(),
             requested: None,
             scan: None,
             planning: None,
@@ -390,6 +394,7 @@ impl Dashboard {
 
     fn on_tick(&mut self) {
         self.poll_presence();
+        self.poll_rules();
         self.poll_scan();
         for event in self.job.as_mut().map(WatchedJob::poll).unwrap_or_default() {
             self.update(event);

@@ -128,7 +128,7 @@ impl JobDir {
 }
 
 /// Returns `STATE/jobs`.
-pub(in crate::engine) fn jobs_dir(state_dir: &Path) -> PathBuf {
+pub(crate) fn jobs_dir(state_dir: &Path) -> PathBuf {
     state_dir.join("jobs")
 }
 

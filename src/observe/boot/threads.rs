@@ -10,8 +10,6 @@ use super::meter::Reads;
 
 /// The name prefix of recovery threads. Linux keeps 15 characters of `log-recovery-DIR-N`.
 const RECOVERY_THREAD: &str = "log-recovery-";
-/// The name of the broker's log in every distribution.
-const SERVER_LOG: &str = "server.log";
 
 /// Identifies a process by id and start time, because ids are reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -224,40 +222,6 @@ fn ran_and_waited_ms(text: &str) -> Option<(u64, u64)> {
     Some((ms()?, ms()?))
 }
 
-/// Returns a path to the log file of broker process `pid`: its open `server.log`, or else its standard output if that
-/// is a file.
-///
-/// # Errors
-///
-/// Fails if the descriptors are not readable, as for another user's process.
-pub fn log_file_of(proc: &Path, pid: u32) -> io::Result<Option<PathBuf>> {
-    let dir = proc.join(pid.to_string());
-    let root = dir.join("root");
-    let here = |path: PathBuf| {
-        if path.exists() {
-            path
-        } else {
-            crate::observe::open_under(&root, &path)
-        }
-    };
-    let mut log = None;
-    for entry in fs::read_dir(dir.join("fd"))? {
-        let Ok(link) = entry.and_then(|entry| fs::read_link(entry.path())) else {
-            continue;
-        };
-        if link.file_name().is_some_and(|name| name == SERVER_LOG) {
-            log = Some(here(link));
-        }
-    }
-    if log.is_some() {
-        return Ok(log);
-    }
-    let out = here(fs::read_link(dir.join("fd/1"))?);
-    Ok(fs::metadata(&out)
-        .is_ok_and(|meta| meta.is_file())
-        .then_some(out))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -335,22 +299,5 @@ mod tests {
         .unwrap();
         let life = ProcessIdentity::of(tmp.path(), 5).unwrap();
         assert_eq!((life.pid, life.started), (5, 777));
-    }
-
-    #[test]
-    fn the_log_is_the_open_server_log_else_the_standard_output() {
-        let tmp = tempfile::tempdir().unwrap();
-        let link = |fd: u32, to: &Path| {
-            let dir = tmp.path().join("7/fd");
-            fs::create_dir_all(&dir).unwrap();
-            std::os::unix::fs::symlink(to, dir.join(fd.to_string())).unwrap();
-        };
-        let (out, log) = (tmp.path().join("out.txt"), tmp.path().join("server.log"));
-        fs::write(&out, "").unwrap();
-        fs::write(&log, "").unwrap();
-        link(1, &out);
-        assert_eq!(log_file_of(tmp.path(), 7).unwrap(), Some(out));
-        link(9, &log);
-        assert_eq!(log_file_of(tmp.path(), 7).unwrap(), Some(log));
     }
 }

@@ -8,7 +8,8 @@ const PREFIX_CAP: usize = 512;
 const CLASS_CAP: usize = 256;
 const CAUSED_BY: &str = "Caused by: ";
 /// The starts of the lines with which the JVM itself reports the end of the process.
-const JVM_FAILURES: [&str; 3] = [
+const JVM_FAILURES: [&str; 4] = [
+    "Terminating due to java.lang.OutOfMemoryError",
     "Exception in thread \"main\" ",
     "# There is insufficient memory for the Java Runtime Environment",
     "# A fatal error has been detected by the Java Runtime Environment",
@@ -28,7 +29,10 @@ pub(super) fn nested_cause(line: &str) -> Option<&str> {
 /// Returns a line with which the JVM itself reports the end of the process, outside Kafka's logging.
 pub(super) fn jvm_failure(line: &str) -> Option<&str> {
     // Most lines fail this quick test.
-    if !line.contains("\"main\"") && !line.contains("Java Runtime") {
+    if !["\"main\"", "Java Runtime", "due to java"]
+        .iter()
+        .any(|part| line.contains(part))
+    {
         return None;
     }
     let text = java_line(line).filter(|text| is_jvm_failure(text))?;

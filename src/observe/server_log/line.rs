@@ -64,6 +64,9 @@ impl Level {
 pub struct LineTime(pub i64);
 
 impl LineTime {
+    /// The time of the lines in a log without timestamps.
+    pub(crate) const UNKNOWN: Self = Self(0);
+
     /// Parses the time at the start of `text`, such as `2026-11-30 07:51:11,146`. A time without a date is on the first
     /// day of 1970.
     pub fn parse(text: &str) -> Option<Self> {

@@ -3,11 +3,14 @@
 
 mod boot;
 mod cause;
+mod cause_kind;
 mod cleaner;
 mod dir_failure;
 mod entities;
 mod event;
+mod excerpt;
 mod failure;
+mod last_run;
 mod layout;
 mod line;
 mod loader_event;
@@ -22,12 +25,14 @@ mod wait;
 
 pub use boot::{Boot, BootDir, BootEnd, BootLog, BootPhase, Boots, DoneLog};
 pub use cause::cause;
+pub(crate) use cause_kind::{CauseKind, paths_in};
 pub use cleaner::{CleanerLog, UncleanablePartition};
 pub use dir_failure::{DirFailure, dir_failures};
 pub use entities::{LoadedLog, RemovedSegment};
 pub use event::BootEvent;
 pub(crate) use event::LOADING_FAULT;
 pub(crate) use failure::{errors_in, is_hang};
+pub(crate) use last_run::{LastRun, RunEnd};
 pub use line::{Level, LineTime, LogLine};
 pub use problem::BootProblem;
 pub use reader::{LogReader, TimedEvent};

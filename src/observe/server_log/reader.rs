@@ -2,7 +2,8 @@
 
 use super::cause::{cause, jvm_failure, nested_cause};
 use super::event::BootEvent;
-use super::layout::{Entry, FIRST_MESSAGE, Splitter};
+use super::excerpt::Excerpt;
+use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
 use super::line::{LineTime, LogLine};
 use super::metadata_log::TruncationFilter;
 use super::older_event::inline_cause;
@@ -61,6 +62,7 @@ pub struct LogReader {
 
 /// Turns entries into events.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 struct Events {
     last: Option<LineTime>,
     expected: Expected,
@@ -68,6 +70,9 @@ struct Events {
     layout: Layout,
     /// Whether the layout has `[thread]: ` before each message. Some of Kafka's own messages start like that.
     has_thread_label: bool,
+    excerpt: Excerpt,
+    /// Whether a line has given an event. The excerpt is then of no use.
+    has_reported: bool,
 }
 
 impl LogReader {
@@ -91,6 +96,7 @@ impl LogReader {
     pub fn finish(&mut self, mut emit: impl FnMut(TimedEvent)) {
         self.splitter
             .finish(&mut |entry| self.events.entry(entry, &mut emit));
+        self.events.flush_excerpt(&mut emit);
         self.events.truncation.flush(&mut emit);
     }
 
@@ -144,13 +150,45 @@ impl Events {
         match entry {
             Entry::Line(time, line) => self.line(time, line, emit),
             Entry::Text(text) => {
+                let is_undated = self.last.is_none_or(|it| it == LineTime::UNKNOWN);
+                if let Some(line) = is_undated.then(|| pattern::without_time(text)).flatten() {
+                    return self.undated_line(line, emit);
+                }
                 self.check_landmark(text);
-                if let Some(time) = self.last
-                    && let Some(event) = self.continuation(text)
-                {
+                let Some(time) = self.last else {
+                    return self.excerpt.text(text);
+                };
+                if let Some(event) = self.continuation(text) {
+                    self.has_reported = true;
                     self.truncation.event(TimedEvent { time, event }, emit);
+                } else if !self.has_reported {
+                    self.excerpt.script_output(text);
                 }
             }
+        }
+    }
+
+    /// Handles a line with a level and no time. Scripts print such lines too, so only a known message shows that it is Kafka's.
+    fn undated_line(&mut self, line: LogLine<'_>, emit: &mut impl FnMut(TimedEvent)) {
+        match BootEvent::parse(&line) {
+            _ if self.last.is_some() => self.line(LineTime::UNKNOWN, line, emit),
+            Some(event @ BootEvent::Error(_)) => self.excerpt.line(event),
+            Some(event) => {
+                if event != BootEvent::ProcessStarted {
+                    self.flush_excerpt(emit);
+                }
+                self.line(LineTime::UNKNOWN, line, emit);
+            }
+            None => self.check_landmark(line.message),
+        }
+    }
+
+    /// Reports the errors outside log lines, if the log has nothing better.
+    fn flush_excerpt(&mut self, emit: &mut impl FnMut(TimedEvent)) {
+        let events = std::mem::take(&mut self.excerpt).into_events();
+        for event in events.into_iter().filter(|_| !self.has_reported) {
+            let time = *self.last.get_or_insert(LineTime::UNKNOWN);
+            emit(TimedEvent { time, event });
         }
     }
 
@@ -174,6 +212,8 @@ impl Events {
             Some(_) => self.layout = Layout::Proven,
         }
         self.last = Some(time);
+        self.has_reported |= event.is_some();
+        self.excerpt.survive();
         self.truncation.message(line.message, emit);
         if let Some(event) = event {
             for event in std::iter::once(event).chain(inline_cause(line.message)) {

@@ -206,6 +206,14 @@ impl LogSource {
                 .is_some_and(|quiet| quiet > ABANDONED_MS)
     }
 
+    /// Returns the path of the log, unless it is a stream.
+    pub(crate) fn path(&self) -> Option<&Path> {
+        match &self.from {
+            LogInput::File(tail, _) => Some(tail.path()),
+            LogInput::Input(_) => None,
+        }
+    }
+
     /// Returns whether the log is a file. Otherwise it is a stream, which signals its own end.
     pub fn is_file(&self) -> bool {
         matches!(self.from, LogInput::File(..))

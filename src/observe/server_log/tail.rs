@@ -36,6 +36,10 @@ impl Tail {
         })
     }
 
+    pub(super) fn path(&self) -> &Path {
+        &self.path
+    }
+
     /// Returns the unread bytes of the current file.
     pub fn unread(&self) -> io::Result<u64> {
         Ok(self.file.metadata()?.len().saturating_sub(self.position))

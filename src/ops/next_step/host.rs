@@ -22,6 +22,7 @@ use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::start_verdict::{BATCHES_UNREAD, Impact};
+use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::present::text::with_period;
 
 /// The blocks that a volume gets beyond the estimate for startup, for the checkpoints and the metadata log.
@@ -313,6 +314,18 @@ impl Advisor<'_> {
     }
 
     fn start(&self, found: Situation<'_>) -> Proposal {
+        if let Some(failure) = found.serious().find(|it| it.rule == LAST_STOP) {
+            let text = if found.has_unread_batches() {
+                let options = repeated_options(&self.context);
+                format!(
+                    "{} Then check the batches: krescue{options} preflight",
+                    failure.finding.next
+                )
+            } else {
+                remedy_then_start(failure, self.inspection.candidate.unit.as_deref())
+            };
+            return NextStep::outside(Some(&code_name(failure.finding.code)), text).into();
+        }
         if found.has_unread_batches() {
             return self.check_batches();
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::checks::{log_problems, skipped_checks};
-use super::{Ports, startup_facts, startup_problems};
+use super::{Ports, startup_facts};
 use crate::engine::{PlanSpec, Reading, start_plan};
 use crate::log::Severity;
 use crate::ops::broker::inspection::has_problems;
@@ -11,12 +11,14 @@ use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::next_step::{Advisor, Proposal, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::{Observer, Unobserved};
+use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::preflight::{Problem, StartupFacts};
 use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Assessment, LOG_RULE, StartVerdict, is_unreadable};
+use crate::present::startup::last_stop::LastStop;
 
 /// How much of the partitions the caller wants read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,6 +49,7 @@ pub(crate) struct StartCheck<'a> {
     pub(crate) facts: StartupFacts,
     /// The problems that the rules found.
     pub(crate) by_rules: Vec<Problem>,
+    pub(crate) last_stop: Option<LastStop>,
 }
 
 /// The result of a [`StartCheck`].
@@ -97,12 +100,14 @@ impl<'a> StartCheck<'a> {
             Reading::Structure
         };
         let facts = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
+        let (by_rules, last_stop) = problems_and_last_stop(context, inspection, &facts);
         Self {
             inspection,
             depth,
             reading,
-            by_rules: startup_problems(inspection, &facts),
             facts,
+            by_rules,
+            last_stop,
         }
     }
 

@@ -20,10 +20,13 @@ use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::clock::now;
 use crate::ops::preflight::ports::client_ports;
+use crate::terms::Timestamp;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The number of retries before the broker is assumed to have no log file.
 const LOG_RETRIES: u32 = 4;
+/// The same for a node whose startup cannot be watched without a log.
+const MAX_LOG_RETRIES: u32 = 240;
 /// The time between two polls of a broker that is catching up.
 const CATCH_UP_INTERVAL: Duration = Duration::from_secs(2);
 /// Out-of-sync replicas count as part of the startup while the process is younger than this, in ms.
@@ -33,6 +36,17 @@ const MAX_CATCH_UP_AGE_MS: i64 = 24 * 3_600_000;
 pub(crate) fn broker_process(pid: Option<u32>) -> Option<ProcessIdentity> {
     let proc = Path::new(PROC);
     ProcessIdentity::of(proc, pid.filter(|pid| is_broker(proc, *pid))?)
+}
+
+/// Returns when the process began, unless it has opened a client port.
+pub(crate) fn launched_at(inspection: &Inspection, process: ProcessIdentity) -> Option<Timestamp> {
+    let proc = Path::new(PROC);
+    let is_up = is_listening(
+        proc,
+        process.pid,
+        &client_ports(&inspection.candidate.broker),
+    );
+    process.began_ms(proc).filter(|_| !is_up).map(Timestamp)
 }
 
 /// A watch of one broker process.
@@ -121,10 +135,12 @@ impl BackgroundWatch<'_> {
             log,
             origin: Origin::Own,
             dirs,
-            ports,
+            ports: ports.clone(),
             agents: metrics_agents(self.process),
         };
-        start_watch(setup).ok()
+        let mut watch = start_watch(setup).ok()?;
+        watch.follow_process_log(ports);
+        Some(watch)
     }
 
     /// Checks whether a broker that is up still has to catch up after its startup.
@@ -168,10 +184,17 @@ impl BackgroundWatch<'_> {
 
     /// Waits briefly for a new process to open its log. Returns `None` if the process has exited.
     fn wait_for_log(&self) -> Option<Result<LogSource, NoLog>> {
+        // Without a client port, as on a controller, only a log shows the startup.
+        let needs_log = client_ports(&self.inspection.candidate.broker).is_empty();
+        let max_retries = if needs_log {
+            MAX_LOG_RETRIES
+        } else {
+            LOG_RETRIES
+        };
         let mut retries = 0;
         while !self.is_stopped() && self.process.is_running(Path::new(PROC)) {
             match open_server_log(self.process) {
-                Err(NoLog::NoFile) if retries < LOG_RETRIES => retries += 1,
+                Err(NoLog::NoFile) if retries < max_retries => retries += 1,
                 log => return Some(log),
             }
             std::thread::sleep(POLL_INTERVAL);

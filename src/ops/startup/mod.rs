@@ -10,6 +10,9 @@ mod catch_up;
 mod causes;
 mod first_pass;
 pub(crate) mod follow;
+pub(crate) mod last_stop;
+#[cfg(feature = "tui")]
+pub(crate) mod lifecycle;
 mod logs;
 pub(crate) mod probe;
 mod setup;

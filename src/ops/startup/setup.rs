@@ -8,7 +8,7 @@ use crate::engine::{Reading, start_plan};
 use crate::observe::server_log::LogSource;
 use crate::observe::{
     BootSources, BootWatch, EventSource, InferenceSources, InferredBoot, LoadedDir, MetricsAgent,
-    MetricsPoll, Origin, ProcessIdentity, agents_of_process, log_file_of,
+    MetricsPoll, Origin, ProcessIdentity, agents_of_process, server_log_of,
 };
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, OpError};
@@ -74,7 +74,7 @@ pub(super) fn start_watch(setup: WatchSetup) -> Result<BootWatch, CannotWatch> {
 
 /// Opens the file that `process` logs to.
 pub(super) fn open_server_log(process: ProcessIdentity) -> Result<LogSource, NoLog> {
-    let file = log_file_of(Path::new(PROC), process.pid).map_err(NoLog::Hidden)?;
+    let file = server_log_of(Path::new(PROC), process.pid).map_err(NoLog::Hidden)?;
     let file = file.ok_or(NoLog::NoFile)?;
     LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error })
 }

@@ -22,8 +22,9 @@ use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::{killed_job_advice, repeated_options};
 use crate::ops::preflight::checks::{log_problems, version_check};
-use crate::ops::preflight::{Ports, startup_facts, startup_problems};
+use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::scan::host_problems;
+use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::startup::probe::{StartupProbe, probe_startup};
 use crate::ops::{Context, Exit, clock};
 use crate::plan::RecoveryPlan;
@@ -31,6 +32,7 @@ use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
 use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Assessment, LOG_RULE, StartVerdict, problem_of};
+use crate::present::startup::last_stop::LastStop;
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
 use crate::present::status::{
@@ -58,6 +60,7 @@ pub(crate) struct StatusReport {
     /// What is known to be lost if the broker starts now.
     pub(crate) loss: LossAccount,
     pub(crate) exit: Exit,
+    pub(crate) last_stop: Option<LastStop>,
     facts: StartupFacts,
     assessed: Vec<Problem>,
 }
@@ -95,7 +98,8 @@ pub(crate) fn inspect(
         inspection,
         Ports::Look.if_stopped(&inspection.presence),
     );
-    let found = Problems::collect(inspection, listing, &facts);
+    let (by_rules, last_stop) = problems_and_last_stop(context, inspection, &facts);
+    let found = Problems::collect(inspection, listing, by_rules);
     let decisions = OpenDecisions::of(context, inspection, listing);
     let assessed = verdict::problems(inspection, &found.assessed, decisions.as_ref());
     let books = Books {
@@ -180,6 +184,7 @@ pub(crate) fn inspect(
         facts,
         assessed,
         exit,
+        last_stop,
     }
 }
 
@@ -193,8 +198,7 @@ struct Problems {
 }
 
 impl Problems {
-    fn collect(inspection: &Inspection, listing: &RecoveryPlan, facts: &StartupFacts) -> Self {
-        let by_rules = startup_problems(inspection, facts);
+    fn collect(inspection: &Inspection, listing: &RecoveryPlan, by_rules: Vec<Problem>) -> Self {
         let mut assessed = by_rules.clone();
         assessed.extend(log_problems(listing, &by_rules));
         inspection.mark_unknown(&mut assessed);

@@ -2,6 +2,7 @@
 
 pub mod crash_loop;
 pub mod kill_risks;
+pub(crate) mod last_stop;
 pub(crate) mod outcome;
 pub(crate) mod progress;
 pub mod remedy;

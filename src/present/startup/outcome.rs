@@ -2,7 +2,7 @@
 
 use super::status::ended_by;
 use crate::observe::KernelKill;
-use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, is_hang};
+use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, LineTime, is_hang};
 use crate::plan::preflight::Problem;
 use crate::present::text::plural;
 
@@ -13,6 +13,10 @@ pub(crate) enum AfterStart {
     Nothing,
     /// The broker logged a fatal error.
     Died { cause: String },
+    /// This signal began its shutdown.
+    Stopped { signal: String },
+    /// The log has ended, so the broker may be up or not.
+    LogEnded,
     /// The process exited.
     Exited,
     /// The metadata log does not show whether the partitions are in sync.
@@ -30,6 +34,8 @@ pub(crate) enum Evidence {
     FileOnly,
     /// A server log file, and the released locks of the log dirs.
     Locks,
+    /// Text without timestamps, such as a stack trace.
+    Excerpt,
     /// The process and its files, without a server log.
     NoLog,
 }
@@ -39,6 +45,8 @@ pub(crate) enum Evidence {
 pub(crate) struct Outcome {
     pub(crate) end: BootEnd,
     pub(crate) after: AfterStart,
+    /// The time of the last event that the outcome rests on, as the log has it.
+    pub(crate) logged_at: Option<LineTime>,
     pub(crate) evidence: Evidence,
     pub(crate) kernel_kill: Option<KernelKill>,
     /// The number of events that lost data or left it unserved.
@@ -68,7 +76,8 @@ impl Outcome {
             (BootEnd::Up, AfterStart::Died { .. }) => "died_after_start",
             (BootEnd::Up, AfterStart::Exited) => "exited_after_start",
             (BootEnd::Up, AfterStart::SyncUnknown) => "up_sync_unknown",
-            (BootEnd::Up, AfterStart::Nothing) => "up",
+            (BootEnd::Up, AfterStart::Stopped { .. }) => "stopped_after_start",
+            (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) => "up",
             (BootEnd::Died { cause }, _) if is_hang(cause) => "hung",
             (BootEnd::Died { .. }, _) => "failed",
             (BootEnd::Stopped { .. }, _) => "stopped",
@@ -80,6 +89,13 @@ impl Outcome {
     pub(crate) fn headline(&self) -> String {
         match &self.after {
             AfterStart::Died { cause } => format!("the broker started and then died: {cause}"),
+            AfterStart::Stopped { signal } => {
+                format!("the broker started, and {signal} stopped it later")
+            }
+            AfterStart::LogEnded => {
+                "the broker started, and the log does not show whether it is still running"
+                    .to_owned()
+            }
             AfterStart::Exited => "the broker started, but its process has exited since".to_owned(),
             AfterStart::Nothing | AfterStart::SyncUnknown => {
                 ended_by(&self.end, self.kernel_kill.as_ref())
@@ -113,6 +129,9 @@ impl Outcome {
             (BootEnd::Killed, Evidence::PipeOnly) => Some(
                 "this is inferred from the end of the input: if the pipe broke or did not follow the log, the broker may still be starting",
             ),
+            (_, Evidence::Excerpt) => {
+                Some("the input has no timestamps, so it is unknown when this happened")
+            }
             _ => None,
         };
         let sync = (self.after == AfterStart::SyncUnknown).then_some(
@@ -125,11 +144,13 @@ impl Outcome {
     /// Returns a general next step with its command, for an outcome without a specific remedy.
     pub(crate) fn general_advice(&self) -> Option<(&'static str, &'static str)> {
         match (&self.end, &self.after) {
-            (BootEnd::Up, AfterStart::Nothing) if self.losses == 0 => None,
-            (BootEnd::Up, AfterStart::Nothing | AfterStart::SyncUnknown) => Some((
-                "Check the replicas in the running cluster:",
-                "krescue replicas",
-            )),
+            (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
+            (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {
+                Some((
+                    "Check the replicas in the running cluster:",
+                    "krescue replicas",
+                ))
+            }
             _ => Some((
                 "Check the broker before you start it again:",
                 "krescue preflight",

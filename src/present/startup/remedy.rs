@@ -14,8 +14,13 @@ const OTHER_ZOOKEEPER: &str = "ZooKeeper has another cluster id than meta.proper
 const ZOOKEEPER_LOGIN: &str = "ZooKeeper rejected the broker's login or its access to a znode: check the Client section of the JAAS \
      file, and zookeeper.set.acl";
 
+const STORE_PASSWORD: &str = "correct ssl.keystore.password, ssl.key.password or ssl.truststore.password. keytool -list -keystore FILE \
+     tests a password";
+const JVM_OPTIONS: &str =
+    "correct the JVM's options in KAFKA_HEAP_OPTS, KAFKA_OPTS or KAFKA_JVM_PERFORMANCE_OPTS";
+
 /// Parts of the exceptions that end a startup, each with its remedy. The first match is used.
-const REMEDIES: [(&str, &str); 42] = [
+const REMEDIES: [(&str, &str); 57] = [
     (
         "krescue-is-repairing",
         "a repair of the metadata log has not finished. Run krescue metadata check, which shows how to resume or undo it",
@@ -56,6 +61,16 @@ const REMEDIES: [(&str, &str); 42] = [
         "Input/output error",
         "the disk is failing, and dmesg shows the errors. Run krescue preflight --failed DIR to see what was on it and what to do",
     ),
+    ("password was incorrect", STORE_PASSWORD),
+    ("UnrecoverableKeyException", STORE_PASSWORD),
+    (
+        "Failed to load SSL keystore",
+        "check ssl.keystore.location and ssl.truststore.location, their types and passwords, and that the broker's user can read the files",
+    ),
+    (
+        "mkdir: ",
+        "the start script cannot create that directory. Give it to the broker's user, or set LOG_DIR to another one",
+    ),
     (
         "SocketException: Permission denied",
         "only root may bind a port below 1024. Give the broker another port, or CAP_NET_BIND_SERVICE",
@@ -80,6 +95,10 @@ const REMEDIES: [(&str, &str); 42] = [
         "No `meta.properties` found",
         "the volume is not mounted, or the file is lost. Mount it, and never format a dir that has data. krescue preflight --fix \
          recreates the file from the other dirs",
+    ),
+    (
+        "No readable meta.properties",
+        "the volume is not mounted, or the log dirs are not formatted. Mount it, and never format a dir that has data",
     ),
     (
         "Duplicate directory ID",
@@ -169,6 +188,40 @@ const REMEDIES: [(&str, &str); 42] = [
         "register with the controller quorum",
         "no controller could be reached. Check controller.quorum.bootstrap.servers or .voters, the network, and whether the \
          controllers are up",
+    ),
+    (
+        "requirement failed",
+        "correct the setting that the error names, in server.properties or in the template that generates it",
+    ),
+    (
+        "JAAS",
+        "check sasl.jaas.config of the listener, or the file in -Djava.security.auth.login.config",
+    ),
+    (
+        "ClassNotFoundException",
+        "put the jar with that class on the broker's class path, or correct the setting that names it",
+    ),
+    (
+        " is required",
+        "set that variable in the container's environment",
+    ),
+    (
+        "Could not reserve enough space",
+        "the JVM could not get its heap: lower it (KAFKA_HEAP_OPTS), or give the host or the container more memory",
+    ),
+    ("Could not create the Java Virtual Machine", JVM_OPTIONS),
+    ("initialization of VM", JVM_OPTIONS),
+    (
+        "unable to create",
+        "the JVM could not start a thread: raise TasksMax= or ulimit -u, and check the free memory",
+    ),
+    (
+        "irect buffer memory",
+        "raise -XX:MaxDirectMemorySize, and a container's memory limit with it",
+    ),
+    (
+        "OutOfMemoryError",
+        "raise the heap (KAFKA_HEAP_OPTS, and a container's memory limit with it)",
     ),
     (
         "because all log dirs in",

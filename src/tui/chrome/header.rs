@@ -8,6 +8,7 @@ use ratatui::widgets::Widget as _;
 use crate::app::PaneId;
 use crate::app::state::{State, Subject};
 use crate::app::verdict::{HostVerdict, broker_state};
+use crate::plan::version_source::is_guessed;
 use crate::present::text;
 use crate::tui::canvas::{cut_middle, fill};
 use crate::tui::kit::{Prose, cells};
@@ -54,7 +55,16 @@ fn identity(state: &State, theme: &Theme, width: u16) -> Vec<Part> {
         None => part(host, theme.title, 1),
     });
     if let Some(broker) = broker {
-        parts.push(part(format!("Kafka {}", broker.version), theme.text, 5));
+        let guess = if is_guessed(&broker.version_source) {
+            " (guess)"
+        } else {
+            ""
+        };
+        parts.push(part(
+            format!("Kafka {}{guess}", broker.version),
+            theme.text,
+            5,
+        ));
     }
     if let Some((label, urgency)) = broker_state(state) {
         parts.push(part(label, theme.urgency(urgency), 2));

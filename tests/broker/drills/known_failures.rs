@@ -29,11 +29,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: COMMIT_BEYOND_END,
     },
     KnownFailure {
-        drill: "crashes::heap_too_small",
-        checks: &[Ends, VerdictIsTrue],
-        reason: "preflight does not read why the last startup failed, and says SAFE TO START",
-    },
-    KnownFailure {
         drill: "damage::commit_beyond_lost_tail",
         checks: &[GroupsGoOn],
         reason: COMMIT_BEYOND_END,

@@ -9,6 +9,7 @@ mod confirm;
 mod deciding;
 mod fleet;
 mod keeping;
+pub(crate) mod last_stop;
 mod looking;
 mod moving;
 mod past_retention;

@@ -425,6 +425,52 @@ fn a_lagging_replica_here_is_catching_up_and_elsewhere_is_degraded() {
 }
 
 #[test]
+fn the_worst_problem_comes_first_and_a_second_one_is_mentioned() {
+    for (full_in, start, second) in [
+        (
+            3 * 3600,
+            "DEGRADED: 2 partitions are under-replicated. Also: ",
+            "will be full in 3 h",
+        ),
+        (
+            600,
+            "DISK FILLING: ",
+            "Also: 2 partitions are under-replicated.",
+        ),
+    ] {
+        let mut session = running();
+        let mut volumes = super::volumes::facts(false);
+        for row in &mut volumes.report.rows {
+            row.full_in = [Some(full_in); 2];
+            row.facts.space.as_mut().unwrap().free = 1 << 30;
+            row.state = krescue::plan::volumes::DirState::Online;
+        }
+        session.event(Event::Volumes(Ok(Arc::new(volumes))));
+        sample(&mut session, &[1, 3], &[1, 3]);
+        let verdict = verdict(&session);
+        assert!(
+            verdict.starts_with(start) && verdict.contains(second),
+            "{verdict}"
+        );
+    }
+}
+
+#[test]
+fn a_verdict_on_old_facts_gives_their_age() {
+    let mut live = running();
+    sample(&mut live, &[1, 2, 3], &[1, 2, 3]);
+    let mut stopped = checked(plan_of_nothing());
+    for (session, age) in [
+        (&mut live, "The cluster last answered 20 min ago."),
+        (&mut stopped, "The partitions were read 20 min ago."),
+    ] {
+        assert!(!verdict(session).contains("ago"));
+        session.event(Event::Tick(krescue::terms::Timestamp(NOW.0 + 1_200_000)));
+        assert!(verdict(session).ends_with(age), "{}", verdict(session));
+    }
+}
+
+#[test]
 fn the_header_does_not_call_a_fenced_broker_running() {
     let mut session = running();
     sample(&mut session, &[1, 2], &[1, 2]);

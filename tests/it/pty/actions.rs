@@ -220,6 +220,22 @@ fn leave_it_running(mut terminal: Terminal) {
 }
 
 #[test]
+fn the_job_of_another_krescue_is_not_a_broker() {
+    let temp = tempfile::tempdir().unwrap();
+    let (mut words, state, terminal, job) = halted(temp.path());
+    leave_it_running(terminal);
+    let own = words.iter_mut().find(|it| Path::new(it) == state).unwrap();
+    own.push_str("-of-another-user");
+    let mut terminal = Terminal::krescue(&as_str(&words), temp.path(), (120, 32));
+    let screen = terminal.see("Another krescue (process");
+    assert!(!screen.contains("RUNNING"), "{screen}");
+    job.signal(Signal::SIGCONT);
+    terminal.see("Kafka would");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
 fn a_job_outlives_the_screen_and_is_shown_again() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());

@@ -6,6 +6,7 @@ mod front_ends;
 mod mirror;
 mod next_step;
 mod startup;
+mod staying_true;
 mod tasks;
 mod terminal;
 mod verdict;

@@ -23,12 +23,30 @@ impl FakeBroker {
         Self::spawn(config, &["--override", setting], Stdio::null())
     }
 
+    /// Starts one that also has `files` open for writing, as log4j has.
+    pub(crate) fn with_open_files(config: &Path, out: impl Into<Stdio>, files: &[&Path]) -> Self {
+        let opens = files
+            .iter()
+            .zip(3..)
+            .map(|(file, fd)| format!("exec {fd}>>'{}'; ", file.display()));
+        Self::run(
+            &(opens.collect::<Vec<_>>().concat() + "read line"),
+            config,
+            &[],
+            out.into(),
+        )
+    }
+
     fn spawn(config: &Path, arguments: &[&str], out: Stdio) -> Self {
+        Self::run("read line", config, arguments, out)
+    }
+
+    fn run(script: &str, config: &Path, arguments: &[&str], out: Stdio) -> Self {
         let child = Command::new("sh")
             .arg0("java")
             .args([
                 "-c",
-                "read line",
+                script,
                 "-cp",
                 "/opt/kafka/libs/kafka_2.13-4.1.2.jar",
                 "kafka.Kafka",

@@ -64,7 +64,7 @@ pub(in crate::cli) fn status(
             kind: "status",
             run: &run,
             status: &report.status,
-            advice: Advice::of(&next, Some(&report.loss)),
+            advice: Advice::of(&next, Some(&report.loss)).with_last_stop(report.last_stop.as_ref()),
         };
         write_json_line(out, &line)?;
     } else {

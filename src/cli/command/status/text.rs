@@ -3,7 +3,8 @@
 use std::io::{self, Write};
 
 use crate::cli::command::findings::{
-    layout, verdict_style, write_account, write_answer, write_findings, write_provenance,
+    layout, verdict_style, write_account, write_answer, write_findings, write_last_stop,
+    write_provenance,
 };
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
@@ -28,6 +29,7 @@ pub(super) fn write_status(
     } else {
         write_answer(out, Style::Heading, &report.state_text)?;
     }
+    write_last_stop(out, report.last_stop.as_ref())?;
     write_log_dirs(out, &status.dirs, &inspection.presence.summary())?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {

@@ -44,6 +44,21 @@ impl StartupJson {
                 let line = boot_line(report, history, forecast.unwrap_or_default());
                 JsonReport::new(out).line(&Line::Boot(Box::new(line)))
             }
+            Update::LastStop(stop) => {
+                JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
+                    code: "last_stop",
+                    severity: stop
+                        .problem
+                        .as_ref()
+                        .map_or(Severity::Routine, |it| it.finding.severity),
+                    dir: None,
+                    partition: None,
+                    base_offset: None,
+                    lost_bytes: None,
+                    text: &stop.text,
+                    next: stop.next.as_deref().unwrap_or_default(),
+                }))
+            }
             Update::WaitingForProcess
             | Update::WaitingForLog
             | Update::UnknownLayout
@@ -62,6 +77,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
     JsonReport::new(out).line(&Line::BootEnd(BootEndLine {
         at: time(clock::now()),
         outcome: outcome.code(),
+        logged_at: outcome.logged_at.map(|at| at.to_string()),
         text: &parts.join("; "),
         next: outcome.remedy,
         losses: outcome.losses,

@@ -12,6 +12,7 @@ use crate::observe::server_log::{BootPhase, BootProblem};
 use crate::observe::{BootReport, History};
 use crate::ops::Exit;
 use crate::ops::startup::follow::{PIPE_HINT, Update};
+use crate::present::findings::printable;
 use crate::present::startup::crash_loop::{Forecast, forecast_report};
 use crate::present::startup::kill_risks::kill_risks;
 use crate::present::startup::outcome::Outcome;
@@ -58,6 +59,11 @@ impl StartupText {
         update: Update<'_>,
     ) -> io::Result<()> {
         match update {
+            Update::LastStop(stop) => {
+                labelled(out, "Last stop", printable(&stop.text))?;
+                let next = stop.next.as_deref();
+                next.map_or(Ok(()), |next| labelled(out, "Next", printable(next)))
+            }
             Update::WaitingForProcess => writeln!(out, "Waiting for the broker to start."),
             Update::WaitingForLog => writeln!(out, "Waiting for the server log to show a startup."),
             Update::UnknownLayout => Ok(()),
@@ -264,6 +270,9 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
     };
     writeln!(out)?;
     output::paragraph(out, 0, style.paint(sentence(&outcome.headline())))?;
+    if let Some(at) = outcome.logged_at {
+        output::paragraph(out, 0, format!("Kafka logged this at {at}."))?;
+    }
     for caveat in outcome.caveats() {
         output::paragraph(out, 0, sentence(&caveat))?;
     }

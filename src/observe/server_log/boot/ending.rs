@@ -37,7 +37,34 @@ impl Boot {
         }
     }
 
-    pub(super) fn stop(&mut self, signal: String) {
+    /// Returns the signal that began the shutdown, and its time.
+    pub(crate) fn signal(&self) -> Option<(LineTime, &str)> {
+        self.signal.as_ref().map(|(at, name)| (*at, name.as_str()))
+    }
+
+    /// Returns the time of the fatal error or the signal, whichever came first, or else of the last event.
+    pub(crate) fn ended_at(&self) -> Option<LineTime> {
+        let ends = self
+            .fatal_at()
+            .into_iter()
+            .chain(self.signal().map(|(at, _)| at));
+        ends.min()
+            .or(self.last)
+            .filter(|at| *at != LineTime::UNKNOWN)
+    }
+
+    /// Returns the time of the first fatal error.
+    pub(crate) fn fatal_at(&self) -> Option<LineTime> {
+        let mut troubles = self.troubles.iter();
+        Some(
+            troubles
+                .find(|it| matches!(it.event, BootEvent::Fatal(_)))?
+                .time,
+        )
+    }
+
+    pub(super) fn stop(&mut self, time: LineTime, signal: String) {
+        self.signal.get_or_insert_with(|| (time, signal.clone()));
         // A signal that ends a hanging startup is not the cause of the failure.
         let hang = self.hang().map(|cause| BootEnd::Died { cause });
         self.close(hang.unwrap_or(BootEnd::Stopped { signal }));

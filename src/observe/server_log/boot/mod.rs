@@ -143,6 +143,8 @@ pub struct Boot {
     pub finished: Vec<DoneLog>,
     lanes: BTreeMap<String, Lanes>,
     failure: Failure,
+    /// The first signal that the process logged, also after it was up.
+    signal: Option<(LineTime, String)>,
     /// Whether the last event was kept as a trouble, so that an exception now belongs to it.
     accepts_exception: bool,
     /// The number of segments read in full.
@@ -215,6 +217,7 @@ impl Boot {
             finished: Vec::new(),
             lanes: BTreeMap::new(),
             failure: Failure::default(),
+            signal: None,
             accepts_exception: false,
             segments_done: 0,
             incarnation: None,
@@ -330,7 +333,7 @@ impl Boot {
             BootEvent::Unfenced => self.enter(BootPhase::Opening),
             BootEvent::Version(version) => self.version = Some(version),
             BootEvent::Started => self.close(BootEnd::Up),
-            BootEvent::Signal(signal) => self.stop(signal),
+            BootEvent::Signal(signal) => self.stop(time, signal),
             BootEvent::Fatal(text) => self.die(time, text),
             BootEvent::Error(text) if text.starts_with(LOADING_FAULT) => {
                 self.loading_fault(time, text);

@@ -27,6 +27,16 @@ pub(super) fn standard(line: &str) -> Option<(LineTime, LogLine<'_>)> {
     Some((at, parts(time, Level::parse(level)?, "", rest)))
 }
 
+/// Splits a line that has a level in capitals and no time.
+pub(in crate::observe::server_log) fn without_time(line: &str) -> Option<LogLine<'_>> {
+    let (_, word) = find_level(line)?;
+    let (front, rest) = (line.get(..word.start)?, after_field(line.get(word.end..)?));
+    let level = Level::parse(line.get(word)?)?;
+    java_line(front)
+        .is_none()
+        .then(|| parts("", level, front, rest.trim_end()))
+}
+
 fn parts<'a>(time: &'a str, level: Level, front: &'a str, rest: &'a str) -> LogLine<'a> {
     let (message, logger) = message_and_logger(rest, logger_in(front));
     LogLine {

@@ -91,7 +91,7 @@ fn volume(dir: usize, free_mib: u64, logs: Vec<LogUsage>) -> VolumeFacts {
 }
 
 /// Returns a full log dir, which is offline if `offline` is set, and one with space.
-fn facts(offline: bool) -> VolumesFacts {
+pub(super) fn facts(offline: bool) -> VolumesFacts {
     let mut first = volume(
         0,
         0,

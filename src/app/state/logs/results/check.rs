@@ -7,6 +7,7 @@ use super::is_problem;
 use crate::app::effect::PlanRequest;
 use crate::app::event::RuleResults;
 use crate::app::state::advice::{Advice, StartOutlook};
+use crate::app::state::lifecycle::Lifecycle;
 use crate::app::state::{LogId, LogRow, Logs};
 use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
@@ -15,6 +16,7 @@ use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::start_verdict::{
     Assessment, Impact, PartitionFindings, damage_text, partition_problems, problem_of,
 };
+use crate::present::startup::last_stop::LastStop;
 use crate::terms::{Timestamp, permission_denied};
 
 /// What the verdict needs beside the rows.
@@ -28,6 +30,12 @@ pub(super) struct Check {
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
     failures_dismissed_at: Option<Timestamp>,
+    last_stop: Option<Arc<LastStop>>,
+    lifecycle: Option<Lifecycle>,
+    /// When the last watched startup succeeded.
+    up_at: Option<Timestamp>,
+    /// When the last scan of the check ended.
+    checked_at: Option<Timestamp>,
     cache: Cache,
 }
 
@@ -180,6 +188,39 @@ impl Logs {
         self.results.check.failures_dismissed_at = Some(at);
     }
 
+    /// Returns why the stopped broker stopped.
+    pub(crate) fn last_stop(&self) -> Option<&LastStop> {
+        self.results.check.last_stop.as_deref()
+    }
+
+    pub(crate) fn on_last_stop(&mut self, stop: Arc<LastStop>) {
+        self.results.check.last_stop = Some(stop);
+        self.results.check.invalidate();
+    }
+
+    /// Returns the last known phase of a process that held the log dirs.
+    pub(crate) fn lifecycle(&self) -> Option<Lifecycle> {
+        self.results.check.lifecycle
+    }
+
+    pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
+        self.results.check.lifecycle = Some(seen);
+    }
+
+    /// Checks whether `at` is before the end of the last watched startup.
+    pub(crate) fn is_before_startup(&self, at: Timestamp) -> bool {
+        self.results.check.up_at.is_some_and(|up_at| at < up_at)
+    }
+
+    pub(crate) fn on_broker_up(&mut self, at: Timestamp) {
+        self.results.check.up_at = Some(at);
+    }
+
+    /// Returns when the partitions were read, if the verdict rests on that.
+    pub(crate) fn checked_at(&self) -> Option<Timestamp> {
+        self.results.check.checked_at.filter(|_| self.is_checked())
+    }
+
     pub(crate) fn on_check_started(&mut self) {
         self.results.check.prepare();
         self.results.check.invalidate();
@@ -199,6 +240,7 @@ impl Logs {
 
     pub(crate) fn on_check_scanned(&mut self, plan: &Arc<RecoveryPlan>, at: Timestamp) {
         self.set_stage(CheckStage::Done);
+        self.results.check.checked_at = Some(at);
         self.on_full_scan(plan, at, true);
     }
 
@@ -219,6 +261,7 @@ impl Logs {
         let scanned = self.rows.iter().filter(|row| row.state.is_some());
         let scanned: Vec<LogId> = scanned.map(|row| row.id).collect();
         self.results.check.on_disk_changed(scanned);
+        self.results.check.last_stop = None;
         self.results.summary = None;
     }
 

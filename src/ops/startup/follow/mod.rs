@@ -1,24 +1,24 @@
 //! Follows a startup until it ends, from the broker's process, a log file or standard input.
 
+mod outcome;
+
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::broker::Broker;
 use super::catch_up::CatchUpWatch;
-use super::causes::causes;
 use super::first_pass::FirstPassWatch;
+use super::last_stop::FailureWatch;
 use super::setup::{CannotWatch, NoLog, WatchSetup, dirs_to_load, metrics_agents, start_watch};
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, LogSource};
-use crate::observe::{
-    BootReport, BootWatch, CatchUp, KernelKill, MetricsAgent, Origin, PollInterval, SETTLE,
-};
+use crate::observe::{BootReport, BootWatch, CatchUp, MetricsAgent, Origin, PollInterval, SETTLE};
 use crate::ops::broker::{Candidate, Presence, presence_of};
 use crate::ops::preflight::ports::client_ports;
 use crate::ops::recording::Recorder;
 use crate::ops::{Context, ErrorCode, Exit, OpError, clock};
 use crate::present::recording::Fact;
-use crate::present::startup::outcome::{AfterStart, Evidence, Outcome, is_outage};
-use crate::present::startup::remedy;
+use crate::present::startup::last_stop::LastStop;
+use crate::present::startup::outcome::{AfterStart, Outcome};
 
 /// The time between two [`Update::Progress`] events.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(1);
@@ -48,6 +48,8 @@ pub(crate) struct WatchRequest<'a> {
 /// An event of a running watch.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Update<'a> {
+    /// The broker is stopped, for this reason.
+    LastStop(&'a LastStop),
     WaitingForProcess,
     /// The server log has no line about this startup yet.
     WaitingForLog,
@@ -105,20 +107,22 @@ pub(crate) fn follow_startup(
         Some(Err(_)) if request.log.is_some() => None,
         dirs => dirs.transpose()?,
     };
+    let ports = inspection.map_or_else(Vec::new, |it| client_ports(&it.candidate.broker));
     let watch = start_watch(WatchSetup {
         process,
         log,
         origin,
         dirs,
-        ports: inspection.map_or_else(Vec::new, |inspection| {
-            client_ports(&inspection.candidate.broker)
-        }),
+        ports: ports.clone(),
         agents: match agent {
             Some(agent) => vec![agent],
             None => process.map(metrics_agents).unwrap_or_default(),
         },
     });
-    let watch = watch.map_err(cannot_watch)?;
+    let mut watch = watch.map_err(cannot_watch)?;
+    if request.log.is_none() {
+        watch.follow_process_log(ports);
+    }
     if let Some(why) = watch.no_log() {
         listener(Update::WithoutLog(why))?;
     }
@@ -131,6 +135,7 @@ pub(crate) fn follow_startup(
             .map(|inspection| inspection.candidate.clone())
             .or(candidate),
         saw_locks_released: false,
+        until_in_sync: request.until_in_sync,
         watch,
         interval: PollInterval::default(),
         listener,
@@ -139,7 +144,7 @@ pub(crate) fn follow_startup(
         first_pass: inspection
             .map(|inspection| FirstPassWatch::start(context, &inspection.candidate)),
     };
-    follower.run(request.until_in_sync)
+    follower.run()
 }
 
 fn parse_agent(url: &str) -> Result<MetricsAgent, OpError> {
@@ -178,7 +183,11 @@ fn wait_for_log(
 ) -> Result<(Broker, Result<LogSource, NoLog>), OpError> {
     let mut broker = Broker::find(context)?;
     let mut log = broker.try_open_log();
+    let mut failures = FailureWatch::start(&broker.inspection.candidate);
     if log.is_none() {
+        if let Some(stop) = broker.last_stop(context) {
+            listener(Update::LastStop(&stop))?;
+        }
         listener(Update::WaitingForProcess)?;
     }
     loop {
@@ -188,6 +197,11 @@ fn wait_for_log(
         std::thread::sleep(SEARCH_INTERVAL);
         broker.refresh();
         log = broker.try_open_log();
+        if broker.inspection.presence.is_down()
+            && let Some(file) = failures.poll(&broker.inspection.candidate)
+        {
+            log = Some(LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error }));
+        }
     }
 }
 
@@ -211,12 +225,14 @@ fn begin_recording(
 }
 
 /// The state of a running watch.
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 struct Follower<'a, 'l> {
     context: &'a Context,
     /// The broker whose log dirs are checked if the startup fails.
     candidate: Option<Candidate>,
     /// Whether the released locks of the log dirs showed that the broker is gone.
     saw_locks_released: bool,
+    until_in_sync: bool,
     watch: BootWatch,
     interval: PollInterval,
     listener: Listener<'l>,
@@ -227,7 +243,7 @@ struct Follower<'a, 'l> {
 
 impl Follower<'_, '_> {
     /// Polls until the startup has ended or, with `until_in_sync`, until the broker is in sync.
-    fn run(&mut self, until_in_sync: bool) -> Result<(Outcome, Exit), OpError> {
+    fn run(&mut self) -> Result<(Outcome, Exit), OpError> {
         let mut last: Option<Instant> = None;
         let mut first: Option<Instant> = None;
         let mut foreign_polls = 0_u64;
@@ -281,7 +297,7 @@ impl Follower<'_, '_> {
             match ended {
                 None => {}
                 Some(BootEnd::Up) => {
-                    let after = if until_in_sync {
+                    let after = if self.until_in_sync {
                         self.wait_for_sync(report)?
                     } else {
                         self.settle()?
@@ -414,73 +430,6 @@ impl Follower<'_, '_> {
                 last = Instant::now();
                 (self.listener)(Update::Progress(&report))?;
             }
-        }
-    }
-
-    fn finish(
-        &self,
-        end: BootEnd,
-        after: AfterStart,
-        kernel_kill: Option<KernelKill>,
-    ) -> Result<(Outcome, Exit), OpError> {
-        if self.watch.is_foreign() {
-            return Err(OpError::usage("the input is not a Kafka server log: no line has a timestamp and a log level").code(ErrorCode::FileInvalid)
-                .hint("Pass the broker's server.log with --log FILE. krescue reads log4j patterns and JSON layouts, also from journalctl, kubectl and Docker."));
-        }
-        let boot = self.watch.boot();
-        if boot.is_none() && !self.watch.has_process() {
-            return Err(OpError::failed("the server log is empty or has no line of a startup")
-                .code(ErrorCode::FileInvalid)
-                .hint("Pass the log from the start of the broker's process. It may be in a rotated file."));
-        }
-        let losses = boot.map_or(0, |boot| boot.losses().count() as u64);
-        let outages = boot.map_or(0, |boot| {
-            boot.losses().filter(|it| is_outage(it)).count() as u64
-        });
-        let fatal_error = boot
-            .filter(|_| end == BootEnd::Up)
-            .and_then(Boot::fatal_error);
-        let after = fatal_error.map_or(after, |cause| AfterStart::Died { cause });
-        let exit = match (&end, &after) {
-            (BootEnd::Up, AfterStart::Nothing) if losses == 0 => Exit::Ok,
-            (BootEnd::Up, AfterStart::Nothing | AfterStart::SyncUnknown) => Exit::Findings,
-            _ => Exit::Failed,
-        };
-        let problems = match (&self.candidate, boot) {
-            (Some(candidate), Some(boot)) if exit != Exit::Ok => {
-                causes(self.context, candidate, boot)
-            }
-            _ => vec![],
-        };
-        let remedy = boot.and_then(|boot| match (&after, exit) {
-            (AfterStart::Died { cause }, _) => remedy::remedy(cause),
-            (_, Exit::Failed) => remedy::after(boot),
-            _ => boot.troubles.iter().find_map(remedy::urgent),
-        });
-        let outcome = Outcome {
-            end,
-            after,
-            evidence: self.evidence(),
-            kernel_kill,
-            losses,
-            outages,
-            problems,
-            remedy,
-        };
-        Ok((outcome, exit))
-    }
-
-    fn evidence(&self) -> Evidence {
-        if self.watch.no_log().is_some() {
-            Evidence::NoLog
-        } else if self.saw_locks_released {
-            Evidence::Locks
-        } else if self.watch.is_by_file_alone() {
-            Evidence::FileOnly
-        } else if self.watch.has_process() {
-            Evidence::Log
-        } else {
-            Evidence::PipeOnly
         }
     }
 }

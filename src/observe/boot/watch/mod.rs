@@ -1,5 +1,7 @@
 //! Watches one startup: polls its sources and reports what is new.
 
+mod search;
+
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -15,6 +17,7 @@ use super::dir_reports::dir_reports;
 use super::event_source::{EventSource, LogGrowth};
 use super::gauges::Gauges;
 use super::log_bytes::LogBytes;
+use super::log_file::LogSearch;
 use super::meter::{BootMeter, Reads};
 use super::report::{BootReport, BootSource, SourceReport, WorkReport};
 use super::threads::{ProcessIdentity, RecoveryThreads, ThreadReads};
@@ -54,6 +57,7 @@ pub enum Origin {
 
 /// Watches one startup.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct BootWatch {
     process: Option<ProcessIdentity>,
     /// The start time of the process in Unix ms.
@@ -70,6 +74,10 @@ pub struct BootWatch {
     metrics: Option<MetricsPoll>,
     gauges: Gauges,
     reported: Reported,
+    /// Searches for a better log, unless the operator named one.
+    search: Option<LogSearch>,
+    /// Whether only its open port shows that the broker is up.
+    is_up_unlogged: bool,
 }
 
 /// The state of the thread counters.
@@ -127,6 +135,8 @@ impl BootWatch {
             metrics,
             gauges: Gauges::default(),
             reported: Reported::default(),
+            search: None,
+            is_up_unlogged: false,
         }
     }
 
@@ -197,7 +207,7 @@ impl BootWatch {
     fn present<'a>(&self, boots: &'a Boots) -> Option<&'a Boot> {
         let boot = boots.last()?;
         // A process that has not logged yet is not one of the startups in the rotated files.
-        if self.process.is_some() && self.events.is_silent() {
+        if self.process.is_some() && self.events.is_silent() && !self.is_up_unlogged {
             return None;
         }
         match (self.began_ms, boot.began, self.events.zone_ms()) {
@@ -224,6 +234,9 @@ impl BootWatch {
         let alive = (is_running != Some(false)).then(|| self.threads.seen.alive());
         if (self.events).take(&mut self.boots, timeout, alive, now)? {
             self.log_at = Some(now);
+        }
+        if is_running == Some(true) {
+            self.search_log();
         }
         self.gauges.take(self.metrics.as_ref(), now);
         self.growth = self.events.growth(self.growth, now);
@@ -325,26 +338,6 @@ impl BootWatch {
     fn kernel_kill(&self) -> Option<KernelKill> {
         let life = self.process?;
         kernel_kill_of(Path::new("/"), life.pid, life.began_s())
-    }
-
-    /// Drops the process and the files if the server log names an unknown log dir: it is then another broker's log.
-    fn check_origin(&mut self, boot: &Boot) {
-        if self.origin == Origin::Own || boot.dirs.is_empty() {
-            return;
-        }
-        self.origin = Origin::Own;
-        let is_ours = |path: &str| {
-            let mut seen = self.meter.iter().flat_map(BootMeter::seen);
-            seen.any(|(known, _)| known == path)
-        };
-        if !boot.dirs.iter().all(|dir| is_ours(&dir.path)) {
-            (self.meter, self.process) = (None, None);
-            self.is_other_broker = true;
-            tracing::info!(
-                target: "startup",
-                "The server log names log dirs that this broker does not have, so krescue follows only the log."
-            );
-        }
     }
 
     fn report(

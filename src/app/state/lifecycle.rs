@@ -1,0 +1,23 @@
+//! What the process that holds the log dirs is doing, beyond running.
+
+use crate::terms::Timestamp;
+
+/// A phase of one process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lifecycle {
+    /// The id that the lock of the log dirs shows.
+    pub(crate) pid: Option<u32>,
+    pub(crate) phase: Phase,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// The broker's JVM started at this time, and has shown nothing of its startup yet.
+    Launching(Timestamp),
+    /// Nothing more is known.
+    Running,
+    /// The broker's shutdown was first seen at this time.
+    Stopping(Timestamp),
+    /// The process with this id is another krescue, whose job this one cannot follow.
+    OtherKrescue(u32),
+}

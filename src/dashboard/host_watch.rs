@@ -1,0 +1,110 @@
+//! Notices changes on the host that call for a new inspection.
+
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use crate::disk::Volume;
+use crate::log::{FindingCode, Severity};
+use crate::ops::Context;
+use crate::ops::broker::{Candidate, Inspection, find_candidates};
+use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::startup::last_stop::problems_and_last_stop;
+use crate::plan::preflight::Problem;
+use crate::present::startup::last_stop::LastStop;
+
+use super::inspect::with_current_time;
+
+/// What is cheap to read of the configuration and the log dirs.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Modified {
+    /// The mounts, owners and partitions of the log dirs. A running broker changes them only with its topics.
+    layout: Vec<Option<u64>>,
+    /// The mtimes of the configuration and the log dirs. A startup or another krescue changes them.
+    times: Vec<Option<SystemTime>>,
+}
+
+impl Modified {
+    pub(super) fn read(candidate: &Candidate) -> Self {
+        let broker = &candidate.broker;
+        let dirs = &broker.log_dirs.value;
+        let time = |path: &PathBuf| path.metadata().and_then(|it| it.modified()).ok();
+        Self {
+            layout: dirs.iter().map(|dir| layout(dir)).collect(),
+            times: dirs.iter().chain(&broker.path).map(time).collect(),
+        }
+    }
+
+    pub(super) fn differs_from(&self, other: &Self, is_running: bool) -> bool {
+        self.layout != other.layout || (!is_running && self.times != other.times)
+    }
+}
+
+fn layout(dir: &Path) -> Option<u64> {
+    let meta = dir.metadata().ok()?;
+    let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
+    let partitions = entries.filter(|it| it.file_type().is_ok_and(|it| it.is_dir()));
+    let mut names: Vec<_> = partitions.map(|it| it.file_name()).collect();
+    names.sort_unstable();
+    let is_read_only = Volume::of(dir).ok().map(|it| it.read_only);
+    let mut hasher = DefaultHasher::new();
+    (
+        meta.dev(),
+        meta.ino(),
+        meta.uid(),
+        meta.mode(),
+        is_read_only,
+        names,
+    )
+        .hash(&mut hasher);
+    Some(hasher.finish())
+}
+
+/// What the preflight rules found, without the numbers that change by themselves.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct RuleDigest {
+    problems: Vec<(FindingCode, Severity, Option<PathBuf>, Option<String>)>,
+    last_stop: Option<LastStop>,
+}
+
+impl RuleDigest {
+    pub(super) fn of(problems: &[Problem], last_stop: Option<&LastStop>) -> Self {
+        let serious = problems
+            .iter()
+            .filter(|it| it.finding.severity > Severity::Routine);
+        let key = |it: &Problem| {
+            (
+                it.finding.code,
+                it.finding.severity,
+                it.dir.clone(),
+                it.partition.clone(),
+            )
+        };
+        Self {
+            problems: serious.map(key).collect(),
+            last_stop: last_stop.cloned(),
+        }
+    }
+}
+
+/// Runs the preflight rules. It binds no port, because a broker that starts at the same moment would fail on it.
+pub(super) fn run_rules(
+    context: &Context,
+    inspection: &Inspection,
+) -> (Vec<Problem>, Option<LastStop>) {
+    let context = with_current_time(context);
+    let facts = startup_facts(&context, inspection, Ports::Look);
+    problems_and_last_stop(&context, inspection, &facts)
+}
+
+/// Reads the configuration of `candidate` again. A broker that is no longer found in the same way stays as it was, because
+/// its command line may have changed its settings.
+pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
+    let found = find_candidates(context)
+        .into_iter()
+        .flat_map(|it| it.candidates);
+    let mut same = found.filter(|it| it.broker.path == candidate.broker.path);
+    same.find(|it| (it.pid, &it.unit) == (candidate.pid, &candidate.unit))
+        .unwrap_or(candidate)
+}

@@ -1,0 +1,111 @@
+//! Inspects the broker again when the host has changed, so that the screen stays true without a key press.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use super::Dashboard;
+use crate::app::Event;
+use crate::app::event::CheckEvent;
+use crate::dashboard::host_watch::{Modified, RuleDigest, run_rules};
+use crate::dashboard::inspect::{Message, Purpose};
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+
+/// Changes on the host start a new inspection at most this often.
+const MIN_INTERVAL: Duration = Duration::from_secs(3);
+/// The same while the broker is running, when topics may come and go all the time.
+const MIN_INTERVAL_RUNNING: Duration = Duration::from_secs(15);
+/// The shortest pause between two runs of the preflight rules on a stopped broker.
+const MIN_RULES_PAUSE: Duration = Duration::from_secs(5);
+/// The pause is also this many times as long as the last run, which limits the load on a large host.
+const PAUSE_PER_RUN: u32 = 30;
+
+/// What the last inspection saw, and when to compare the host with it.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    pub(super) modified: Option<Modified>,
+    rules: Option<RuleDigest>,
+    /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.
+    rules_due: Option<Instant>,
+    /// When a change last started an inspection.
+    inspected_at: Option<Instant>,
+}
+
+impl Changes {
+    pub(super) fn on_rules(&mut self, rules: RuleDigest) {
+        self.rules = Some(rules);
+        self.rules_due = Some(Instant::now() + MIN_RULES_PAUSE);
+    }
+}
+
+impl Dashboard {
+    /// Inspects the broker again if its configuration or a log dir has changed.
+    pub(super) fn on_modified(&mut self, modified: &Modified) {
+        let is_running = self.inspection.is_some() && !self.is_broker_down();
+        let seen = self.changes.modified.as_ref();
+        if seen.is_some_and(|seen| seen.differs_from(modified, is_running)) {
+            self.inspect_changed_host(if is_running {
+                MIN_INTERVAL_RUNNING
+            } else {
+                MIN_INTERVAL
+            });
+        }
+    }
+
+    /// Runs the rules of a stopped broker again if that is due. They see what no mtime shows: a free port, a new owner
+    /// of a file, a higher limit, or a startup that failed between two polls.
+    pub(super) fn poll_rules(&mut self) {
+        let is_due = self
+            .changes
+            .rules_due
+            .is_some_and(|at| Instant::now() >= at);
+        if !is_due || !self.is_idle() || !self.is_broker_down() {
+            return;
+        }
+        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
+            return;
+        };
+        self.changes.rules_due = None;
+        let (context, messages) = (Arc::clone(&self.context), self.messages.clone());
+        let id = self.newest_inspection();
+        std::thread::spawn(move || {
+            let begin = Instant::now();
+            let inspection =
+                Inspection::of_any_state(&context, candidate, ReadWhileRunning::StructureOnly);
+            let rules = inspection
+                .ok()
+                .filter(|it| it.presence.is_down())
+                .map(|it| {
+                    let (problems, last_stop) = run_rules(&context, &it);
+                    RuleDigest::of(&problems, last_stop.as_ref())
+                });
+            let polled = Message::RulesPolled(rules, begin.elapsed());
+            // Sending fails only after the dashboard has closed.
+            let _ = messages.send(Message::Inspection(id, Box::new(polled)));
+        });
+    }
+
+    pub(super) fn on_rules_polled(&mut self, rules: Option<&RuleDigest>, took: Duration) {
+        self.changes.rules_due = Some(Instant::now() + MIN_RULES_PAUSE.max(took * PAUSE_PER_RUN));
+        if rules.is_some() && rules != self.changes.rules.as_ref() {
+            self.inspect_changed_host(MIN_INTERVAL);
+        }
+    }
+
+    fn is_idle(&self) -> bool {
+        let world = &self.state.world;
+        world.running().is_none() && world.booting().is_none() && !self.is_inspecting()
+    }
+
+    fn inspect_changed_host(&mut self, interval: Duration) {
+        let is_allowed = self
+            .changes
+            .inspected_at
+            .is_none_or(|at| at.elapsed() >= interval);
+        if is_allowed && self.is_idle() {
+            tracing::info!(target: "krescue", "The host has changed. Checking again.");
+            self.changes.inspected_at = Some(Instant::now());
+            self.start_inspection(Purpose::Again);
+            self.update(Event::Check(CheckEvent::HostChanged));
+        }
+    }
+}

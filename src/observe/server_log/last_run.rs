@@ -1,0 +1,169 @@
+//! Reads how the last run of a stopped broker ended, from the end of its server log.
+
+use std::fs::File;
+use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use super::boot::{Boot, BootEnd, BootPhase, Boots};
+use super::line::LineTime;
+use super::reader::LogReader;
+use super::rotated;
+use crate::terms::Timestamp;
+
+/// The bytes that are read from the end of a log. A check must not wait for a log of many GiB.
+const MAX_BYTES: u64 = 8 << 20;
+/// The number of lines that are read from the end of a journal.
+const JOURNAL_LINES: &str = "--lines=5000";
+/// A file's mtime shows the log's time zone if the last line is at most this many ms away from it in that zone.
+const MAX_WRITE_DELAY_MS: u64 = 120_000;
+/// The largest offset of a time zone, in ms.
+const MAX_ZONE_MS: u64 = 14 * 3_600_000;
+
+/// How a broker's process ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RunEnd {
+    /// The process got this signal, and Kafka began to shut down.
+    Signal(String),
+    /// Kafka logged this fatal error.
+    Error(String),
+    /// The log ends without a message.
+    Silent,
+}
+
+/// The last process in a server log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LastRun {
+    pub(crate) end: RunEnd,
+    /// The time of the signal or the error, or else of the last line.
+    pub(crate) at: Timestamp,
+    /// The time at which the log was last written.
+    pub(crate) written_at: Timestamp,
+    /// The number of startups in a row that did not finish, this one included. It is 0 if the broker was up.
+    pub(crate) failed_startups: u64,
+    /// The log dirs that the newest startup with any names, as the broker sees them.
+    pub(crate) log_dirs: Vec<String>,
+}
+
+impl LastRun {
+    /// Reads the end of the log at `path` and of its rotated files. Returns `None` if that has no line of a broker.
+    pub(crate) fn read(path: &Path) -> io::Result<Option<Self>> {
+        let mut files = rotated::rotated_files(path);
+        files.push(path.to_owned());
+        let (mut left, mut written_at, mut texts) = (MAX_BYTES, None, Vec::new());
+        for file in files.iter().rev() {
+            let (text, modified) = match end_of(file, left) {
+                Ok(read) => read,
+                Err(error) if written_at.is_none() => return Err(error),
+                Err(_) => break,
+            };
+            left = left.saturating_sub(text.len() as u64);
+            written_at = written_at.or((!text.is_empty()).then_some(modified));
+            texts.push(text);
+            if left == 0 {
+                break;
+            }
+        }
+        texts.reverse();
+        Ok(written_at.and_then(|at| Self::parse(&texts, Some(at))))
+    }
+
+    /// Reads the end of the journal of `unit`. Returns `None` if it has no line of a broker, or cannot be read.
+    pub(crate) fn of_journal(unit: &str) -> Option<Self> {
+        let output = Command::new("journalctl")
+            .args(["--no-pager", "--quiet", "--all", "--output=short-iso"])
+            .args([JOURNAL_LINES, &format!("--unit={unit}")])
+            .stdin(Stdio::null())
+            .stderr(Stdio::null())
+            .output()
+            .ok()?;
+        Self::parse(&[output.stdout], None)
+    }
+
+    fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
+        let (mut reader, mut boots) = (LogReader::new(), Boots::default());
+        reader.written_around(
+            written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0),
+        );
+        for text in texts {
+            reader.feed(text, |event| boots.take(event));
+            reader.finish(|event| boots.take(event));
+        }
+        let last = reader.last_time()?;
+        let is_dated = last != LineTime::UNKNOWN;
+        let to_utc = |time: LineTime| match time {
+            LineTime::UNKNOWN => written_at,
+            time => Some(Timestamp(time.0 - zone_ms(last, written_at)?)),
+        };
+        let ends = boots.last().map(|boot| end_of_boot(boot, !is_dated));
+        let (end, time) = ends.unwrap_or((RunEnd::Silent, None));
+        let all = || boots.all().iter().rev();
+        let failed = all().take_while(|boot| !is_dated || is_unfinished(boot));
+        let named = all().find(|boot| !boot.dirs.is_empty());
+        Some(Self {
+            end,
+            at: to_utc(time.unwrap_or(last))?,
+            written_at: written_at.or_else(|| to_utc(last))?,
+            failed_startups: failed.count() as u64,
+            log_dirs: named.map_or_else(Vec::new, |boot| {
+                boot.dirs.iter().map(|dir| dir.path.clone()).collect()
+            }),
+        })
+    }
+}
+
+/// Returns at most `limit` bytes from the end of a file, and its mtime. A compressed file is read only if all of it fits.
+fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
+    let mut file = File::open(path)?;
+    let meta = file.metadata()?;
+    let mut text = Vec::new();
+    if rotated::is_compressed(path) {
+        let plain = flate2::read::MultiGzDecoder::new(file);
+        if plain.take(limit + 1).read_to_end(&mut text)? as u64 > limit {
+            return Err(io::ErrorKind::FileTooLarge.into());
+        }
+    } else {
+        file.seek(SeekFrom::Start(meta.len().saturating_sub(limit)))?;
+        file.take(limit).read_to_end(&mut text)?;
+    }
+    let modified = jiff::Timestamp::try_from(meta.modified()?).map_err(io::Error::other)?;
+    Ok((text, Timestamp(modified.as_millisecond())))
+}
+
+/// Returns the offset of a log's clock from UTC. The mtime of a copied file shows nothing, so this host's zone is used then.
+fn zone_ms(last: LineTime, written_at: Option<Timestamp>) -> Option<i64> {
+    let by_file = written_at.and_then(|at| {
+        let zone = LineTime::zone_of(last, at.0);
+        let fits = (last.0 - zone).abs_diff(at.0) <= MAX_WRITE_DELAY_MS;
+        (fits && zone.unsigned_abs() <= MAX_ZONE_MS).then_some(zone)
+    });
+    by_file.or_else(|| {
+        let time = jiff::Timestamp::from_millisecond(last.0).ok()?;
+        Some(i64::from(jiff::tz::TimeZone::system().to_offset(time).seconds()) * 1000)
+    })
+}
+
+/// Checks whether the lines are those of a startup that did not finish. Without the first line of the process, they may also
+/// be those of a broker that was up.
+fn is_unfinished(boot: &Boot) -> bool {
+    let is_loading = boot.phase == BootPhase::Loading || boot.logs().1 > 0;
+    let says_so = boot.fatal_error().is_some_and(|it| it.contains("startup"));
+    boot.end != Some(BootEnd::Up) && (boot.began.is_some() || is_loading || says_so)
+}
+
+/// Returns how the process of `boot` ended, and the time if a line shows it.
+fn end_of_boot(boot: &Boot, is_excerpt: bool) -> (RunEnd, Option<LineTime>) {
+    let fatal_at = boot.fatal_at();
+    if let BootEnd::Died { cause } = boot.end_if_gone()
+        && (is_excerpt || fatal_at.is_some() || is_unfinished(boot))
+    {
+        return (RunEnd::Error(cause), fatal_at);
+    }
+    match (boot.signal(), boot.fatal_error()) {
+        (Some((at, signal)), _) if fatal_at.is_none_or(|fatal_at| at <= fatal_at) => {
+            (RunEnd::Signal(signal.to_owned()), Some(at))
+        }
+        (_, Some(cause)) => (RunEnd::Error(cause), fatal_at),
+        (_, None) => (RunEnd::Silent, None),
+    }
+}

@@ -1,0 +1,251 @@
+//! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
+
+mod files;
+
+use std::io::ErrorKind;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use self::files::server_logs;
+use crate::engine::jobs_dir;
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
+use crate::log::{FindingCode, Severity};
+use crate::observe::server_log::{CauseKind, LastRun, RunEnd, paths_in};
+use crate::ops::broker::candidate::real_path;
+use crate::ops::broker::{Candidate, Inspection};
+use crate::ops::preflight::startup_problems;
+use crate::ops::{Context, DataOrigin};
+use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
+use crate::present::start_verdict::{Impact, is_unreadable};
+use crate::present::startup::last_stop::{CauseNow, LastStop};
+use crate::terms::Timestamp;
+
+/// A write to the log dirs this many ms after the last log line belongs to a later run.
+const LATER_RUN_MS: i64 = 60_000;
+/// The JVM's output repeats the server log without the earlier runs, so it is used only if it is this many ms newer.
+const OUTPUT_DELAY_MS: i64 = 2_000;
+
+/// Runs the preflight rules. For a stopped broker it also returns the last stop, whose finding is among the problems.
+pub(crate) fn problems_and_last_stop(
+    context: &Context,
+    inspection: &Inspection,
+    facts: &StartupFacts,
+) -> (Vec<Problem>, Option<LastStop>) {
+    let mut problems = startup_problems(inspection, facts);
+    let candidate = &inspection.candidate;
+    // Neither a demo nor bare log dirs have a server log.
+    let has_log = context.whose == DataOrigin::Broker && candidate.broker.path.is_some();
+    if !has_log || !inspection.presence.is_down() {
+        return (problems, None);
+    }
+    let stop = match last_run(candidate) {
+        Ok(Some((mut run, source))) => {
+            let written_at = written_by_kafka(context, facts, &run);
+            if run.end == RunEnd::Silent && run.failed_startups == 0 {
+                // An idle broker logs nothing for hours.
+                run.at = run.at.max(written_at.unwrap_or(run.at));
+            }
+            let now = cause_now(&run, written_at, facts, &problems);
+            LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
+        }
+        Ok(None) => LastStop::without_log(),
+        Err((file, error)) => LastStop::unreadable(file.display().to_string(), &error),
+    };
+    if let Some(problem) = stop.problem.clone() {
+        let severity = problem.finding.severity;
+        let at = problems
+            .iter()
+            .position(|it| it.finding.severity <= severity);
+        problems.insert(at.unwrap_or(problems.len()), problem);
+    }
+    (problems, Some(stop))
+}
+
+/// Notices a startup that fails so soon that no poll sees its process.
+#[derive(Debug)]
+pub(super) struct FailureWatch {
+    /// Each possible server log with its mtime.
+    logs: Vec<(PathBuf, Option<Timestamp>)>,
+}
+
+impl FailureWatch {
+    pub(super) fn start(candidate: &Candidate) -> Self {
+        let logs = server_logs(candidate).into_iter();
+        Self {
+            logs: logs
+                .map(|file| (file.clone(), modified_at(&file)))
+                .collect(),
+        }
+    }
+
+    /// Returns the log in which a startup has failed since the last poll.
+    pub(super) fn poll(&mut self, candidate: &Candidate) -> Option<PathBuf> {
+        let before = self.logs.iter().map(|(_, at)| *at).max()?;
+        for (file, at) in &mut self.logs {
+            *at = modified_at(file);
+        }
+        self.logs.iter().find(|(_, at)| *at > before)?;
+        let (run, source) = last_run(candidate).ok()??;
+        let has_failed = matches!(run.end, RunEnd::Error(_)) && Some(run.written_at) > before;
+        Some(PathBuf::from(source)).filter(|file| has_failed && file.is_file())
+    }
+}
+
+/// Returns the last run in the newest log of this broker, and the name of that log.
+fn last_run(candidate: &Candidate) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+    let ours = candidate.real_log_dirs();
+    let is_ours = |run: &LastRun| {
+        let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
+        run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
+    };
+    let mut files = server_logs(candidate);
+    files.sort_by_cached_key(|file| {
+        let delay = OUTPUT_DELAY_MS * i64::from(file.ends_with(files::OUTPUT));
+        std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
+    });
+    for file in files {
+        match LastRun::read(&file) {
+            Ok(Some(run)) if is_ours(&run) => return Ok(Some((run, file.display().to_string()))),
+            Err(error)
+                if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) =>
+            {
+                return Err((file, error));
+            }
+            Ok(_) | Err(_) => {}
+        }
+    }
+    Ok(candidate.unit.as_ref().and_then(|unit| {
+        let run = LastRun::of_journal(unit).filter(is_ours)?;
+        Some((run, format!("the journal of {unit}")))
+    }))
+}
+
+/// Returns when Kafka last wrote its high watermarks, which it does every 5 seconds. A job of krescue writes them too.
+fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
+    let state_dir = context.settings.state_dir.as_ref();
+    let job_at = state_dir.and_then(|dir| modified_at(&jobs_dir(&dir.value)));
+    let files = facts
+        .dirs
+        .iter()
+        .map(|dir| dir.path.join(HIGH_WATERMARK_CHECKPOINT));
+    let newest = files.filter_map(|file| modified_at(&file)).max();
+    newest.filter(|_| job_at.is_none_or(|at| at < run.written_at))
+}
+
+fn cause_now(
+    run: &LastRun,
+    written_at: Option<Timestamp>,
+    facts: &StartupFacts,
+    problems: &[Problem],
+) -> CauseNow {
+    let is_killed_while_up = run.end == RunEnd::Silent && run.failed_startups == 0;
+    let later = written_at.filter(|at| at.0 - run.written_at.0 > LATER_RUN_MS);
+    if let Some(at) = later.filter(|_| !is_killed_while_up) {
+        return CauseNow::Outdated(at);
+    }
+    let cause = match &run.end {
+        RunEnd::Error(cause) => Some(cause),
+        // An operator may stop a startup. Only a supervisor does so again and again.
+        RunEnd::Signal(_) if run.failed_startups > 1 => None,
+        RunEnd::Silent if run.failed_startups > 0 => None,
+        RunEnd::Signal(_) | RunEnd::Silent => return CauseNow::NoFailure,
+    };
+    if problems.iter().any(|it| Impact::of(it) == Impact::Fatal) {
+        return CauseNow::Blocked;
+    }
+    if let Some(cause) = cause {
+        return error_now(cause, run.written_at, facts, problems);
+    }
+    // After an offline recovery, the startup no longer does the work in which it was killed.
+    let is_recovered = |dir: &LogDirFacts| {
+        modified_at(&dir.path.join(CLEAN_SHUTDOWN_MARKER)) > Some(run.written_at)
+    };
+    if facts
+        .dirs
+        .iter()
+        .filter(|dir| dir.has_logs)
+        .all(is_recovered)
+    {
+        CauseNow::NoFailure
+    } else {
+        CauseNow::Unknown
+    }
+}
+
+/// Judges an error that was logged at `since`, given that no rule predicts a failure now.
+fn error_now(
+    cause: &str,
+    since: Timestamp,
+    facts: &StartupFacts,
+    problems: &[Problem],
+) -> CauseNow {
+    let is_changed = |path: &Path| changed_at(path) > Some(since);
+    let in_log_dir = |path: &&Path| facts.dirs.iter().any(|dir| path.starts_with(&dir.path));
+    let named = || paths_in(cause).filter(in_log_dir);
+    let is_gone = match CauseKind::of(cause) {
+        CauseKind::Heap => {
+            let heap = facts.host.heap.as_ref();
+            return heap.map_or(CauseNow::Unknown, |it| {
+                CauseNow::Heap(it.value, it.source.clone())
+            });
+        }
+        CauseKind::Config => {
+            let mut files = facts
+                .config
+                .file
+                .as_deref()
+                .into_iter()
+                .chain(paths_in(cause));
+            return CauseNow::Config(files.find(|file| is_changed(file)).map(Path::to_owned));
+        }
+        // The port of JMX or of a metrics agent is in no listener.
+        CauseKind::Port => facts.config.ports.iter().any(|port| {
+            let number = port.listener.rsplit(':').next();
+            let is_named = cause
+                .split([':', ' ', '.'])
+                .any(|word| Some(word) == number);
+            let is_moved = facts.config.file.as_deref().is_some_and(is_changed);
+            port.refused.is_none() && (is_named || is_moved)
+        }),
+        CauseKind::Lock => true,
+        CauseKind::Volume => {
+            let is_short = |it: &Problem| {
+                it.finding.severity > Severity::Routine
+                    && matches!(
+                        it.finding.code,
+                        FindingCode::NoSpace | FindingCode::NoInodes
+                    )
+            };
+            named().next().is_some() && !problems.iter().any(is_short)
+        }
+        // The rules miss some causes, such as an ACL, so their silence counts only after a change.
+        CauseKind::Access => {
+            named().any(|path| path.ancestors().take_while(in_log_dir).any(is_changed))
+        }
+        CauseKind::Files => facts.dirs.iter().any(|dir| {
+            let mut entries = dir.entries.iter().map(|entry| dir.path.join(&entry.name));
+            is_changed(&dir.path) || entries.any(|path| is_changed(&path))
+        }),
+        CauseKind::OpenFiles | CauseKind::MapCount | CauseKind::Other => false,
+    };
+    if is_gone && !problems.iter().any(is_unreadable) {
+        CauseNow::Gone
+    } else {
+        CauseNow::Unknown
+    }
+}
+
+fn modified_at(path: &Path) -> Option<Timestamp> {
+    let meta = path.metadata().ok()?;
+    Some(Timestamp(
+        meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000,
+    ))
+}
+
+/// Returns when the contents, the owner or the mode of a file last changed.
+fn changed_at(path: &Path) -> Option<Timestamp> {
+    let meta = path.metadata().ok()?;
+    Some(Timestamp(
+        meta.ctime() * 1000 + meta.ctime_nsec() / 1_000_000,
+    ))
+}

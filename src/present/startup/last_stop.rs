@@ -1,0 +1,262 @@
+//! Describes why a stopped broker stopped. Each text has its date, so it stays true however long it is on screen.
+
+use std::path::PathBuf;
+
+use jiff::tz::TimeZone;
+use serde::Serialize;
+
+use super::remedy::remedy;
+use crate::log::{FindingCode, Severity};
+use crate::observe::server_log::{CauseKind, LastRun, RunEnd};
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::text::{bytes, date_time, sentence};
+use crate::terms::{Timestamp, shell};
+
+/// The rule that reports a failure whose cause may remain.
+pub(crate) const LAST_STOP: &str = "last_stop";
+/// The characters of Kafka's error that a verdict quotes.
+const MAX_BRIEF_CHARS: usize = 160;
+
+/// What krescue sees now of the cause of a failure.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum CauseNow {
+    /// The broker did not fail.
+    NoFailure,
+    /// A preflight rule has seen that the cause is gone.
+    Gone,
+    /// The preflight rules forbid the start, and have their own next step.
+    Blocked,
+    /// The log dirs were written at this time, so a later run logged elsewhere.
+    Outdated(Timestamp),
+    Unknown,
+    /// The cause is the heap, and this is its limit now, with its source.
+    Heap(u64, String),
+    /// The cause is in the configuration. This file of it has changed since, or none has.
+    Config(Option<PathBuf>),
+}
+
+/// The last stop or failed startup of a broker. The field names are a contract of the JSON output.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(
+    not(feature = "tui"),
+    expect(unreachable_pub, reason = "the dashboard's events carry it")
+)]
+#[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
+pub struct LastStop {
+    /// The time in RFC 3339.
+    at: Option<String>,
+    outcome: &'static str,
+    /// The file or the journal that was read.
+    source: Option<String>,
+    /// What happened and when, and what krescue sees of the cause now, in full sentences.
+    pub(crate) text: String,
+    /// What to do before the next start.
+    pub(crate) next: Option<String>,
+    /// The finding that reports this, unless it is only information.
+    #[serde(skip)]
+    pub(crate) problem: Option<Problem>,
+    /// The same in a form for the dashboard's banner.
+    #[serde(skip)]
+    pub(crate) brief: Option<String>,
+    #[serde(skip)]
+    pub(crate) is_cause_gone: bool,
+    /// Whether Kafka logged a fatal error.
+    #[serde(skip)]
+    pub(crate) is_error: bool,
+}
+
+impl LastStop {
+    /// Describes `run`, which was read from `source`.
+    pub(crate) fn of(run: &LastRun, source: String, now: &CauseNow, zone: &TimeZone) -> Self {
+        let at = date_time(run.at, zone);
+        let (outcome, event) = event(run, &at);
+        let (whole, short) = match &run.end {
+            RunEnd::Error(cause) => (
+                format!("{event}: {cause}"),
+                format!("{event}: {}", root_of(cause)),
+            ),
+            RunEnd::Signal(_) | RunEnd::Silent => (event.clone(), event),
+        };
+        let more = [repeats(run), evidence(now, zone)].into_iter().flatten();
+        let more = more.fold(String::new(), |text, more| format!("{text} {more}"));
+        let text = format!("{}{more}", sentence(&whole));
+        let may_remain = matches!(
+            now,
+            CauseNow::Unknown | CauseNow::Heap(..) | CauseNow::Config(_)
+        );
+        let next = may_remain.then(|| next(run, &source));
+        let problem = next.as_ref().map(|next| Problem {
+            rule: LAST_STOP,
+            ..Problem::new(code(&run.end), StartupEffect::Nothing, &text)
+                .severity(Severity::Warning)
+                .next(next)
+        });
+        let is_outdated = matches!(now, CauseNow::Outdated(_));
+        Self {
+            at: (!is_outdated).then(|| run.at.rfc3339()),
+            outcome: if is_outdated { "unknown" } else { outcome },
+            source: Some(source),
+            text,
+            next,
+            problem,
+            brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
+            is_cause_gone: *now == CauseNow::Gone,
+            is_error: matches!(run.end, RunEnd::Error(_)),
+        }
+    }
+
+    /// Describes a broker whose server log was not found.
+    pub(crate) fn without_log() -> Self {
+        Self {
+            at: None,
+            outcome: "unknown",
+            source: None,
+            text: "Why the broker stopped is unknown, because krescue found no server log. To explain one, run: krescue \
+                   watch --log FILE"
+                .to_owned(),
+            next: None,
+            problem: None,
+            brief: None,
+            is_cause_gone: false,
+            is_error: false,
+        }
+    }
+
+    /// Describes a broker whose server log `source` cannot be read. The last startup may have failed.
+    pub(crate) fn unreadable(source: String, error: &std::io::Error) -> Self {
+        let text = format!(
+            "Why the broker stopped is unknown, because krescue cannot read {source}: {error}."
+        );
+        let next = "Run krescue as root or as the broker's user.";
+        Self {
+            source: Some(source),
+            problem: Some(
+                Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, &text).next(next),
+            ),
+            next: Some(next.to_owned()),
+            text,
+            ..Self::without_log()
+        }
+    }
+
+    /// Returns the text, unless a finding shows it.
+    pub(crate) fn note(&self) -> Option<&str> {
+        self.problem.is_none().then_some(&self.text)
+    }
+}
+
+/// Returns the JSON value and the description of how `run` ended.
+fn event(run: &LastRun, at: &str) -> (&'static str, String) {
+    match (&run.end, run.failed_startups > 0) {
+        (RunEnd::Error(_), true) => ("startup_failed", format!("the last startup failed at {at}")),
+        (RunEnd::Error(_), false) => (
+            "crashed",
+            format!("the broker exited with an error at {at}"),
+        ),
+        (RunEnd::Signal(signal), true) => (
+            "startup_stopped",
+            format!("{signal} ended the last startup at {at}"),
+        ),
+        (RunEnd::Signal(signal), false) => {
+            ("stopped", format!("{signal} stopped the broker at {at}"))
+        }
+        (RunEnd::Silent, true) => (
+            "startup_killed",
+            format!(
+                "the last startup ended without a message at {at} or later: it was killed, or the host went down"
+            ),
+        ),
+        (RunEnd::Silent, false) => (
+            "killed",
+            format!(
+                "the broker ended without a message at {at} or later: it was killed, or the host went down"
+            ),
+        ),
+    }
+}
+
+/// Shortens a long error to its end, where the root cause is.
+fn root_of(cause: &str) -> String {
+    let fatal = crate::observe::server_log::errors_in(cause)
+        .next()
+        .unwrap_or(cause);
+    let fits = |text: &&str| text.chars().count() <= MAX_BRIEF_CHARS;
+    let ends = fatal
+        .match_indices(": ")
+        .filter_map(|(at, _)| fatal.get(at + 2..));
+    let end = std::iter::once(fatal).chain(ends).find(fits);
+    end.map_or_else(
+        || {
+            fatal
+                .chars()
+                .take(MAX_BRIEF_CHARS)
+                .chain("...".chars())
+                .collect()
+        },
+        str::to_owned,
+    )
+}
+
+fn repeats(run: &LastRun) -> Option<String> {
+    let count = run.failed_startups;
+    (count > 1).then(|| format!("{count} startups in a row did not finish."))
+}
+
+fn evidence(now: &CauseNow, zone: &TimeZone) -> Option<String> {
+    Some(match now {
+        CauseNow::NoFailure | CauseNow::Blocked | CauseNow::Unknown => return None,
+        CauseNow::Gone => "That cause is gone.".to_owned(),
+        CauseNow::Outdated(at) => format!(
+            "The log dirs were written later, at {}, so this was not the last stop.",
+            date_time(*at, zone)
+        ),
+        CauseNow::Heap(limit, source) => format!("The heap is now {} ({source}).", bytes(*limit)),
+        CauseNow::Config(Some(file)) => format!("{} has changed since.", file.display()),
+        CauseNow::Config(None) => "The configuration file has not changed since.".to_owned(),
+    })
+}
+
+/// Returns the nearest released code.
+fn code(end: &RunEnd) -> FindingCode {
+    let RunEnd::Error(cause) = end else {
+        return FindingCode::HostAdvice;
+    };
+    match CauseKind::of(cause) {
+        CauseKind::Heap => FindingCode::HeapLimit,
+        CauseKind::OpenFiles => FindingCode::OpenFilesLimit,
+        CauseKind::MapCount => FindingCode::MapCountLimit,
+        CauseKind::Config => FindingCode::ConfigInvalid,
+        CauseKind::Port => FindingCode::PortInUse,
+        CauseKind::Lock
+        | CauseKind::Volume
+        | CauseKind::Access
+        | CauseKind::Files
+        | CauseKind::Other => FindingCode::HostAdvice,
+    }
+}
+
+fn next(run: &LastRun, source: &str) -> String {
+    let RunEnd::Error(cause) = &run.end else {
+        return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it)."
+            .to_owned();
+    };
+    // The usual remedy for these kinds is a repair that the preflight rules have not found.
+    let is_checked = matches!(CauseKind::of(cause), CauseKind::Files | CauseKind::Access);
+    match remedy(cause).filter(|_| !is_checked) {
+        Some(remedy) => sentence(remedy),
+        None => format!("Fix the cause of this error. The whole error is in {source}."),
+    }
+}
+
+/// Returns the step for a failure whose cause may remain: its remedy, and then the start. Only a startup shows whether the
+/// remedy worked.
+pub(crate) fn remedy_then_start(problem: &Problem, unit: Option<&str>) -> String {
+    let command = unit.map_or_else(
+        || ".".to_owned(),
+        |unit| format!(": systemctl start {}", shell::quote(unit)),
+    );
+    format!(
+        "{} When that is done, start the broker{command}",
+        problem.finding.next
+    )
+}
