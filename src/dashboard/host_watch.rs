@@ -98,13 +98,16 @@ pub(super) fn run_rules(
     problems_and_last_stop(&context, inspection, &facts)
 }
 
-/// Reads the configuration of `candidate` again. A broker that is no longer found in the same way stays as it was, because
-/// its command line may have changed its settings.
+/// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no
+/// longer found in the same way stays as it was, because its command line may have changed its settings.
 pub(super) fn reread(context: &Context, candidate: Candidate) -> Candidate {
-    let found = find_candidates(context)
+    let is_same = |it: &Candidate| {
+        let has_started = it.pid.is_some() && it.real_log_dirs() == candidate.real_log_dirs();
+        let is_found_alike = (it.pid, &it.unit) == (candidate.pid, &candidate.unit);
+        it.broker.path == candidate.broker.path && (has_started || is_found_alike)
+    };
+    let mut found = find_candidates(context)
         .into_iter()
         .flat_map(|it| it.candidates);
-    let mut same = found.filter(|it| it.broker.path == candidate.broker.path);
-    same.find(|it| (it.pid, &it.unit) == (candidate.pid, &candidate.unit))
-        .unwrap_or(candidate)
+    found.find(is_same).unwrap_or(candidate)
 }

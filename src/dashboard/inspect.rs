@@ -18,6 +18,7 @@ use crate::ops::broker::presence::wait_for_job_exit;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::offline::find_plan;
 use crate::ops::preflight::checks::skipped_checks;
+use crate::ops::startup::background::{broker_process, launched_at};
 use crate::ops::startup::lifecycle::locking_krescue;
 use crate::ops::{Context, broker};
 use crate::plan::preflight::Problem;
@@ -149,6 +150,15 @@ impl InspectionThread {
         let facts = broker_facts_with_job(context, &inspection, job.as_ref(), now());
         let job = job.and_then(|job| job_message(context, job));
         let is_job_running = matches!(job, Some(Message::JobRuns(_)));
+        if let Some(process) = broker_process(inspection.presence.pid())
+            && let Some(at) = launched_at(&inspection, process)
+        {
+            let (pid, phase) = (Some(process.pid), Phase::Launching(at));
+            self.emit(Event::Check(CheckEvent::Lifecycle(Lifecycle {
+                pid,
+                phase,
+            })));
+        }
         self.send(Message::Inspected(Arc::clone(&inspection)));
         self.emit(Event::Opened(Box::new(facts)));
         let checks = inspection.presence.is_down() && !is_job_running;

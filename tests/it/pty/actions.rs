@@ -1,5 +1,7 @@
 //! Plans, confirmations and jobs.
 
+use krescue::disk::{LockState, lock_state};
+
 use super::*;
 
 /// Returns the hash in the heading of a plan's file operations.
@@ -224,6 +226,18 @@ fn the_job_of_another_krescue_is_not_a_broker() {
     let temp = tempfile::tempdir().unwrap();
     let (mut words, state, terminal, job) = halted(temp.path());
     leave_it_running(terminal);
+    // The job may have been halted before it took the locks.
+    let config = Path::new(&words[1]).to_owned();
+    let deadline = Instant::now() + TIMEOUT;
+    while matches!(
+        lock_state(&config.with_file_name("data1")).unwrap(),
+        LockState::Free
+    ) {
+        assert!(Instant::now() < deadline, "the job took no lock");
+        job.signal(Signal::SIGCONT);
+        std::thread::sleep(Duration::from_micros(200));
+        job.signal(Signal::SIGSTOP);
+    }
     let own = words.iter_mut().find(|it| Path::new(it) == state).unwrap();
     own.push_str("-of-another-user");
     let mut terminal = Terminal::krescue(&as_str(&words), temp.path(), (120, 32));

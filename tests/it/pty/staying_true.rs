@@ -93,9 +93,12 @@ fn a_broker_is_followed_from_its_launch_to_its_stop() {
 }
 
 #[test]
-fn a_guessed_version_is_marked() {
+fn a_guessed_version_is_marked_until_the_broker_shows_its_own() {
     let host = Host::new();
     let mut terminal = dashboard_of(host.home(), &[]);
     terminal.see("(guess)");
+    let _broker = FakeBroker::writing(&host.path("server.properties"), host.open("out"));
+    let screen = terminal.see("Kafka 4.1.2");
+    assert!(!screen.contains("(guess)"), "{screen}");
     quit(terminal);
 }

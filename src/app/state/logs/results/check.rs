@@ -7,7 +7,7 @@ use super::is_problem;
 use crate::app::effect::PlanRequest;
 use crate::app::event::RuleResults;
 use crate::app::state::advice::{Advice, StartOutlook};
-use crate::app::state::lifecycle::Lifecycle;
+use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::state::{LogId, LogRow, Logs};
 use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
@@ -204,7 +204,12 @@ impl Logs {
     }
 
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
-        self.results.check.lifecycle = Some(seen);
+        let known = &mut self.results.check.lifecycle;
+        // A process that has closed its ports looks like a new one, but it launches only once.
+        let is_known = known.is_some_and(|it| it.pid == seen.pid);
+        if !(is_known && matches!(seen.phase, Phase::Launching(_))) {
+            *known = Some(seen);
+        }
     }
 
     /// Checks whether `at` is before the end of the last watched startup.
