@@ -115,21 +115,27 @@ fn segment_lines(state: &State, line: &dyn Fn(&[&str]) -> String) -> Vec<String>
         .map(|facts| view.scope(facts));
     if let Some(of) = crate::app::operation::tried(state, Copies::Kept) {
         let mut words = vec!["cleanup", "--past-retention"];
-        words.extend(of.names.iter().map(String::as_str));
+        let names: Vec<String> = match &scope {
+            // `a-1` would select a topic of that name.
+            Some(WhatIfScope::Partition(it)) => vec![format!("{}:{}", it.topic, it.partition)],
+            _ => of
+                .names
+                .iter()
+                .map(|name| shell::name_argument(name))
+                .collect(),
+        };
+        words.extend(names.iter().map(String::as_str));
         words.extend(["--what-if", &values]);
         lines.push("# Delete by these limits while the broker is stopped".to_owned());
         lines.push(line(&words));
     }
     let entity = match scope {
-        Some(WhatIfScope::Partition(partition)) => Some(format!(
-            "topics --entity-name {}",
-            shell::quote(&partition.topic)
-        )),
-        Some(WhatIfScope::Topic(topic)) => {
-            Some(format!("topics --entity-name {}", shell::quote(&topic)))
-        }
+        Some(WhatIfScope::Partition(partition)) => Some(partition.topic),
+        Some(WhatIfScope::Topic(topic)) => Some(topic),
         _ => None,
     };
+    let entity =
+        entity.map(|topic| format!("topics {}", shell::quote_option("--entity-name", topic)));
     if let (Some(entity), false) = (entity, values.is_empty()) {
         lines.push("# Set these limits for the whole topic on the running cluster".to_owned());
         lines.push(format!(

@@ -22,12 +22,24 @@ pub(super) fn parse_hash(text: &str) -> Result<HashPrefix, String> {
     }
 }
 
-/// Parses a topic name, or a partition in any form. A partition is returned as `TOPIC-PARTITION`.
-pub(super) fn parse_topic_or_partition(text: &str) -> Result<String, String> {
-    if text.contains(['/', ':']) {
-        return parse_partition(text).map(|partition| partition.to_string());
+/// Parses a topic name, which may end with a colon.
+pub(super) fn parse_topic(text: &str) -> Result<String, String> {
+    match text.strip_suffix(':').unwrap_or(text) {
+        "" => Err("expected the name of a topic".to_owned()),
+        topic => Ok(topic.to_owned()),
     }
-    Ok(text.trim().to_owned())
+}
+
+/// Parses a topic name, or a partition in any form. A path becomes `TOPIC:N`, which no topic can be mistaken for.
+pub(super) fn parse_topic_or_partition(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    if text.contains('/') {
+        return parse_partition(text).map(|it| format!("{}:{}", it.topic, it.partition));
+    }
+    if text.contains(':') && !text.ends_with(':') {
+        parse_partition(text)?;
+    }
+    Ok(text.to_owned())
 }
 
 /// Parses `orders-7=cut-here`.

@@ -9,7 +9,7 @@
 //! that have arrived.
 
 /// The maximum frame size in bytes. The metadata of a million partitions fits.
-pub const MAX_FRAME: usize = 64 << 20;
+pub const MAX_FRAME: usize = crate::terms::limits::RESPONSE.len();
 /// The minimum frame size: a correlation id.
 const MIN_FRAME: usize = 4;
 const LENGTH_LEN: usize = 4;

@@ -9,7 +9,7 @@ use super::secret::Secret;
 use crate::format::properties::Properties;
 
 /// The largest store, JAAS file or token file that is read, in bytes.
-const MAX_FILE_LEN: u64 = 16 << 20;
+const MAX_FILE_LEN: u64 = crate::terms::limits::KEY_FILE.bytes();
 /// The most characters of a value that a message shows.
 const MAX_SHOWN: usize = 300;
 

@@ -16,10 +16,8 @@ use crate::format::metadata_record::{
 };
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{Batch, BatchHeader};
-use crate::terms::{LeaderEpoch, Offset, Uuid};
+use crate::terms::{LeaderEpoch, Offset, Uuid, limits};
 
-/// The maximum uncompressed size of a batch. The controller writes at most 8 MiB.
-const PLAIN_CAP: usize = 64 << 20;
 /// The maximum number of findings that are kept. The rest are only counted.
 const MAX_FINDINGS: usize = 100;
 
@@ -241,7 +239,7 @@ impl ImageFold {
     }
 
     fn records(&mut self, header: &BatchHeader, payload: &[u8], is_snapshot: bool) {
-        let Ok(plain) = plain_records(header, payload, PLAIN_CAP) else {
+        let Ok(plain) = plain_records(header, payload, limits::METADATA_BATCH.len()) else {
             return self.undecodable(header);
         };
         for record in Records::new(header, &plain) {

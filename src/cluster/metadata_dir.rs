@@ -8,12 +8,10 @@ use crate::format::batch::{FrameEnd, frame};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::metadata_record::Voter;
 use crate::format::record_batch::{Batch, UncheckedBatch};
-use crate::terms::{Offset, Uuid};
+use crate::terms::{Offset, Uuid, limits};
 
 /// The number of bytes per read.
 pub(super) const WINDOW: usize = 4 << 20;
-/// The longest batch that is read; the controller writes at most 8 MiB.
-pub(super) const MAX_BATCH: usize = 64 << 20;
 
 /// The result of replaying `__cluster_metadata-0`.
 #[derive(Debug, Clone, PartialEq)]
@@ -169,7 +167,7 @@ pub(crate) fn for_each_batch<E>(
             Ok(Walked {
                 consumed: 0,
                 needed,
-            }) if needed > MAX_BATCH => {
+            }) if needed > limits::METADATA_BATCH.len() => {
                 return Ok(Err(FoldError::Corrupt { position }));
             }
             Ok(Walked {

@@ -12,7 +12,7 @@ use crate::format::java;
 use crate::terms::printable::excerpt;
 
 /// How many characters of a line a message shows. A valid line has fewer than 300.
-const MAX_QUOTED: usize = 300;
+pub(super) const MAX_QUOTED: usize = 300;
 
 /// The reason why Kafka cannot read a checkpoint file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

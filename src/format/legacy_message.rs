@@ -15,6 +15,8 @@
 //! magic 1 relative ones. Recovery reads no inner message, but releases since 4.0 do when they look up the log's end
 //! (`AbstractLegacyRecordBatch.baseOffset`), and every failure there is fatal.
 
+use std::borrow::Cow;
+
 use crate::format::batch::{LOG_OVERHEAD, LOG_OVERHEAD_I64, MIN_LENGTH};
 use crate::format::checksum::crc32;
 use crate::format::compression::{Compression, DecompressError, Lz4Header, decompress};
@@ -166,23 +168,74 @@ pub struct LegacyMessage {
 ///
 /// As in Kafka, an incomplete inner message ends the wrapper.
 pub fn messages(bytes: &[u8], cap: usize) -> Result<Vec<LegacyMessage>, LegacyError> {
-    let header = decode_header(bytes)?;
-    let codec = header.compression().map_err(LegacyError::UnknownCodec)?;
-    if codec == Compression::None {
-        return Ok(vec![message(&header, bytes, header.offset, None)?]);
-    }
-    let plain = unwrap(&header, codec, bytes, cap)?;
-    let inner = split(&plain)?;
-    let base = base_of(&header, &inner)?;
-    inner
-        .iter()
-        .map(|(inner, bytes)| {
-            if inner.compression().map_err(LegacyError::UnknownCodec)? != Compression::None {
-                return Err(LegacyError::InnerCompressed);
+    let set = MessageSet::decode(bytes, cap)?;
+    let owned = set.messages().map(|message| LegacyMessage {
+        offset: message.offset,
+        magic: message.magic,
+        timestamp: message.timestamp,
+        key: message.key.map(<[u8]>::to_vec),
+        value: message.value.map(<[u8]>::to_vec),
+    });
+    Ok(owned.collect())
+}
+
+/// A [`LegacyMessage`] that borrows its key and value.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct MessageRef<'a> {
+    pub(crate) offset: Offset,
+    pub(crate) magic: i8,
+    pub(crate) timestamp: Timestamp,
+    pub(crate) key: Option<&'a [u8]>,
+    pub(crate) value: Option<&'a [u8]>,
+}
+
+/// A message, or the inner messages of a wrapper. Its memory does not depend on their number.
+pub(crate) struct MessageSet<'a> {
+    header: LegacyHeader,
+    plain: Cow<'a, [u8]>,
+    /// What to add to the inner offsets; `None` if the message is not a wrapper.
+    base: Option<i64>,
+}
+
+impl<'a> MessageSet<'a> {
+    /// Decompresses `bytes` to at most `cap` bytes, and checks that every message can be decoded.
+    pub(crate) fn decode(bytes: &'a [u8], cap: usize) -> Result<Self, LegacyError> {
+        let header = decode_header(bytes)?;
+        let (plain, base) = match header.compression().map_err(LegacyError::UnknownCodec)? {
+            Compression::None => (Cow::Borrowed(bytes), None),
+            codec => {
+                let plain = unwrap(&header, codec, bytes, cap)?;
+                let base = base_of(&header, &plain)?;
+                (Cow::Owned(plain), Some(base))
             }
-            message(inner, bytes, inner.offset.plus(base), Some(&header))
-        })
-        .collect()
+        };
+        let set = Self {
+            header,
+            plain,
+            base,
+        };
+        let error = set.decoded().find_map(Result::err);
+        error.map_or(Ok(set), Err)
+    }
+
+    pub(crate) fn messages(&self) -> impl Iterator<Item = MessageRef<'_>> {
+        self.decoded().flatten()
+    }
+
+    fn decoded(&self) -> impl Iterator<Item = Result<MessageRef<'_>, LegacyError>> {
+        let header = &self.header;
+        let own = (self.base.is_none()).then(|| message(header, &self.plain, header.offset, None));
+        let inner = self.base.into_iter().flat_map(move |base| {
+            split(&self.plain).map(move |inner| {
+                let (inner, bytes) = inner?;
+                if inner.compression().map_err(LegacyError::UnknownCodec)? != Compression::None {
+                    return Err(LegacyError::InnerCompressed);
+                }
+                message(&inner, bytes, inner.offset.plus(base), Some(header))
+            })
+        });
+        own.into_iter().chain(inner)
+    }
 }
 
 /// Returns the base offset of a whole message as releases since 4.0 look it up: that of its first inner message.
@@ -193,9 +246,8 @@ pub fn base_offset(bytes: &[u8], cap: usize) -> Result<Offset, LegacyError> {
         return Ok(header.offset);
     }
     let plain = unwrap(&header, codec, bytes, cap)?;
-    let inner = split(&plain)?;
-    let base = base_of(&header, &inner)?;
-    let (first, _) = inner.first().ok_or(LegacyError::NoInner)?;
+    let base = base_of(&header, &plain)?;
+    let (first, _) = split(&plain).next().ok_or(LegacyError::NoInner)??;
     match first.compression() {
         Ok(Compression::None) => Ok(first.offset.plus(base)),
         Ok(_) => Err(LegacyError::InnerCompressed),
@@ -232,30 +284,25 @@ fn unwrap(
 }
 
 /// Splits a decompressed wrapper into complete messages.
-fn split(plain: &[u8]) -> Result<Vec<(LegacyHeader, &[u8])>, LegacyError> {
+fn split(plain: &[u8]) -> impl Iterator<Item = Result<(LegacyHeader, &[u8]), LegacyError>> {
     let mut rest = plain;
-    let mut inner = Vec::new();
-    while let Some(prefix) = rest.first_chunk::<LOG_OVERHEAD>() {
-        let [.., a, b, c, d] = *prefix;
+    std::iter::from_fn(move || {
+        let [.., a, b, c, d] = *rest.first_chunk::<LOG_OVERHEAD>()?;
         let size = i32::from_be_bytes([a, b, c, d]);
         if size < MIN_LENGTH {
-            return Err(LegacyError::InnerSize { size });
+            rest = &[];
+            return Some(Err(LegacyError::InnerSize { size }));
         }
-        let length = usize::try_from(size)
-            .ok()
-            .and_then(|size| size.checked_add(LOG_OVERHEAD));
-        let Some((bytes, tail)) = length.and_then(|length| rest.split_at_checked(length)) else {
-            break;
-        };
-        inner.push((decode_header(bytes)?, bytes));
+        let length = usize::try_from(size).ok()?.checked_add(LOG_OVERHEAD)?;
+        let (bytes, tail) = rest.split_at_checked(length)?;
         rest = tail;
-    }
-    Ok(inner)
+        Some(decode_header(bytes).map(|header| (header, bytes)))
+    })
 }
 
 /// Returns the number to add to the offsets of a wrapper's inner messages.
-fn base_of(wrapper: &LegacyHeader, inner: &[(LegacyHeader, &[u8])]) -> Result<i64, LegacyError> {
-    let (last, _) = inner.last().ok_or(LegacyError::NoInner)?;
+fn base_of(wrapper: &LegacyHeader, plain: &[u8]) -> Result<i64, LegacyError> {
+    let (last, _) = split(plain).last().ok_or(LegacyError::NoInner)??;
     if wrapper.magic == 0 || wrapper.offset == Offset::ZERO {
         // Some versions of librdkafka left a wrapper of magic 1 at offset 0.
         return Ok(0);
@@ -269,22 +316,22 @@ fn base_of(wrapper: &LegacyHeader, inner: &[(LegacyHeader, &[u8])]) -> Result<i6
     Ok(wrapper.offset.0.wrapping_sub(last.offset.0))
 }
 
-fn message(
+fn message<'a>(
     header: &LegacyHeader,
-    bytes: &[u8],
+    bytes: &'a [u8],
     offset: Offset,
     wrapper: Option<&LegacyHeader>,
-) -> Result<LegacyMessage, LegacyError> {
+) -> Result<MessageRef<'a>, LegacyError> {
     let (key, value) = key_and_value(header.magic, bytes)?;
     let appended = wrapper.filter(|wrapper| {
         header.magic == 1 && wrapper.timestamp_type() == Some(TimestampType::LogAppendTime)
     });
-    Ok(LegacyMessage {
+    Ok(MessageRef {
         offset,
         magic: header.magic,
         timestamp: appended.map_or(header.timestamp, |wrapper| wrapper.timestamp),
-        key: key.map(<[u8]>::to_vec),
-        value: value.map(<[u8]>::to_vec),
+        key,
+        value,
     })
 }
 

@@ -7,8 +7,10 @@
 //!
 //! Kafka ignores the text before `:` and everything after the two lines. No checksum.
 
+use crate::format::checkpoint::MAX_QUOTED;
 use crate::format::java;
 use crate::terms::Uuid;
+use crate::terms::printable::excerpt;
 
 /// The id of a partition's topic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -35,7 +37,10 @@ pub enum PartitionMetadataError {
     #[error("partition.metadata is not UTF-8")]
     NotUtf8,
     /// `IOException`: a line is not a name, `: ` and a value. The log dir goes offline.
-    #[error("line {number} of partition.metadata is malformed: {line:?}")]
+    #[error(
+        "line {number} of partition.metadata is malformed: {:?}",
+        excerpt(line, MAX_QUOTED)
+    )]
     MalformedLine {
         /// The line number, counted from 1.
         number: usize,

@@ -3,12 +3,10 @@
 use crate::format::batch::Frame;
 use crate::format::compression::Compression;
 use crate::format::legacy_message::{LegacyHeader, base_offset};
-use crate::terms::{KafkaVersion, Offset, Position};
+use crate::terms::{KafkaVersion, Offset, Position, limits};
 
 /// Messages of magic 0 and 1 are decoded in one piece, up to this size.
 const MAX_WHOLE_BYTES: u64 = 64 << 20;
-/// The maximum decompressed size of one message.
-const MAX_UNWRAPPED: usize = 256 << 20;
 
 /// The algorithm with which a Kafka release searches for an offset, starting at an index entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -131,7 +129,7 @@ pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offs
     if plain {
         return Ok(frame.offset);
     }
-    base_offset(message, MAX_UNWRAPPED).map_err(|error| {
+    base_offset(message, limits::DECOMPRESSED_BATCH.len()).map_err(|error| {
         Step::Fatal(format!(
             "a compressed message of magic 0 or 1 at position {position} does not decompress: {error}"
         ))

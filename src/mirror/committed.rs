@@ -8,10 +8,7 @@ use crate::format::legacy_message;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
 use crate::format::txn_index::AbortedTxn;
-use crate::terms::{Offset, ProducerId, Timestamp};
-
-/// The size limit of a decompressed batch, in bytes.
-const PLAIN_CAP: usize = 256 << 20;
+use crate::terms::{Offset, ProducerId, Timestamp, limits};
 
 /// Extracts the committed records from a partition's batches, which must be pushed in offset order.
 pub struct CommittedRecords {
@@ -109,8 +106,8 @@ impl CommittedRecords {
             return Ok(());
         }
         self.newest_timestamp = self.newest_timestamp.max(Some(header.max_timestamp));
-        let plain =
-            plain_records(&header, payload, PLAIN_CAP).map_err(|error| error.to_string())?;
+        let plain = plain_records(&header, payload, limits::DECOMPRESSED_BATCH.len())
+            .map_err(|error| error.to_string())?;
         let transactional = header.attributes.is_transactional();
         for record in Records::new(&header, &plain) {
             let record = record.map_err(|error| error.to_string())?;
@@ -134,8 +131,8 @@ impl CommittedRecords {
         bytes: &[u8],
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), String> {
-        let messages =
-            legacy_message::messages(bytes, PLAIN_CAP).map_err(|error| error.to_string())?;
+        let messages = legacy_message::messages(bytes, limits::DECOMPRESSED_BATCH.len())
+            .map_err(|error| error.to_string())?;
         self.reaches(framed.offset.plus(1));
         for message in &messages {
             self.newest_timestamp = self.newest_timestamp.max(Some(message.timestamp));

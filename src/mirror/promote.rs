@@ -215,9 +215,9 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
     let (source, target) = (&flow.name.source, &flow.name.target);
     let add = |who: &str, topic: &str| {
         format!(
-            "kafka-acls.sh --bootstrap-server HOST:PORT --add --allow-principal {who} --operation Write --operation Describe --topic {topic}",
+            "kafka-acls.sh --bootstrap-server HOST:PORT --add --allow-principal {who} --operation Write --operation Describe {topic}",
             who = shell::quote(who),
-            topic = shell::quote(topic)
+            topic = shell::quote_option("--topic", topic)
         )
     };
     let (mut notes, lines) = match write_rights(facts, flow) {

@@ -134,7 +134,7 @@ fn passes(
             || format!("cannot evaluate {key}.exclude or a custom filter class for \"{name}\""),
             ToString::to_string,
         );
-        CannotTranslate::Filter(format!("{key} of {}: {cause}", flow.name))
+        CannotTranslate::Filter(format!("the setting {key} of {}: {cause}", flow.name))
     })
 }
 

@@ -19,6 +19,7 @@ pub mod server_log;
 mod supervisor;
 mod time_span;
 mod unit;
+mod unit_hold;
 mod unit_setting;
 
 pub(crate) use boot::server_log_of;
@@ -43,6 +44,7 @@ pub use process::{
 pub use supervisor::{Cgroup, KernelKill, Supervision, UnitLimits, supervision_of};
 pub use time_span::seconds_of;
 pub use unit::{BrokerUnit, USUAL_CONFIGS, find_units, usual_configs};
+pub(crate) use unit_hold::UnitCommands;
 pub use unit_setting::{UnitSetting, unit_setting};
 
 #[doc(hidden)]

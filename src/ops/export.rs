@@ -313,7 +313,7 @@ fn matching(found: Replicas, target: &str, place: &str) -> Result<Replicas, OpEr
             .code(ErrorCode::PartitionNotFound)
             .hint("Check the name. For a copy, pass --from DIR. For the quarantine, pass --plan HASH.")),
         (2.., Some(TopicPartition { topic, partition })) => {
-            Err(OpError::usage(format!("{target} is both a topic and a partition"))
+            Err(OpError::usage(format!("the name {target} is both a topic and a partition"))
                 .hint(format!("For the topic, run: krescue export {}", shell::quote(format!("{target}:"))))
                 .hint(format!("For the partition, run: krescue export {}", shell::quote(format!("{topic}:{partition}")))))
         }

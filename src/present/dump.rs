@@ -35,8 +35,7 @@ impl fmt::Display for Value {
             Self::Bool(true) => f.write_str("yes"),
             Self::Bool(false) => f.write_str("no"),
             Self::Number(value) => value.fmt(f),
-            Self::Text(text) if is_plain(text) => f.write_str(text),
-            Self::Text(text) => write!(f, "{text:?}"),
+            Self::Text(text) => write_text(f, text),
             Self::List(values) => {
                 f.write_char('[')?;
                 for (index, value) in values.iter().enumerate() {
@@ -49,10 +48,14 @@ impl fmt::Display for Value {
     }
 }
 
-/// Checks whether `text` can be printed without quotes and has no control characters.
-fn is_plain(text: &str) -> bool {
+/// Writes `text`, in quotes and with escapes unless it is one word without control characters.
+pub(crate) fn write_text(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
     let is_safe = |it: char| !it.is_whitespace() && !it.is_control() && it != '"';
-    !text.is_empty() && text != "-" && text.chars().all(is_safe)
+    if !text.is_empty() && text != "-" && text.chars().all(is_safe) {
+        f.write_str(text)
+    } else {
+        fmt::Debug::fmt(text, f)
+    }
 }
 
 macro_rules! number {
@@ -150,15 +153,19 @@ impl Row {
         self.fields.push((name, value.into()));
         self
     }
+
+    /// Adds the kind and the fields to a JSON object.
+    pub(crate) fn serialize_entries<M: SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
+        map.serialize_entry("kind", self.kind)?;
+        let mut fields = self.fields.iter();
+        fields.try_for_each(|(name, value)| map.serialize_entry(name, value))
+    }
 }
 
 impl Serialize for Row {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.fields.len() + 1))?;
-        map.serialize_entry("kind", self.kind)?;
-        for (name, value) in &self.fields {
-            map.serialize_entry(name, value)?;
-        }
+        self.serialize_entries(&mut map)?;
         map.end()
     }
 }

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 
 use super::start_verdict::{Impact, subject};
-use super::text::{bytes, count, plural, sentence};
+use super::text::{bytes, count, finding_sentence, plural};
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
 
@@ -230,7 +230,7 @@ impl Entry<'_> {
         }
         Row {
             subject: self.subject(),
-            text: printable(&sentence(&finding.text)),
+            text: printable(&finding_sentence(&finding.text)),
             code: code_name(finding.code),
             details: lines.iter().map(|line| printable(line)).collect(),
         }

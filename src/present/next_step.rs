@@ -24,7 +24,7 @@ pub(crate) enum StepKind {
     },
     /// Something that krescue cannot do, in full sentences.
     Outside(String),
-    /// Nothing is left but to start the broker, through this systemd unit if it has one.
+    /// Nothing is left but to start the broker, with this command if it has a systemd unit.
     Start(Option<String>),
     /// There is nothing to do.
     Nothing,
@@ -61,10 +61,7 @@ impl NextStep {
             StepKind::Plan { action, .. } => Some(sentence(action)),
             StepKind::Outside(text) => Some(text.clone()),
             StepKind::Start(None) => Some("Start the broker.".to_owned()),
-            StepKind::Start(Some(unit)) => Some(format!(
-                "Start the broker: systemctl start {}",
-                shell::quote(unit)
-            )),
+            StepKind::Start(Some(command)) => Some(format!("Start the broker: {command}")),
             StepKind::Nothing => None,
         }
     }

@@ -136,6 +136,17 @@ pub(crate) fn sentence(fragment: &str) -> String {
     format!("{}{stop}", capitalized(fragment))
 }
 
+/// Like [`sentence`], for the text of a finding or a note. One that ends with a period is a sentence already, and a
+/// small first letter then belongs to a name.
+pub(crate) fn finding_sentence(text: &str) -> String {
+    if text.ends_with('.') {
+        text.to_owned()
+    } else {
+        sentence(text)
+    }
+}
+
+/// Gives `text` a capital letter. A plain name cannot be told from a word, so a fragment starts with `topic NAME`.
 pub(crate) fn capitalized(text: &str) -> String {
     let word = text.split([' ', ':', ',']).next().unwrap_or_default();
     let is_name = matches!(word, "krescue" | "systemd" | "systemctl");

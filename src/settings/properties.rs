@@ -6,9 +6,7 @@ use std::path::Path;
 use super::SettingsError;
 use super::input::read_input;
 use crate::format::properties::Properties;
-
-/// The largest configuration file that is read, in bytes.
-const MAX_LEN: usize = 16 << 20;
+use crate::terms::limits;
 
 /// Reads a properties file. Returns `None` if it does not exist.
 ///
@@ -56,7 +54,7 @@ pub(super) fn parse_leniently(bytes: &[u8]) -> (Properties, Option<usize>) {
 }
 
 fn read_bytes(path: &Path) -> Result<Option<Vec<u8>>, SettingsError> {
-    match read_input(path, MAX_LEN) {
+    match read_input(path, limits::PROPERTIES_FILE.len()) {
         Ok(bytes) => Ok(Some(bytes)),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(source) => Err(SettingsError::Read {

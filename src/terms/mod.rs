@@ -19,6 +19,7 @@
 //! - The **journal** records a job's progress. The **quarantine** keeps the removed data, for undo.
 
 mod kafka_version;
+pub(crate) mod limits;
 mod offset;
 mod partition;
 mod permission;

@@ -32,14 +32,29 @@ pub(crate) fn printable(text: &str) -> Cow<'_, str> {
 }
 
 /// Returns the first `max` characters of `text`, and how much was left out. A damaged file can be one endless line.
+///
+/// A run of zeros, which a power loss leaves, is written as `<80 zero bytes>`.
 pub(crate) fn excerpt(text: &str, max: usize) -> Cow<'_, str> {
-    match text.char_indices().nth(max) {
-        Some((end, _)) => {
-            let (start, rest) = text.split_at(end);
-            Cow::Owned(format!("{start}... ({} more bytes)", rest.len()))
-        }
-        None => Cow::Borrowed(text),
+    const RUN: &str = "\0\0\0\0";
+    if text.len() <= max && !text.contains(RUN) {
+        return Cow::Borrowed(text);
     }
+    let (mut shown, mut count, mut rest) = (String::new(), 0, text);
+    while let Some(c) = rest.chars().next().filter(|_| count < max) {
+        if rest.starts_with(RUN) {
+            let after = rest.trim_start_matches('\0');
+            let run = format!("<{} zero bytes>", rest.len() - after.len());
+            shown.push_str(&run);
+            (count, rest) = (count + run.len(), after);
+        } else {
+            shown.push(c);
+            (count, rest) = (count + 1, rest.split_at(c.len_utf8()).1);
+        }
+    }
+    if !rest.is_empty() {
+        let _ = write!(shown, "... ({} more bytes)", rest.len());
+    }
+    Cow::Owned(shown)
 }
 
 #[cfg(test)]

@@ -47,6 +47,38 @@ pub(crate) fn join(words: impl IntoIterator<Item = impl AsRef<OsStr>>) -> String
     words.join(" ")
 }
 
+/// Returns an option and its value. A value that looks like an option is joined to its name.
+pub(crate) fn option(name: &str, value: impl Display) -> Vec<String> {
+    match value.to_string() {
+        value if value.starts_with('-') => vec![format!("{name}={value}")],
+        value => vec![name.to_owned(), value],
+    }
+}
+
+/// Like [`option`], quoted.
+pub(crate) fn quote_option(name: &str, value: impl Display) -> String {
+    join(option(name, value))
+}
+
+/// Checks for `TOPIC-N`, `TOPIC:N`, `TOPIC:` or `SOURCE->TARGET`. No option has such a form, so krescue reads the word as
+/// a name even if it starts with a dash.
+pub(crate) fn has_name_form(word: &str) -> bool {
+    let is_number = |text: &str| !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit());
+    let partition = word.rsplit_once('-');
+    word.contains(':')
+        || word.contains("->")
+        || partition.is_some_and(|(topic, number)| !topic.is_empty() && is_number(number))
+}
+
+/// Returns the argument of krescue for a topic or a partition. A topic that looks like an option gets a colon.
+pub(crate) fn name_argument(name: &str) -> String {
+    if name.starts_with('-') && !has_name_form(name) {
+        format!("{name}:")
+    } else {
+        name.to_owned()
+    }
+}
+
 /// Checks whether no shell gives `word` a special meaning. `shlex` alone would also quote `,`, `=` and `%`.
 fn is_ordinary(word: &str) -> bool {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:,=@%+".contains(c);

@@ -250,3 +250,72 @@ fn a_real_file_with_any_damage_is_dumped() {
         prop_assert_eq!(&rows.last().unwrap()["kind"], "summary");
     });
 }
+
+#[test]
+fn a_properties_file_shows_only_what_is_known_to_be_harmless() {
+    let harmless = [
+        ("node.id", "1"),
+        ("log.retention.ms", "7d"),
+        ("listeners", "SSL://:9093,CONTROLLER://[::1]:9094"),
+        ("controller.quorum.voters", "1@a:9093, 2@b:9093"),
+        (
+            "listener.name.ssl.ssl.keystore.location",
+            "/etc/kafka/a.jks",
+        ),
+        ("east.bootstrap.servers", "a:9092"),
+        ("east->west.enabled", "true"),
+    ];
+    let secret = [
+        "confluent.basic.auth.user.info=svc:XYZZY",
+        "rsm.config.storage.azure.account.key=XYZZY",
+        "plugin.pin=73519",
+        "listener.name.a.ssl.keystore.key=XYZZY",
+        "sasl.jaas.config=a.LoginModule required \\ \n  username=\"a\" password=\"XYZZY\";",
+        "ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMIIEXYZZY+/a==\nXYZZY",
+        "eyJhbGc.XYZZY.c2ln",
+        "log.dirs=/a\\\nssl.key.password=XYZZY",
+        "num.io.threads=8 XYZZY",
+        "sasl.oauthbearer.jwks.endpoint.url=https://idp/XYZZY",
+        "zookeeper.connect=me:XYZZY@zk:2181",
+        "vault.secret.client.id=XYZZY",
+    ];
+    let lines = harmless.map(|(key, value)| format!("{key}={value}"));
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("server.properties");
+    fs::write(
+        &path,
+        format!("{}\n{}\n", lines.join("\n"), secret.join("\n")),
+    )
+    .unwrap();
+    let (_, rows) = dump_rows(&path, DumpDepth::Batches);
+    let (shown, hidden) = rows[1..rows.len() - 1].split_at(harmless.len());
+    for (row, (key, value)) in shown.iter().zip(harmless) {
+        assert_eq!((&row["key"], &row["value"]), (&key.into(), &value.into()));
+    }
+    assert_eq!(hidden[0]["key"], "confluent.basic.auth.user.info");
+    for row in hidden {
+        assert!(
+            row["value"] == "[hidden]" && !row.to_string().contains("XYZZY"),
+            "{row}"
+        );
+    }
+}
+
+#[test]
+fn a_zeroed_file_is_described_by_the_number_of_its_zeros() {
+    let dir = tempfile::tempdir().unwrap();
+    for name in [
+        "replication-offset-checkpoint",
+        "leader-epoch-checkpoint",
+        "partition.metadata",
+    ] {
+        let path = dir.path().join(name);
+        fs::write(&path, [0; 80]).unwrap();
+        let (_, rows) = dump_rows(&path, DumpDepth::Batches);
+        let text = rows[1]["text"].as_str().unwrap();
+        assert!(
+            text.contains("<80 zero bytes>") && !text.contains(['\0', '\\']),
+            "{text}"
+        );
+    }
+}

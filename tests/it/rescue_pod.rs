@@ -398,3 +398,113 @@ fn a_warning_of_kubectl_before_the_pod_is_skipped() {
     let ran = run(home.path(), &["rescue-pod", "pod.json"]).exits(0);
     assert_eq!(ran.out, rescue(&strimzi(), &[]).out);
 }
+
+fn confluent(command: &[&str]) -> Value {
+    let mut pod = stateful("confluentinc/cp-kafka:7.9.1", "/var/lib/kafka/data");
+    pod["spec"]["containers"][0]["command"] = json!(command);
+    pod
+}
+
+#[test]
+fn a_command_that_moves_the_log_dirs_off_the_claim_is_refused() {
+    for command in [
+        &["kafka-server-start", "/c", "--override=log.dirs=/scratch"][..],
+        &[
+            "kafka-server-start",
+            "/c",
+            "--override",
+            "metadata.log.dir=/scratch",
+        ],
+        &[
+            "sh",
+            "-c",
+            "export KAFKA_LOG_DIRS=/scratch && exec /etc/confluent/docker/run",
+        ],
+        &[
+            "env",
+            "KAFKA_LOG_DIRS=/scratch",
+            "/etc/confluent/docker/run",
+        ],
+        &[
+            "sh",
+            "-c",
+            "# don't ask\necho 'log.dirs=/scratch' >> /c; kafka-server-start /c",
+        ],
+    ] {
+        assert_eq!(rescue(&confluent(command), &[]).exits(4).out, "");
+    }
+}
+
+#[test]
+fn the_default_log_dir_is_not_assumed_under_a_command_that_may_change_it() {
+    for command in [
+        &["kafka-server-start", "/config/server.properties"][..],
+        &["/scripts/start.sh"],
+        &["sh", "-c", ". /config/env; exec /etc/confluent/docker/run"],
+        &[
+            "sh",
+            "-c",
+            "KAFKA_LOG_DIRS=/d/$(hostname) /etc/confluent/docker/run",
+        ],
+        &["sh", "-c", "kafka-server-start /c --override log.dirs=$DIR"],
+    ] {
+        let answer = answer(&confluent(command), &[], 3);
+        assert_eq!(answer["log_dirs"], Value::Null, "{command:?}");
+    }
+    // A file of the pod's own does not read the image's variable.
+    let mut pod = confluent(&["kafka-server-start", "/config/server.properties"]);
+    pod["spec"]["containers"][0]["env"] =
+        json!([{ "name": "KAFKA_LOG_DIRS", "value": "/var/lib/kafka/data" }]);
+    assert!(
+        answer(&pod, &[], 3)["warnings"]
+            .to_string()
+            .contains("command")
+    );
+    answer(&pod, &["--log-dirs", "/var/lib/kafka/data"], 0);
+}
+
+#[test]
+fn a_command_that_only_sets_variables_is_understood() {
+    let script = "export KAFKA_BROKER_ID=${HOSTNAME##*-} && \\\nexport A=$(hostname -f | cut -d. -f1) && exec /etc/confluent/docker/run";
+    let moved = format!("export KAFKA_LOG_DIRS=\"/var/lib/kafka/data/my logs\"; {script}");
+    for (script, dir) in [
+        (script, "/var/lib/kafka/data"),
+        (&moved, "/var/lib/kafka/data/my logs"),
+    ] {
+        let answer = answer(&confluent(&["/bin/sh", "-exc", script]), &[], 0);
+        assert_eq!(answer["log_dirs"], json!([dir]));
+    }
+}
+
+#[test]
+fn text_in_the_manifest_stays_text() {
+    let texts = [
+        "1_000",
+        "0b11",
+        "0o17",
+        "2026-01-02",
+        "+.inf",
+        "nO",
+        "1e3",
+        "a: b",
+        "<<",
+        "",
+    ];
+    let mut pod = confluent(&[]);
+    pod["spec"]["nodeSelector"] = texts.iter().map(|text| (*text, *text)).collect();
+    let options = ["--log-dirs", "/var/lib/kafka/data/$(PATH)"];
+    let yaml = rescue(&pod, &options).exits(0).out;
+    for text in texts {
+        assert!(
+            yaml.contains(&format!("\n    \"{text}\": \"{text}\"\n")),
+            "{yaml}"
+        );
+    }
+    let manifest = to_json(&YamlLoader::load_from_str(&yaml).unwrap()[0]);
+    assert_eq!(
+        manifest["spec"]["nodeSelector"],
+        pod["spec"]["nodeSelector"]
+    );
+    let variable = &manifest["spec"]["containers"][0]["env"][0];
+    assert_eq!(variable["value"], "/var/lib/kafka/data/$$(PATH)");
+}

@@ -18,7 +18,7 @@ use crate::terms::{Timestamp, TopicPartition};
 pub struct RetentionArgs {
     /// The topic to show or change (--topic TOPIC works too)
     // In the protocol, an empty name means the default for all topics.
-    #[arg(value_name = "TOPIC", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    #[arg(value_name = "TOPIC", value_parser = crate::cli::value::parse_topic)]
     pub topic: String,
     /// Set topic configs. Times and sizes take units, such as retention.ms=1h or retention.bytes=20GiB
     #[arg(long, value_name = "KEY=VALUE", value_parser = parse_topic_setting, num_args = 1.., visible_alias = "add-config")]

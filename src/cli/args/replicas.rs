@@ -12,7 +12,7 @@ use crate::cli::value::parse_duration;
 )]
 pub struct ReplicasArgs {
     /// Show only these topics (--topic TOPIC works too)
-    #[arg(value_name = "TOPIC", value_delimiter = ',')]
+    #[arg(value_name = "TOPIC", value_delimiter = ',', value_parser = crate::cli::value::parse_topic)]
     pub topic: Vec<String>,
     /// Show only this broker's replicas [default with --wait-in-sync: this host's broker]
     #[arg(long, value_name = "ID", visible_alias = "broker-id")]

@@ -5,6 +5,7 @@
 //! | `--log-dirs a, b` or `--log-dirs "a, b,"` | `--log-dirs a,b` |
 //! | `--log-dirs a status --log-dirs b` | Both dirs. clap alone keeps only those after the command. |
 //! | `--set a=1,b=[x,y]`, as for `kafka-configs.sh` | `--set a=1 b=x,y` |
+//! | `segments -x-0 --json`, for the topic `-x` | `segments --json -- -x-0` |
 //! | `cleanup --free 10% --on DIR` | `--free` with a tenth of the size of that volume |
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use clap::{Arg, ArgAction, Command};
 
 use crate::disk::VolumeSpace;
 use crate::format::argument::{parse_percent, share_of};
+use crate::terms::shell::has_name_form;
 
 /// The options whose own parser splits a comma-separated list.
 const SELF_SPLITTING: [&str; 4] = ["bootstrap", "what-if", "cluster", "set"];
@@ -69,6 +71,7 @@ pub(super) fn normalize(
     }
     resolve_percentage(&mut words)?;
     check_single_values(&words)?;
+    let words = with_dashed_values_escaped(words);
     let mut normalized = Vec::new();
     for (at, word) in words.iter().enumerate() {
         let texts = match word.text.to_str() {
@@ -121,7 +124,8 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
             continue;
         }
         let subcommand = command.find_subcommand(&word.text);
-        if bytes.len() > 1 && bytes.starts_with(b"-") {
+        let takes_value = open.is_some() || command.get_positionals().next().is_some();
+        if is_dashed(&word.text) && !(takes_value && is_name(&word.text, open)) {
             let end = bytes.iter().position(|byte| *byte == b'=');
             let (name, value) = bytes.split_at(end.map_or(bytes.len(), |at| at + 1));
             open = option(&commands, name.strip_suffix(b"=").unwrap_or(name));
@@ -146,6 +150,53 @@ fn classify(root: &Command, words: Vec<OsString>) -> Vec<Word<'_>> {
         classified.push(word);
     }
     classified
+}
+
+fn is_dashed(text: &OsStr) -> bool {
+    text.len() > 1 && text.as_bytes().starts_with(b"-")
+}
+
+/// Checks whether a word that starts with a dash is a name. `open` is the option that waits for a value.
+fn is_name(text: &OsStr, open: Option<&Arg>) -> bool {
+    let text = text.to_string_lossy();
+    let is_cluster = open.and_then(Arg::get_long) == Some("cluster") && !text.starts_with("--");
+    is_cluster && text.contains('=') || text.split(['=', ',']).next().is_some_and(has_name_form)
+}
+
+/// Keeps clap from reading a value as an option: it joins the value to its option, or moves it after a `--`.
+fn with_dashed_values_escaped(words: Vec<Word<'_>>) -> Vec<Word<'_>> {
+    let is_bare = |word: &Word<'_>| word.prefix.is_empty() && word.value_of.is_some();
+    let dashed = words.iter().filter(|it| is_bare(it) && is_dashed(&it.text));
+    let dashed: Vec<&Arg> = dashed.filter_map(|it| it.value_of).collect();
+    let (mut escaped, mut positionals) = (Vec::<Word<'_>>::new(), Vec::new());
+    for mut word in words {
+        match word
+            .value_of
+            .filter(|arg| is_bare(&word) && dashed.contains(arg))
+        {
+            Some(arg) if arg.is_positional() => positionals.push(word),
+            Some(arg) => {
+                escaped.pop_if(|option| option.value_of.is_none());
+                word.prefix = format!("--{}=", arg.get_long().unwrap_or_default()).into();
+                escaped.push(word);
+            }
+            None => escaped.push(word),
+        }
+    }
+    if !positionals.is_empty() {
+        let end = escaped
+            .iter()
+            .position(|word| word.prefix.is_empty() && word.text == "--");
+        let after = end.map(|end| escaped.split_off(end)).unwrap_or_default();
+        escaped.push(Word {
+            prefix: OsString::new(),
+            text: "--".into(),
+            value_of: None,
+            depth: 0,
+        });
+        escaped.extend(positionals.into_iter().chain(after.into_iter().skip(1)));
+    }
+    escaped
 }
 
 /// Returns the option `--name` if it takes a value.

@@ -9,6 +9,7 @@ use crate::cli::output::{
 };
 use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
 use crate::log::FindingCode;
+use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, VersionBasis};
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
@@ -23,7 +24,6 @@ use crate::present::offline::decision::start_warning;
 use crate::present::offline::review::PlanReview;
 use crate::present::offline::{has_work, is_changed, summary};
 use crate::present::text::with_period;
-use crate::terms::shell;
 
 /// A plan, and what is needed to suggest commands for it.
 pub(super) struct PlanText<'a> {
@@ -214,10 +214,7 @@ impl PlanText<'_> {
             preflight,
         )?;
         if let Some(unit) = &self.inspection.candidate.unit {
-            let start = format!(
-                "systemctl unmask --runtime {unit}; systemctl start {unit}",
-                unit = shell::quote_display(&unit)
-            );
+            let start = UnitCommands::of(unit).start;
             writeln!(self.out, "Then start it:")?;
             writeln!(self.out, "      {}", output::command(start))?;
         }

@@ -6,7 +6,6 @@ use std::path::Path;
 
 use serde::Serialize;
 use serde_json::Value;
-use yaml_rust2::{YamlEmitter, YamlLoader};
 
 use crate::cli::args::{GlobalArgs, RescuePodArgs};
 use crate::cli::output;
@@ -35,12 +34,12 @@ pub(in crate::cli) fn rescue_pod(
     };
     let rescue = read(args.file.as_deref(), &request)?;
     let instructions = instructions(&rescue);
-    let manifest = yaml(&rescue.manifest)?;
+    let manifest = yaml(&rescue.manifest);
     // A line break in a value would end a comment, and add to the manifest.
     let lines = instructions
         .iter()
         .map(String::as_str)
-        .chain(manifest.split('\n'));
+        .chain(manifest.iter().map(String::as_str));
     if lines.flat_map(str::chars).any(is_unprintable) {
         return Err(
             OpError::usage("a name or a path in the pod contains a control character")
@@ -56,7 +55,7 @@ pub(in crate::cli) fn rescue_pod(
     for line in &instructions {
         writeln!(out, "{}", format!("# {line}").trim_end())?;
     }
-    for line in manifest.lines().skip_while(|line| *line == "---") {
+    for line in &manifest {
         writeln!(out, "{line}")?;
     }
     if !io::stdout().is_terminal() {
@@ -104,18 +103,53 @@ fn instructions(rescue: &RescuePod) -> Vec<String> {
     lines
 }
 
-fn yaml(manifest: &Value) -> Result<String, OpError> {
-    let failed = |error: &dyn std::error::Error| {
-        OpError::failed("cannot write the manifest as YAML").because(error)
-    };
-    let mut text = String::new();
-    // JSON is a subset of YAML.
-    for document in
-        YamlLoader::load_from_str(&manifest.to_string()).map_err(|error| failed(&error))?
-    {
-        YamlEmitter::new(&mut text)
-            .dump(&document)
-            .map_err(|error| failed(&error))?;
+/// Returns the lines of `value` as YAML.
+fn yaml(value: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    match value {
+        Value::Object(fields) if !fields.is_empty() => {
+            for (key, field) in fields {
+                let (key, inner) = (yaml_text(key), yaml(field));
+                let is_block = field.as_object().is_some_and(|it| !it.is_empty())
+                    || field.as_array().is_some_and(|it| !it.is_empty());
+                if is_block {
+                    lines.push(format!("{key}:"));
+                    lines.extend(inner.iter().map(|line| format!("  {line}")));
+                } else {
+                    lines.push(format!("{key}: {}", inner.concat()));
+                }
+            }
+        }
+        Value::Array(items) if !items.is_empty() => {
+            for item in items {
+                let marks = std::iter::once('-').chain(std::iter::repeat(' '));
+                lines.extend(
+                    marks
+                        .zip(yaml(item))
+                        .map(|(mark, line)| format!("{mark} {line}")),
+                );
+            }
+        }
+        Value::String(text) => lines.push(yaml_text(text)),
+        // JSON is a subset of YAML.
+        other => lines.push(other.to_string()),
     }
-    Ok(text)
+    lines
+}
+
+/// Quotes `text` unless it is a plain word. `kubectl` reads YAML 1.1, where `1_000`, `0b1` and `no` are not text.
+fn yaml_text(text: &str) -> String {
+    const KEYWORDS: [&str; 12] = [
+        "y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan", "inf", "infinity",
+    ];
+    let is_plain = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
+        && text
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c))
+        && !KEYWORDS.iter().any(|word| word.eq_ignore_ascii_case(text));
+    if is_plain {
+        text.to_owned()
+    } else {
+        Value::from(text).to_string()
+    }
 }

@@ -55,7 +55,10 @@ pub(in crate::cli) fn retention(
         writeln!(out, "No segments will be deleted because of this.")?;
     }
     if !args.json {
-        let arguments = format!("retention {} --restore --apply", shell::quote(&args.topic));
+        let arguments = format!(
+            "retention {} --restore --apply",
+            shell::quote(shell::name_argument(&args.topic))
+        );
         let command = krescue_command(context, &arguments);
         writeln!(out)?;
         output::next_command(out, "To restore the previous config:", command)?;

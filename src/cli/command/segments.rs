@@ -124,7 +124,9 @@ fn write_next(
     let largest = host.logs.iter().max_by_key(|log| log.facts.bytes());
     let (text, mut words) = if summary.totals.delete.segments > 0 && !host.is_served {
         let mut words = vec!["cleanup --past-retention".to_owned()];
-        words.extend(args.partition.iter().map(ToString::to_string));
+        // `a-1` would select a topic of that name.
+        let partitions = args.partition.iter();
+        words.extend(partitions.map(|it| shell::quote(format!("{}:{}", it.topic, it.partition))));
         (
             "To free this space without starting the broker, preview a cleanup:",
             words,

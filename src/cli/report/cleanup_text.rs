@@ -14,7 +14,7 @@ use crate::present::cleanup::request::CleanupAsk;
 use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline};
 use crate::present::cleanup::{self, short_dir};
 use crate::present::confirm::class_word;
-use crate::present::text::{bytes, sentence};
+use crate::present::text::{bytes, finding_sentence, sentence};
 
 /// How many partitions of a group are named without `--verbose`.
 const MAX_NAMES: usize = 4;
@@ -62,7 +62,7 @@ impl CleanupText<'_> {
             TextReport::new(out).finding(None, None, finding)?;
         }
         for note in &offer.notes {
-            let note = sentence(note);
+            let note = finding_sentence(note);
             output::hanging(out, format!("{} ", output::warning("Warning:")), note)?;
         }
         output::detail(

@@ -11,7 +11,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
 use crate::present::recovery::{code_name, severity_label};
-use crate::present::text::{count, sentence};
+use crate::present::text::{count, finding_sentence};
 
 pub(crate) struct TextReport<'a> {
     out: &'a mut dyn Write,
@@ -134,7 +134,7 @@ fn write_at(
         severe => (Style::Danger, severity_label(severe)),
     };
     let code = dim(format!("[{}]", code_name(finding.code)));
-    let mut lines = vec![format!("{} {code}", sentence(&finding.text))];
+    let mut lines = vec![format!("{} {code}", finding_sentence(&finding.text))];
     lines.extend(place.map(|place| format!("In {place}")));
     if !finding.next.is_empty() {
         lines.push(format!("Fix: {}", finding.next));

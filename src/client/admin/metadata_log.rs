@@ -20,12 +20,10 @@ use crate::format::file_name::{
     FileKind, METADATA_TOPIC, metadata_snapshot_name, segment_file_name,
 };
 use crate::format::record_batch::UncheckedBatch;
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{LeaderEpoch, Offset, limits};
 
 const METADATA_TOPIC_ID: &str = "00000000-0000-0000-0000-000000000001";
 const BYTES_PER_REQUEST: i32 = 4 << 20;
-/// The most bytes of the snapshot, and again of the log, that are read.
-const MAX_BYTES: usize = 1 << 30;
 
 impl Client {
     /// Returns the newest snapshot and the committed log of the controller at `address`, as file names and bytes.
@@ -67,7 +65,8 @@ impl Client {
                 log.extend(rest.get(..rest.len() - after.len()).unwrap_or_default());
                 rest = after;
             }
-            if offset <= before || log.len() > MAX_BYTES {
+            leader.check_size("Fetch", &log)?;
+            if offset <= before {
                 return Err(leader.malformed("Fetch", "the log does not reach its high watermark"));
             }
         }
@@ -90,6 +89,17 @@ impl Leader<'_> {
             what,
             cause: cause.to_owned(),
         }
+    }
+
+    fn check_size(&self, what: &'static str, fetched: &[u8]) -> Result<(), ClientError> {
+        let limit = limits::FETCHED_METADATA;
+        if fetched.len() > limit.len() {
+            return Err(self.malformed(
+                what,
+                &format!("the metadata is larger than krescue's limit of {limit}"),
+            ));
+        }
+        Ok(())
     }
 
     fn check(&self, code: i16) -> Result<(), ClientError> {
@@ -161,7 +171,8 @@ impl Leader<'_> {
             if position(&bytes) >= answer.size {
                 return Ok(bytes);
             }
-            if answer.unaligned_records.is_empty() || bytes.len() > MAX_BYTES {
+            self.check_size("FetchSnapshot", &bytes)?;
+            if answer.unaligned_records.is_empty() {
                 return Err(self.malformed("FetchSnapshot", "the snapshot does not reach its size"));
             }
         }

@@ -13,7 +13,7 @@ use crate::client::keys::shown;
 use crate::client::transport::Stream;
 
 /// The size limit of a response, in bytes.
-const MAX_RESPONSE_LEN: usize = 1 << 20;
+const MAX_RESPONSE_LEN: usize = crate::terms::limits::TOKEN_RESPONSE.len();
 const MAX_HEADERS: usize = 128;
 
 /// An `http` or `https` URL.

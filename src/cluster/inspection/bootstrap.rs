@@ -6,11 +6,10 @@ use crate::format::control_record::ControlType;
 use crate::format::metadata_record::MetadataRecord;
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{HEADER_LEN, UncheckedBatch};
+use crate::terms::limits;
 
 /// The file in which `kafka-storage.sh format` stores the initial feature levels, up to Kafka 4.3.
 pub(crate) const BOOTSTRAP_FILE: &str = "bootstrap.checkpoint";
-
-const MAX_PLAIN_BYTES: usize = 4 << 20;
 
 /// What Kafka reads from `bootstrap.checkpoint`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,7 +65,7 @@ fn read_batch(
     metadata_version: &mut Option<i16>,
 ) -> Option<()> {
     let header = batch.header();
-    let plain = plain_records(header, payload, MAX_PLAIN_BYTES).ok()?;
+    let plain = plain_records(header, payload, limits::BOOTSTRAP_CHECKPOINT.len()).ok()?;
     for record in Records::new(header, &plain) {
         let record = record.ok()?;
         if header.attributes.is_control() {

@@ -4,12 +4,11 @@ use super::segments::NO_OP_RECORD;
 use super::snapshot::FOOTER_BATCH_BYTES;
 use super::walk::{Item, walk};
 use super::{BadKind, SegmentFile, SnapshotFile};
-use crate::cluster::metadata_dir::MAX_BATCH;
 use crate::format::control_record::ControlType;
 use crate::format::metadata_record::{MetadataRecord, Voter, decode_voters};
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::Batch;
-use crate::terms::{LeaderEpoch, Offset, Timestamp};
+use crate::terms::{LeaderEpoch, Offset, Timestamp, limits};
 
 /// The records of one or more valid batches.
 #[derive(Debug, Default)]
@@ -23,7 +22,7 @@ pub(super) struct Contents {
 impl Contents {
     fn add(&mut self, batch: &Batch<'_>) {
         let header = batch.header();
-        let Ok(plain) = plain_records(header, batch.payload(), MAX_BATCH) else {
+        let Ok(plain) = plain_records(header, batch.payload(), limits::METADATA_BATCH.len()) else {
             return self.values.push(Vec::new());
         };
         for record in Records::new(header, &plain) {

@@ -1,11 +1,12 @@
 //! Splits a file into valid batches and the invalid bytes between them.
 
-use crate::cluster::metadata_dir::{MAX_BATCH, WINDOW};
+use crate::cluster::metadata_dir::WINDOW;
 use crate::format::batch::{FrameEnd, LOG_OVERHEAD, frame};
 use crate::format::record_batch::{
     Batch, BatchError, BatchHeader, HEADER_LEN, MAGIC, UncheckedBatch, crc_matches,
 };
 use crate::format::zeros::are_zeros;
+use crate::terms::limits;
 
 /// The size of a batch that holds one no-op record. No record that changes metadata is this small.
 const NO_OP_BATCH_BYTES: u64 = 72;
@@ -122,7 +123,9 @@ fn classify(kind: BadKind, range: &[u8], len: u64, reaches_end: bool) -> BadByte
 }
 
 fn capped(bytes: u64) -> usize {
-    usize::try_from(bytes).unwrap_or(MAX_BATCH).min(MAX_BATCH)
+    usize::try_from(bytes)
+        .unwrap_or(limits::METADATA_BATCH.len())
+        .min(limits::METADATA_BATCH.len())
 }
 
 /// A file that is read through one large buffer.

@@ -19,12 +19,11 @@ use crate::engine::store::plan_store::{create_dirs, sync_dir};
 use crate::engine::{EngineError, JobOutcome, Who};
 use crate::plan::HandOver;
 use crate::plan::loss::LossAccount;
+use crate::terms::limits;
 
 /// The file name of the audit log in the state dir.
 pub const AUDIT_FILE: &str = "audit.jsonl";
 
-/// The size in bytes at which the file is rotated.
-const MAX_FILE_BYTES: u64 = 8 << 20;
 /// The maximum number of files, including the current one.
 const MAX_FILES: u32 = 8;
 
@@ -210,7 +209,7 @@ impl AuditFile {
         let newest = locked(&lock, &path, || Newest::open(state_dir))?;
         Ok(Self {
             state_dir: state_dir.to_owned(),
-            full: MAX_FILE_BYTES,
+            full: limits::AUDIT_FILE.bytes(),
             lock,
             newest: Mutex::new(newest),
         })

@@ -9,10 +9,7 @@ use crate::format::file_name::{
     RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
-use crate::terms::{Offset, TopicPartition};
-
-/// The largest checkpoint file that is read, in bytes.
-const MAX_CHECKPOINT: u64 = 64 << 20;
+use crate::terms::{Offset, TopicPartition, limits};
 
 /// The kinds of files that hold batches. At the same base offset, they are read in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,7 +51,7 @@ impl ExportCheckpoints {
     pub(crate) fn read(storage: &dyn Storage, log_dir: &Path, warnings: &mut Vec<String>) -> Self {
         let mut read = |name: &str| {
             let path = log_dir.join(name);
-            let parsed = match read_whole(storage, &path, MAX_CHECKPOINT) {
+            let parsed = match read_whole(storage, &path, limits::OFFSET_CHECKPOINT.bytes()) {
                 Ok(bytes) => OffsetCheckpoint::parse(&bytes).map_err(|error| error.to_string()),
                 Err(error) if error.is_not_found() => Ok(OffsetCheckpoint::default()),
                 Err(error) => Err(error.source.to_string()),

@@ -13,8 +13,10 @@ use crate::format::record_batch::TimestampType;
 use crate::terms::TopicPartition;
 use crate::terms::printable::is_unprintable;
 
-/// The buffer is written once it has this many bytes.
+/// The buffer is written once it has this many bytes, also within a line.
 const FLUSH_AT: usize = 64 << 10;
+/// How many bytes of a field are encoded at once. Base64 pads only the last piece, because this is a multiple of 3.
+const PIECE: usize = 48 << 10;
 
 pub(crate) struct RecordLines<W> {
     out: W,
@@ -61,39 +63,71 @@ impl<W: Write> RecordLines<W> {
         // As in kcat, names and values alternate in one array. That keeps their order and repeated names.
         let items = || {
             record
-                .headers
-                .iter()
-                .flat_map(|(name, value)| [Some(*name), *value])
+                .headers()
+                .flat_map(|(name, value)| [Some(name), value])
         };
         let is_binary = |bytes: &[u8]| {
             self.always_base64 || !bytes.is_ascii() && str::from_utf8(bytes).is_err()
         };
         let has_binary = items().flatten().any(is_binary);
-        line.extend_from_slice(br#","headers":["#);
+        self.push(br#","headers":["#);
         for (index, item) in items().enumerate() {
             if index > 0 {
-                line.push(b',');
+                self.push(b",");
             }
-            push_bytes(line, item, has_binary)?;
+            self.push_field(item, has_binary)?;
         }
-        line.push(b']');
+        self.push(b"]");
         if has_binary {
-            line.extend_from_slice(br#","headers_encoding":"base64""#);
+            self.push(br#","headers_encoding":"base64""#);
         }
-        line.extend_from_slice(br#","key":"#);
-        if push_bytes(line, record.key, self.always_base64)? {
-            line.extend_from_slice(br#","key_encoding":"base64""#);
+        self.push(br#","key":"#);
+        if self.push_field(record.key, self.always_base64)? {
+            self.push(br#","key_encoding":"base64""#);
         }
-        line.extend_from_slice(br#","payload":"#);
-        if push_bytes(line, record.value, self.always_base64)? {
-            line.extend_from_slice(br#","payload_encoding":"base64""#);
+        self.push(br#","payload":"#);
+        if self.push_field(record.value, self.always_base64)? {
+            self.push(br#","payload_encoding":"base64""#);
         }
-        line.extend_from_slice(b"}\n");
-        if line.len() >= FLUSH_AT {
-            self.flush()
-        } else {
-            Ok(())
+        self.push(b"}\n");
+        self.flush_if_full()
+    }
+
+    fn push(&mut self, json: &[u8]) {
+        self.buffer.extend_from_slice(json);
+    }
+
+    /// Appends `null`, text or base64, and writes a long field in pieces. Returns whether it used base64.
+    fn push_field(&mut self, bytes: Option<&[u8]>, force_base64: bool) -> io::Result<bool> {
+        self.flush_if_full()?;
+        let Some(mut rest) = bytes.filter(|bytes| bytes.len() > PIECE) else {
+            return push_bytes(&mut self.buffer, bytes, force_base64);
+        };
+        let is_base64 = force_base64 || str::from_utf8(rest).is_err();
+        let mut quoted = Vec::new();
+        self.push(b"\"");
+        while !rest.is_empty() {
+            let mut end = PIECE.min(rest.len());
+            // Text is not split inside a character.
+            while !is_base64 && rest.get(end).is_some_and(|byte| byte & 0xc0 == 0x80) {
+                end -= 1;
+            }
+            let (piece, after) = rest.split_at(end);
+            quoted.clear();
+            push_bytes(&mut quoted, Some(piece), is_base64)?;
+            self.push(quoted.get(1..quoted.len() - 1).unwrap_or_default());
+            self.flush_if_full()?;
+            rest = after;
         }
+        self.push(b"\"");
+        Ok(is_base64)
+    }
+
+    fn flush_if_full(&mut self) -> io::Result<()> {
+        if self.buffer.len() >= FLUSH_AT {
+            self.flush()?;
+        }
+        Ok(())
     }
 
     pub(crate) fn flush(&mut self) -> io::Result<()> {

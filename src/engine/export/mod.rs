@@ -17,13 +17,10 @@ pub(crate) use self::lines::RecordLines;
 use self::reader::{Part, Reader};
 use self::transactions::{Excluded, Lookahead, Uncommitted, is_transactional_data};
 use crate::disk::{ReadRateLimiter, Storage};
-use crate::format::legacy_message::{self, LegacyHeader};
-use crate::format::record::{Records, plain_records};
+use crate::format::legacy_message::{LegacyHeader, MessageSet};
+use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
-use crate::terms::{Offset, Timestamp};
-
-/// The limit on the decompressed size of a batch, in bytes.
-const PLAIN_CAP: usize = 256 << 20;
+use crate::terms::{Offset, Timestamp, limits};
 
 /// Which transactions are exported, as with a consumer's `isolation.level`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,9 +39,6 @@ pub(crate) struct ExportFilter {
     pub(crate) below_log_start: bool,
 }
 
-/// A header's name, and its value unless that is null.
-pub(crate) type RecordHeader<'a> = (&'a [u8], Option<&'a [u8]>);
-
 /// A record as a consumer would get it.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ExportedRecord<'a> {
@@ -54,7 +48,15 @@ pub(crate) struct ExportedRecord<'a> {
     pub(crate) timestamp_type: Option<TimestampType>,
     pub(crate) key: Option<&'a [u8]>,
     pub(crate) value: Option<&'a [u8]>,
-    pub(crate) headers: &'a [RecordHeader<'a>],
+    /// The record that has the headers; `None` for magic 0 and 1.
+    stored: Option<Record<'a>>,
+}
+
+impl<'a> ExportedRecord<'a> {
+    /// Returns each header's name, and its value unless that is null.
+    pub(crate) fn headers(&self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> {
+        self.stored.iter().flat_map(Record::headers)
+    }
 }
 
 /// Why something was left out.
@@ -275,7 +277,7 @@ impl Export<'_> {
             Ok(Some(undecodable(offsets, cause)))
         };
         let payload = bytes.get(HEADER_LEN..).unwrap_or_default();
-        let plain = match plain_records(header, payload, PLAIN_CAP) {
+        let plain = match plain_records(header, payload, limits::DECOMPRESSED_BATCH.len()) {
             Ok(plain) => plain,
             Err(error) => return failed(error.to_string()),
         };
@@ -289,7 +291,6 @@ impl Export<'_> {
             } else {
                 None
             };
-        let mut headers = Vec::new();
         for record in Records::new(header, &plain).flatten() {
             if !self.selects(record.offset, record.timestamp) {
                 continue;
@@ -298,15 +299,13 @@ impl Export<'_> {
                 self.exclude(header, excluded);
                 continue;
             }
-            headers.clear();
-            headers.extend(record.headers());
             self.emit(&ExportedRecord {
                 offset: record.offset,
                 timestamp: record.timestamp,
                 timestamp_type: Some(header.attributes.timestamp_type()),
                 key: record.key,
                 value: record.value,
-                headers: &headers,
+                stored: Some(record),
             })?;
         }
         Ok(None)
@@ -314,22 +313,22 @@ impl Export<'_> {
 
     /// Exports a message of magic 0 or 1, or the messages in it. Returns it if it cannot be decoded.
     fn message(&mut self, header: &LegacyHeader, bytes: &[u8]) -> io::Result<Option<Skipped>> {
-        let messages = match legacy_message::messages(bytes, PLAIN_CAP) {
-            Ok(messages) => messages,
+        let set = match MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()) {
+            Ok(set) => set,
             Err(error) => {
                 let offsets = (None, Some(header.offset.plus(1)));
                 return Ok(Some(undecodable(offsets, error.to_string())));
             }
         };
-        for message in &messages {
+        for message in set.messages() {
             if self.selects(message.offset, message.timestamp) {
                 self.emit(&ExportedRecord {
                     offset: message.offset,
                     timestamp: message.timestamp,
                     timestamp_type: header.timestamp_type(),
-                    key: message.key.as_deref(),
-                    value: message.value.as_deref(),
-                    headers: &[],
+                    key: message.key,
+                    value: message.value,
+                    stored: None,
                 })?;
             }
         }

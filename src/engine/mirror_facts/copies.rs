@@ -15,10 +15,8 @@ use crate::mirror::{
     ClusterFacts, CopyFact, CopyInspectionRequest, CopyProducer, ExcessFact, Facts, LogFacts,
     TransactionalIds, UnlikeFact,
 };
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, TopicPartition, limits};
 
-/// At most this many bytes are read from the end of a mirrored partition. A larger source is not compared.
-const MAX_BYTES: u64 = 64 << 20;
 /// The maximum number of record hashes to hold for one partition.
 const MAX_RECORDS: usize = 2_000_000;
 /// The maximum decompressed size of a batch.
@@ -242,7 +240,7 @@ fn newest_segments(
     let mut first = segments.len();
     for (index, (_, _, len)) in segments.iter().enumerate().rev() {
         bytes = bytes.saturating_add(*len);
-        if bytes > MAX_BYTES {
+        if bytes > limits::COMPARED_RECORDS.bytes() {
             break;
         }
         first = index;

@@ -24,10 +24,8 @@ use crate::mirror::{
     ClusterFacts, ClusterMetadata, CommittedRecords, Content, FactFinding, FactSource,
     InternalTopic, LogFacts, Thinning, TopicMetadata, records_copy_progress,
 };
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition, limits};
 
-/// The largest checkpoint, index or properties file that is read.
-const MAX_SMALL_FILE: u64 = 256 << 20;
 /// A larger heartbeats topic is assumed not to be MirrorMaker's.
 const MAX_HEARTBEATS: u64 = 64 << 20;
 /// The read limit in bytes per second while the broker is running.
@@ -132,7 +130,7 @@ pub(super) fn is_locked(dir: &Path) -> bool {
 }
 
 fn checkpoint(storage: &dyn Storage, path: &Path) -> OffsetCheckpoint {
-    let bytes = read_whole(storage, path, MAX_SMALL_FILE).unwrap_or_default();
+    let bytes = read_whole(storage, path, limits::OFFSET_CHECKPOINT.bytes()).unwrap_or_default();
     OffsetCheckpoint::parse(&bytes).unwrap_or_default()
 }
 
@@ -150,7 +148,7 @@ struct Dir<'a> {
 impl Dir<'_> {
     fn meta_properties(&mut self) {
         let path = self.path.join(META_PROPERTIES);
-        let Ok(bytes) = read_whole(self.storage, &path, MAX_SMALL_FILE) else {
+        let Ok(bytes) = read_whole(self.storage, &path, limits::SMALL_FILE.bytes()) else {
             return self.finding(
                 path.display().to_string(),
                 "missing, so the cluster of this log dir is unknown",
@@ -260,7 +258,7 @@ impl Dir<'_> {
     ) -> Result<(), DiskError> {
         let mut aborted = vec![];
         for name in txn_indexes {
-            let bytes = read_whole(self.storage, &path.join(name), MAX_SMALL_FILE)?;
+            let bytes = read_whole(self.storage, &path.join(name), limits::INDEX.bytes())?;
             aborted.extend(txn_index::decode(&bytes));
         }
         let first_dirty = self.first_dirty.get(partition).unwrap_or(Offset::ZERO);
@@ -298,7 +296,7 @@ impl Dir<'_> {
 
     fn last_epoch(&self, path: &Path) -> Option<crate::terms::LeaderEpoch> {
         let path = path.join(LEADER_EPOCH_CHECKPOINT);
-        let bytes = read_whole(self.storage, &path, MAX_SMALL_FILE).ok()?;
+        let bytes = read_whole(self.storage, &path, limits::LEADER_EPOCHS.bytes()).ok()?;
         let entries = leader_epoch_checkpoint::parse(&bytes).ok()?;
         entries.last().map(|entry| entry.epoch)
     }

@@ -24,7 +24,7 @@ use crate::plan::cleanup::{
 use crate::plan::{
     CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
 };
-use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition, Uuid};
+use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition, Uuid, limits};
 
 /// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
 /// known.
@@ -417,8 +417,12 @@ fn with_evidence(spec: &CleanupSpec, log: &FreeableLog) -> FreeableLog {
 
 /// Reads the topic id of a partition dir.
 fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
-    const MAX_BYTES: u64 = 64 << 10;
-    let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), MAX_BYTES).ok()?;
+    let bytes = read_whole(
+        storage,
+        &dir.join(PARTITION_METADATA),
+        limits::SMALL_FILE.bytes(),
+    )
+    .ok()?;
     PartitionMetadata::parse(&bytes).ok().map(|of| of.topic_id)
 }
 

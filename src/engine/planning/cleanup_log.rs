@@ -20,7 +20,7 @@ use crate::plan::{
     Content, FileStamp, PartitionPlan, Quarantine, SegmentSummary, Step, StepAction, StopState,
     Verdict,
 };
-use crate::terms::{Offset, Timestamp};
+use crate::terms::{Offset, Timestamp, limits};
 
 /// One subdirectory of a log dir, with its files.
 pub(in crate::engine) struct CleanupLog {
@@ -308,7 +308,6 @@ pub(in crate::engine) fn trim_leader_epochs(
     log_dir: &Path,
     plan: &mut PartitionPlan,
 ) {
-    const MAX_BYTES: u64 = 1 << 20;
     let Some(start) = plan.log_start_offset else {
         return;
     };
@@ -317,7 +316,7 @@ pub(in crate::engine) fn trim_leader_epochs(
         return;
     };
     let path = log_dir.join(&plan.dir_name).join(LEADER_EPOCH_CHECKPOINT);
-    let Ok(bytes) = read_whole(storage, &path, MAX_BYTES) else {
+    let Ok(bytes) = read_whole(storage, &path, limits::LEADER_EPOCHS.bytes()) else {
         return;
     };
     let Ok(entries) = leader_epoch_checkpoint::parse(&bytes) else {

@@ -17,10 +17,7 @@ use crate::engine::{EngineError, JobEvent};
 use crate::log::{Finding, FindingCode, OffsetIndexSearch, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::{Need, Recovery, ScanRequest};
 use crate::plan::{PartitionPlan, Verdict};
-use crate::terms::Offset;
-
-/// The largest file that the state machine may request whole. A snapshot of a million producers has 46 MB.
-const MAX_SMALL_FILE: u64 = 256 << 20;
+use crate::terms::{Offset, limits};
 
 /// The work queue for planning: partition indexes, and scans that any worker may run.
 pub(in crate::engine) type PlanPool = WorkerPool<usize, Arc<ScanTask>>;
@@ -263,7 +260,11 @@ impl LogDriver<'_> {
             match recovery.next() {
                 Need::Read { file } => {
                     let path = source.dir.join(&file);
-                    let bytes = match read_whole(self.reader.storage, &path, MAX_SMALL_FILE) {
+                    let bytes = match read_whole(
+                        self.reader.storage,
+                        &path,
+                        limits::PRODUCER_SNAPSHOT.bytes(),
+                    ) {
                         Ok(bytes) => Some(bytes),
                         Err(error) if error.is_not_found() => None,
                         Err(error) => return Err(error.into()),
@@ -294,7 +295,11 @@ impl LogDriver<'_> {
                 }
                 Need::Lookup(request) => {
                     let path = source.dir.join(&request.file);
-                    let bytes = read_whole(self.reader.storage, &path, MAX_SMALL_FILE)?;
+                    let bytes = read_whole(
+                        self.reader.storage,
+                        &path,
+                        limits::PRODUCER_SNAPSHOT.bytes(),
+                    )?;
                     let len = usize::try_from(request.len).unwrap_or(usize::MAX);
                     let bytes = bytes.get(..len).unwrap_or(&bytes);
                     let index = OffsetIndexSearch::new(bytes, request.base_offset);

@@ -14,10 +14,8 @@ use crate::format::{leader_epoch_checkpoint, offset_index, time_index};
 use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{PartitionPlan, SegmentSummary};
-use crate::terms::{Offset, Position};
+use crate::terms::{Offset, Position, limits};
 
-/// The largest index that is read whole; Kafka's are 10 MiB.
-const MAX_INDEX: u64 = 64 << 20;
 const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
 /// Returns scan requests for the segments that recovery did not read.
@@ -134,7 +132,7 @@ pub(in crate::engine) fn read_epochs(
     target: &LogTarget,
 ) -> Option<Vec<EpochEntry>> {
     let path = target.path().join(LEADER_EPOCH_CHECKPOINT);
-    let bytes = read_whole(reader.storage, &path, MAX_INDEX).ok()?;
+    let bytes = read_whole(reader.storage, &path, limits::INDEX.bytes()).ok()?;
     leader_epoch_checkpoint::parse(&bytes).ok()
 }
 
@@ -182,7 +180,7 @@ fn index_findings(
         .filter_map(move |kind| {
             let name = segment_file_name(scan.base_offset, kind);
             let path = target.path().join(&name);
-            let problem = match read_whole(reader.storage, &path, MAX_INDEX) {
+            let problem = match read_whole(reader.storage, &path, limits::INDEX.bytes()) {
                 Ok(bytes) if kind == FileKind::Index => {
                     let bytes = entries(&bytes, is_active, offset_index::ENTRY_LEN);
                     offset_index_problem(bytes, scan).or_else(|| {

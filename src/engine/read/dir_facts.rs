@@ -13,7 +13,7 @@ use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::{FileStamp, StopState};
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
 /// The top-level files whose stamps a plan records.
 pub(in crate::engine) const STAMPED: [&str; 7] = [
@@ -25,9 +25,6 @@ pub(in crate::engine) const STAMPED: [&str; 7] = [
     RECOVERY_POINT_CHECKPOINT,
     HIGH_WATERMARK_CHECKPOINT,
 ];
-
-/// The largest checkpoint that is read: 100 bytes an entry for 1,000,000 partitions.
-const MAX_CHECKPOINT: u64 = 100_000_000;
 
 /// A log dir that could be listed.
 #[derive(Debug)]
@@ -176,7 +173,7 @@ impl DirFacts {
             return Ok(OffsetCheckpoint::default());
         }
         let path = self.path.join(name);
-        match read_whole(storage, &path, MAX_CHECKPOINT) {
+        match read_whole(storage, &path, limits::OFFSET_CHECKPOINT.bytes()) {
             Ok(bytes) => OffsetCheckpoint::parse(&bytes).map_err(|error| Problem::Malformed {
                 text: error.kafka_text(&path.display().to_string()),
                 failure: error.failure(),
@@ -196,7 +193,7 @@ impl DirFacts {
                     "The log dir is empty. A broker that was already formatted will not start."
                         .to_owned(),
                 )
-                .next("Check that the volume is mounted before you format anything."),
+                .next("Check that the volume is mounted before you format anything. krescue preflight has the steps for a new volume."),
             );
         } else if !self.listing.has_meta_properties() {
             findings.push(
@@ -319,6 +316,7 @@ pub(in crate::engine) fn read_whole(
         .ok()
         .filter(|_| len <= limit)
         .ok_or_else(|| {
+            let limit = limits::Limit(usize::try_from(limit).unwrap_or(usize::MAX));
             let text = format!("{len} bytes exceed the limit of {limit} for this kind of file");
             DiskError::new(Read, path, std::io::Error::other(text))
         })?;

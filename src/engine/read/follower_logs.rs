@@ -16,10 +16,8 @@ use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::LeaderEpochs;
 use crate::plan::{FollowerLog, StopState};
-use crate::terms::{Offset, TopicPartition, Uuid};
+use crate::terms::{Offset, TopicPartition, Uuid, limits};
 
-/// The largest epoch file that is read: 30 bytes an entry, for half a million of them.
-pub(super) const MAX_EPOCHS: u64 = 16 << 20;
 /// The largest `partition.metadata` that is read: it has two short lines.
 const MAX_METADATA: u64 = 4096;
 
@@ -121,7 +119,7 @@ fn read_log(
         None => log_start,
     };
     let path = dir.join(LEADER_EPOCH_CHECKPOINT);
-    let bytes = match read_whole(storage, &path, MAX_EPOCHS) {
+    let bytes = match read_whole(storage, &path, limits::LEADER_EPOCHS.bytes()) {
         Ok(bytes) => bytes,
         Err(error) if error.is_not_found() => Vec::new(),
         Err(error) => return Err(error),

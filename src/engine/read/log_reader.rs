@@ -17,9 +17,7 @@ use crate::log::{
 use crate::plan::recovery::{
     CutRequest, LogPart, ReplayRequest, ScanRequest, SplitRequest, WalkRequest,
 };
-
-/// The largest index that is read whole; Kafka's are 10 MiB.
-const MAX_INDEX: u64 = 64 << 20;
+use crate::terms::limits;
 
 /// Bytes that are compared at once.
 const COMPARE_WINDOW: usize = 64 << 10;
@@ -105,7 +103,8 @@ impl LogReader<'_> {
         let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
         let index = segment_file_name(request.base_offset, FileKind::Index);
         // An unreadable or malformed index is reported by the separate index check.
-        if let Ok(bytes) = read_whole(self.storage, &source.dir.join(index), MAX_INDEX) {
+        if let Ok(bytes) = read_whole(self.storage, &source.dir.join(index), limits::INDEX.bytes())
+        {
             let is_entry = |entry: &OffsetEntry| entry.position > 0 || entry.relative_offset > 0;
             scanner.check_index(offset_index::decode(&bytes).take_while(is_entry).collect());
         }

@@ -10,9 +10,8 @@ use crate::cluster::inspection::{
 use crate::cluster::{FoldedDir, FollowedDir, MetadataImage, fold_dir};
 use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
 use crate::plan::preflight::SmallFile;
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
-const MAX_BOOTSTRAP_BYTES: u64 = 4 << 20;
 /// Kafka addresses the bytes of a segment or a snapshot with 31 bits.
 const MAX_COPIED_BYTES: u64 = 2 << 30;
 
@@ -127,7 +126,11 @@ pub(crate) fn read_current_files(
 
 /// Reads `bootstrap.checkpoint` of the log dir `dir`.
 pub(crate) fn read_bootstrap_file(storage: &dyn Storage, dir: &Path) -> SmallFile {
-    match read_whole(storage, &dir.join(BOOTSTRAP_FILE), MAX_BOOTSTRAP_BYTES) {
+    match read_whole(
+        storage,
+        &dir.join(BOOTSTRAP_FILE),
+        limits::BOOTSTRAP_CHECKPOINT.bytes(),
+    ) {
         Ok(bytes) => SmallFile::Bytes(bytes),
         Err(error) if error.is_not_found() => SmallFile::Missing,
         Err(error) => SmallFile::Unreadable(error.message()),

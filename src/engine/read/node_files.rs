@@ -7,9 +7,8 @@ use crate::cluster::Bootstrap;
 use crate::disk::Storage;
 use crate::format::file_name::QUORUM_STATE;
 use crate::format::quorum_state::QuorumState;
+use crate::terms::limits;
 
-/// The largest file that is read, in bytes.
-const MAX_BYTES: u64 = 4 << 20;
 const BOOTSTRAP: &str = "bootstrap.checkpoint";
 /// Kafka 4.4 writes this file in the metadata log's directory instead of `bootstrap.checkpoint`.
 const FIRST_SNAPSHOT: &str = "00000000000000000000-0000000000.checkpoint";
@@ -26,7 +25,11 @@ pub struct NodeFiles {
 /// Reads a node's files. `metadata` is its `__cluster_metadata-0` directory, and `log_dirs` are searched for
 /// `bootstrap.checkpoint`.
 pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathBuf]) -> NodeFiles {
-    let quorum = match read_whole(storage, &metadata.join(QUORUM_STATE), MAX_BYTES) {
+    let quorum = match read_whole(
+        storage,
+        &metadata.join(QUORUM_STATE),
+        limits::SMALL_FILE.bytes(),
+    ) {
         Ok(bytes) => Some(QuorumState::parse(&bytes).map_err(|error| error.to_string())),
         Err(error) if error.is_not_found() => None,
         Err(error) => Some(Err(error.message())),
@@ -36,7 +39,7 @@ pub fn read_node_files(storage: &dyn Storage, metadata: &Path, log_dirs: &[PathB
     let of_dirs = dirs.map(|dir| (dir.join(BOOTSTRAP), BOOTSTRAP));
     let mut files = of_dirs.chain([(metadata.join(FIRST_SNAPSHOT), FIRST_SNAPSHOT)]);
     let bootstrap = files.find_map(|(path, name)| {
-        let bytes = read_whole(storage, &path, MAX_BYTES).ok()?;
+        let bytes = read_whole(storage, &path, limits::SMALL_FILE.bytes()).ok()?;
         Some(Bootstrap::parse(name, &bytes))
     });
     NodeFiles { quorum, bootstrap }

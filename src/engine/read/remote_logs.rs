@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::{DirFacts, read_whole};
-use super::follower_logs::{MAX_EPOCHS, topic_id};
+use super::follower_logs::topic_id;
 use crate::disk::{ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
 use crate::engine::mirror_facts::{each_batch, segments_in};
 use crate::format::file_name::{DirName, LEADER_EPOCH_CHECKPOINT};
@@ -14,10 +14,7 @@ use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::UncheckedBatch;
 use crate::format::remote_log_metadata::{self, PartitionId, REMOTE_METADATA_TOPIC};
 use crate::plan::retention::uploads::{Lineage, RemoteLog};
-use crate::terms::{Offset, TopicPartition};
-
-/// The size limit of a decompressed batch, in bytes.
-const MAX_PLAIN_BYTES: usize = 64 << 20;
+use crate::terms::{Offset, TopicPartition, limits};
 
 /// The parameters of [`read_remote_logs`].
 pub(crate) struct RemoteLogsRequest<'a> {
@@ -43,7 +40,12 @@ pub(crate) struct RemoteLogs {
 
 /// Reads the topic id and the leader epochs of the partition in `dir`. Returns `None` if either is unreadable.
 pub(crate) fn read_lineage(storage: &dyn Storage, dir: &Path) -> Option<Lineage> {
-    let bytes = read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), MAX_EPOCHS).ok()?;
+    let bytes = read_whole(
+        storage,
+        &dir.join(LEADER_EPOCH_CHECKPOINT),
+        limits::LEADER_EPOCHS.bytes(),
+    )
+    .ok()?;
     let epochs = leader_epoch_checkpoint::parse(&bytes).ok()?;
     let ascends = epochs.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
     let topic_id = topic_id(storage, dir)?;
@@ -145,7 +147,7 @@ impl MetadataPartition<'_> {
         if header.attributes.is_control() {
             return Ok(());
         }
-        let plain = plain_records(header, batch.payload(), MAX_PLAIN_BYTES);
+        let plain = plain_records(header, batch.payload(), limits::DECOMPRESSED_BATCH.len());
         let plain = plain.map_err(|error| error.to_string())?;
         for record in Records::new(header, &plain) {
             let record = record.map_err(|error| error.to_string())?;

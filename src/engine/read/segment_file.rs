@@ -13,14 +13,12 @@ use crate::format::offset_index::{self, OffsetEntry};
 use crate::format::quantity::size_text;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::log::{SegmentContext, SegmentSource};
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
 /// The unit in which the kernel fails a read.
 const PAGE: u64 = 4096;
 /// More unreadable bytes in one segment mean that the device has failed, and not some of its sectors.
 const MAX_UNREADABLE: u64 = 16 << 20;
-/// The largest index or checkpoint that is read; Kafka's indexes are 10 MiB.
-const MAX_SMALL_FILE: u64 = 64 << 20;
 
 /// An open `.log` file. Call [`Self::check`] before you use what a walk found.
 pub(in crate::engine) struct SegmentFile {
@@ -163,7 +161,11 @@ fn index(position: u64) -> usize {
 
 /// Reads the leader epochs of a partition dir. A missing or malformed checkpoint has none.
 pub(in crate::engine) fn read_epochs(storage: &dyn Storage, dir: &Path) -> Arc<[EpochEntry]> {
-    let bytes = read_whole(storage, &dir.join(LEADER_EPOCH_CHECKPOINT), MAX_SMALL_FILE);
+    let bytes = read_whole(
+        storage,
+        &dir.join(LEADER_EPOCH_CHECKPOINT),
+        limits::LEADER_EPOCHS.bytes(),
+    );
     let entries = leader_epoch_checkpoint::parse(&bytes.unwrap_or_default()).unwrap_or_default();
     let rises = entries.is_sorted_by(|a, b| a.epoch < b.epoch && a.start_offset <= b.start_offset);
     if rises { entries } else { Vec::new() }.into()
@@ -187,7 +189,7 @@ pub(in crate::engine) fn segment_context(
         BatchHeader::decode(&bytes).filter(|it| it.magic == MAGIC && it.base_offset >= base)
     });
     let path = dir.join(segment_file_name(base_offset, FileKind::Index));
-    let bytes = read_whole(storage, &path, MAX_SMALL_FILE).unwrap_or_default();
+    let bytes = read_whole(storage, &path, limits::INDEX.bytes()).unwrap_or_default();
     let mut previous = 0;
     let rises = |it: &OffsetEntry| std::mem::replace(&mut previous, it.position) < it.position;
     SegmentContext {

@@ -23,12 +23,8 @@ use crate::plan::preflight::{
     Access, CheckpointFacts, DirState, EntryFacts, LockFacts, LogDirFacts, PartitionFacts,
     SmallFile, VolumeBacking, VolumeFacts, needs_log_epochs,
 };
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{LeaderEpoch, Offset, limits};
 
-/// The largest checkpoint of a log dir that is read.
-const MAX_CHECKPOINT: u64 = 100_000_000;
-/// The largest other file that is read whole.
-const MAX_SMALL: u64 = 4 << 20;
 /// How much of a segment is read at once when its headers are walked.
 const WINDOW: usize = 256 << 10;
 /// The length of a batch header up to and including its magic byte.
@@ -136,13 +132,21 @@ fn read_dir(
     let mut facts = empty(path, has_logs, DirState::Listed);
     facts.access = access(&stat);
     facts.volume = volume(path);
-    facts.meta = small(storage, &path.join(META_PROPERTIES), MAX_SMALL);
+    facts.meta = small(
+        storage,
+        &path.join(META_PROPERTIES),
+        limits::SMALL_FILE.bytes(),
+    );
     facts.checkpoints = CHECKPOINTS
         .into_iter()
         .map(|name| CheckpointFacts {
             name,
-            file: small(storage, &path.join(name), MAX_CHECKPOINT),
-            tmp: small(storage, &path.join(format!("{name}.tmp")), MAX_CHECKPOINT),
+            file: small(storage, &path.join(name), limits::OFFSET_CHECKPOINT.bytes()),
+            tmp: small(
+                storage,
+                &path.join(format!("{name}.tmp")),
+                limits::OFFSET_CHECKPOINT.bytes(),
+            ),
         })
         .collect();
     let points = checkpointed(&facts, RECOVERY_POINT_CHECKPOINT).unwrap_or_default();
@@ -196,7 +200,7 @@ fn read_dir(
         facts.quorum_state = small(
             storage,
             &path.join(&log.dir_name).join(QUORUM_STATE),
-            MAX_SMALL,
+            limits::SMALL_FILE.bytes(),
         );
     }
     facts
@@ -247,16 +251,19 @@ fn read_partition(
             return facts;
         }
     }
-    let read = |name: &str| {
+    let read = |name: &str, limit: limits::Limit| {
         let found = facts
             .entries
             .binary_search_by(|entry| entry.name.as_str().cmp(name));
         match found {
-            Ok(_) => small(storage, &path.join(name), MAX_SMALL),
+            Ok(_) => small(storage, &path.join(name), limit.bytes()),
             Err(_) => SmallFile::Missing,
         }
     };
-    (facts.metadata, facts.epochs) = (read(PARTITION_METADATA), read(LEADER_EPOCH_CHECKPOINT));
+    (facts.metadata, facts.epochs) = (
+        read(PARTITION_METADATA, limits::SMALL_FILE),
+        read(LEADER_EPOCH_CHECKPOINT, limits::LEADER_EPOCHS),
+    );
     if needs_log_epochs(&facts.epochs) {
         facts.epochs_in_log = epochs_in_log(storage, &path, &facts);
     }

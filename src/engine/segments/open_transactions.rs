@@ -10,10 +10,8 @@ use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::{Finding, FindingCode, OpenTransactions, Severity};
 use crate::plan::retention::OpenTransaction;
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
-/// The largest producer snapshot that is read: 46 bytes a producer, for half a million of them.
-const MAX_SNAPSHOT: u64 = 24 << 20;
 /// The size of a snapshot without producers, which need not be opened.
 const EMPTY_SNAPSHOT: u64 = 10;
 
@@ -73,7 +71,7 @@ impl LogRead<'_> {
             return Some(Vec::new());
         }
         let path = self.dir.join(&file.name);
-        let bytes = match read_whole(self.files.storage, &path, MAX_SNAPSHOT) {
+        let bytes = match read_whole(self.files.storage, &path, limits::PRODUCER_SNAPSHOT.bytes()) {
             Ok(bytes) => bytes,
             Err(error) => return self.unreadable(&path, &error),
         };

@@ -21,7 +21,7 @@ use crate::format::file_name::{
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{GapSearch, Usage, UsageKind};
 use crate::plan::volumes::{DirUsage, FileUsage, ForeignEntry, LogUsage, SegmentTimes, Written};
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{Timestamp, TopicPartition, limits};
 
 /// Kafka's top-level files in a log dir. Each may also exist with a `.tmp` suffix.
 const OWN_FILES: [&str; 8] = [
@@ -130,8 +130,11 @@ pub fn survey(
 
 /// Returns the partitions that the cleaner has compacted; `None` where its checkpoint cannot be read.
 fn compacted(storage: &dyn Storage, dir: &Path) -> Option<BTreeSet<TopicPartition>> {
-    const MAX_BYTES: u64 = 100_000_000;
-    let bytes = match read_whole(storage, &dir.join(CLEANER_CHECKPOINT), MAX_BYTES) {
+    let bytes = match read_whole(
+        storage,
+        &dir.join(CLEANER_CHECKPOINT),
+        limits::OFFSET_CHECKPOINT.bytes(),
+    ) {
         Ok(bytes) => bytes,
         Err(error) if error.is_not_found() => return Some(BTreeSet::new()),
         Err(_) => return None,

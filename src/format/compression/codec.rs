@@ -4,6 +4,7 @@ use std::fmt;
 use std::io::Read;
 
 use super::{gzip, lz4, snappy, zstd};
+use crate::terms::limits::Limit;
 
 /// How the records of a batch are compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -79,7 +80,7 @@ pub enum DecompressError {
         detail: String,
     },
     /// The output exceeds the caller's limit.
-    #[error("{codec} stream holds more than {cap} bytes")]
+    #[error("{codec} data expands to more than the limit of {}", Limit(*cap))]
     TooLarge {
         /// The codec of the stream.
         codec: Compression,

@@ -5,6 +5,7 @@ use std::io::Write as _;
 use flate2::write::MultiGzDecoder;
 
 use super::{BYTE_ORDER_MARK, without_colors};
+use crate::terms::limits::Limit;
 
 /// The compressed bytes that are unpacked at a time. They grow at most a thousandfold.
 const STEP: usize = 4096;
@@ -40,7 +41,7 @@ pub enum TextError {
     #[error("the gzip data is incomplete or corrupt; copy the file again")]
     Gzip,
     /// The input is larger than its limit, before or after it is unpacked.
-    #[error("the input is larger than the limit of {} MiB", limit >> 20)]
+    #[error("the input is larger than the limit of {}", Limit(*limit))]
     TooLarge {
         /// The limit in bytes.
         limit: usize,

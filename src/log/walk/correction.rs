@@ -13,12 +13,8 @@ use super::{DamagedRange, Defect, SegmentContext, is_one_bit_from, span};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, LOG_OVERHEAD_I64};
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, CRC_OFFSET, HEADER_LEN, MAGIC};
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{LeaderEpoch, Offset, limits};
 
-/// The largest batch that is corrected, because it is held in memory.
-const MAX_BATCH: u64 = 24 << 20;
-/// The limit on the decompressed records of a corrected batch.
-const MAX_PLAIN: usize = 48 << 20;
 /// The reflected polynomial of CRC-32C.
 const POLYNOMIAL: u32 = 0x82f6_3b78;
 
@@ -65,7 +61,7 @@ pub(crate) fn correct(
 ) -> Option<Corrected> {
     let position = range.position;
     let stored = header_at(source, position).filter(|_| range.defect != Defect::Overlap)?;
-    let limit = range.end().min(position + MAX_BATCH);
+    let limit = range.end().min(position + limits::CORRECTED_BATCH.bytes());
     let (size, flipped) = if let Some(size) = checked_size(source, &stored, position..limit) {
         (size, None)
     } else {
@@ -224,7 +220,7 @@ fn has_valid_records(header: &BatchHeader, batch: &[u8]) -> bool {
     if header.records_count == 0 {
         return payload.is_empty();
     }
-    let Ok(plain) = plain_records(header, payload, MAX_PLAIN) else {
+    let Ok(plain) = plain_records(header, payload, limits::CORRECTED_RECORDS.len()) else {
         return false;
     };
     let mut lowest = header.base_offset;

@@ -7,11 +7,10 @@ use yaml_rust2::parser::{Event, Parser};
 use yaml_rust2::scanner::TScalarStyle;
 
 use super::ConnectFileError;
+use crate::terms::limits;
 
 /// The deepest nesting that is read.
 const MAX_DEPTH: usize = 64;
-/// The limit on the size of all values in bytes, with every alias expanded.
-const MAX_SIZE: usize = 32 << 20;
 /// The size that a value has besides its text.
 const NODE_SIZE: usize = 16;
 
@@ -143,10 +142,11 @@ pub(super) fn parse(text: &str, first_line: usize) -> Result<Vec<Rc<Node>>, Conn
             }
             _ => continue,
         };
-        if total > MAX_SIZE {
-            return Err(fail(
-                "the values are larger than the limit of 32 MiB, with their aliases expanded",
-            ));
+        if total > limits::MM2_EXPANDED.len() {
+            return Err(fail(&format!(
+                "the values are larger than the limit of {}, with their aliases expanded",
+                limits::MM2_EXPANDED
+            )));
         }
         if anchor > 0 {
             anchors.insert(anchor, Rc::clone(&node));

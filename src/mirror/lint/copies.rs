@@ -313,7 +313,7 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
                 "{topic} on {alias} is not compacted, so its records expire. A broker \
                  auto-created it."
             );
-            rules.add_for_flow("W-INT-POLICY", flow, Some(topic.clone()), text, format!("kafka-configs.sh --alter --entity-type topics --entity-name {topic} --add-config cleanup.policy=compact", topic = shell::quote_display(&topic)));
+            rules.add_for_flow("W-INT-POLICY", flow, Some(topic.clone()), text, format!("kafka-configs.sh --alter --entity-type topics {topic} --add-config cleanup.policy=compact", topic = shell::quote_option("--entity-name", &topic)));
         }
     }
 }

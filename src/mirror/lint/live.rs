@@ -88,9 +88,9 @@ fn acls(rules: &mut Rules<'_>, flow: &Flow) {
                 who.join(", ")
             );
             let next = format!(
-                "Until the failover, run kafka-acls.sh --remove --operation Write --topic {topic} \
+                "Until the failover, run kafka-acls.sh --remove --operation Write {topic} \
                  for every principal except MirrorMaker 2.",
-                topic = shell::quote_display(&topic)
+                topic = shell::quote_option("--topic", &topic)
             );
             rules.add_for_flow("W-ACL-WRITE", flow, Some(topic), text, next);
         }

@@ -7,9 +7,8 @@ use std::time::{Duration, Instant};
 use super::agent::MetricsAgent;
 use super::error::MetricsError;
 use crate::client::network;
+use crate::terms::limits;
 
-/// The size limit of a response. Ten thousand partitions with all their beans fit.
-const MAX_RESPONSE_BYTES: u64 = 64 << 20;
 /// The size limit of the response headers.
 const MAX_HEADER_BYTES: usize = 64 << 10;
 
@@ -59,8 +58,12 @@ fn ask(
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(error),
         }
-        if answer.len() as u64 > MAX_RESPONSE_BYTES {
-            return Err(io::Error::other("the response is too long"));
+        if answer.len() as u64 > limits::RESPONSE.bytes() {
+            let cause = format!(
+                "the response is larger than the limit of {}",
+                limits::RESPONSE
+            );
+            return Err(io::Error::other(cause));
         }
     }
 }

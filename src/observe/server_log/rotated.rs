@@ -14,7 +14,7 @@ use flate2::read::MultiGzDecoder;
 
 /// The limit on the uncompressed bytes read from all rotated files. They are read to count startups, and a crash loop
 /// logs little.
-const MAX_BYTES: u64 = 64 << 20;
+const MAX_BYTES: u64 = crate::terms::limits::ROTATED_LOGS.bytes();
 /// The limit on the number of rotated files.
 const MAX_FILES: usize = 48;
 /// The size of one read in bytes.

@@ -16,7 +16,7 @@ pub(in crate::observe) const UNIT_DIRS: [&str; 6] = [
 ];
 const SUFFIX: &str = ".service";
 /// The largest unit file or environment file that is read, in bytes.
-const MAX_FILE_LEN: u64 = 1 << 20;
+const MAX_FILE_LEN: u64 = crate::terms::limits::UNIT_FILE.bytes();
 
 /// One `KEY=VALUE` of a unit file or a drop-in.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -8,10 +8,8 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::mirror::ConnectFile;
 use crate::settings::input::read_input;
 use crate::settings::visible;
-use crate::terms::shell;
+use crate::terms::{limits, shell};
 
-/// No properties file may be larger. A pipe is read only once, so a lower limit here would cut it off.
-const MAX_LEN: usize = 16 << 20;
 /// The bytes that are read to find the first key and to tell the format.
 const START_LEN: usize = 64 << 10;
 /// A UTF-8 byte order mark as Java reads it, in Latin-1.
@@ -19,7 +17,7 @@ const MARK_IN_LATIN_1: &str = "\u{ef}\u{bb}\u{bf}";
 
 /// Returns a warning if Kafka ignores the first key of the file at `path`, or all keys.
 pub(crate) fn hidden_settings(path: &Path) -> Option<Finding> {
-    let mut start = read_input(path, MAX_LEN).ok()?;
+    let mut start = read_input(path, limits::PROPERTIES_FILE.len()).ok()?;
     start.truncate(START_LEN);
     let (name, quoted) = (path.display(), shell::quote(path));
     let (text, next) = if start.starts_with(b"\xff\xfe") || start.starts_with(b"\xfe\xff") {

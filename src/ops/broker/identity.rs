@@ -5,9 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage as _};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::MetaProperties;
-
-/// The largest `meta.properties` that is read, in bytes.
-const MAX_LEN: u64 = 1 << 20;
+use crate::terms::limits;
 
 /// A broker's identity according to its log dirs. A value is `None` if it is missing or the log dirs disagree.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -43,11 +41,14 @@ pub(crate) fn read_meta(log_dir: &Path) -> Option<MetaProperties> {
     MetaProperties::parse(&bytes).ok()
 }
 
-/// Reads up to `MAX_LEN` bytes of a file.
+/// Reads a file, up to the limit of a `meta.properties`.
 fn read_small(path: &Path) -> Result<Vec<u8>, DiskError> {
     let error = |source| DiskError::new(DiskAction::Read, path, source);
     let file = RealStorage.open(path)?;
-    let len = file.file_len().map_err(error)?.min(MAX_LEN);
+    let len = file
+        .file_len()
+        .map_err(error)?
+        .min(limits::SMALL_FILE.bytes());
     let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
     let read = file.read_at(&mut bytes, 0).map_err(error)?;
     bytes.truncate(read);

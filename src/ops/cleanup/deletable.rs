@@ -99,9 +99,12 @@ fn named_logs<'a>(
 ) -> Result<Vec<&'a RetainedLog>, OpError> {
     let partitions = || logs.iter().map(|log| &log.facts.topic_partition);
     let topics: BTreeSet<&str> = partitions().map(|of| of.topic.as_str()).collect();
-    // A topic's name may look like a partition's, and counts first.
+    // A topic's name may look like a partition's, and counts first. `TOPIC:` and `TOPIC:N` are unambiguous.
     let matches = |name: &String, partition: &TopicPartition| {
-        if topics.contains(name.as_str()) {
+        if let Some((topic, number)) = name.split_once(':') {
+            partition.topic == topic
+                && (number.is_empty() || number.parse() == Ok(partition.partition))
+        } else if topics.contains(name.as_str()) {
             partition.topic == *name
         } else {
             partition.to_string() == *name

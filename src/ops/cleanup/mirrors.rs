@@ -34,7 +34,7 @@ pub(super) fn with_mirrors(
         let first = first_mirror_dir(inspection);
         let why = first.map(|first| {
             format!(
-                "{first} is on this broker, but batches are not read while the broker is running \
+                "the topic {first} is on this broker, but batches are not read while the broker is running \
                  (krescue mirror flows queries the cluster)"
             )
         });

@@ -20,9 +20,7 @@ use crate::plan::metadata::{
 };
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::input::read_input_text;
-
-/// The largest facts file. A replica takes about 300 bytes.
-const MAX_FACTS_BYTES: usize = 256 << 20;
+use crate::terms::limits;
 
 /// Reads the facts of the other nodes. This node's own file is left out, because its disk is more current.
 pub(super) fn read_other_facts(
@@ -42,7 +40,7 @@ pub(super) fn read_other_facts(
 /// Reads the facts of one node, or of several in the output of a tool such as Ansible.
 fn read_facts_file(path: &Path) -> Result<Vec<NodeFacts>, OpError> {
     let name = path.display();
-    let text = read_input_text(path, MAX_FACTS_BYTES).map_err(|error| {
+    let text = read_input_text(path, limits::METADATA_FACTS.len()).map_err(|error| {
         OpError::failed(format!("cannot read the facts in {name}"))
             .code(ErrorCode::FileUnreadable)
             .because(&error)

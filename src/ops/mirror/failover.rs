@@ -46,7 +46,15 @@ impl<'a> Failover<'a> {
                 "group {group} has no committed offset and no checkpoint in the flow {}",
                 flow.name
             );
-            let translate = sources.command(context, &["translate", group]);
+            let translate = if group.starts_with('-') {
+                format!(
+                    "{} -- {}",
+                    sources.command(context, &["translate"]),
+                    shell::quote(group)
+                )
+            } else {
+                sources.command(context, &["translate", group])
+            };
             let hint = format!("Check the name, or find out why with: {translate}");
             return Err(OpError::usage(text).code(ErrorCode::MirrorInput).hint(hint));
         }
@@ -78,10 +86,10 @@ impl<'a> Failover<'a> {
         let configured = configured.filter(|it| !it.is_empty() && !it.contains("${"));
         let address = self.target_address().or(configured).unwrap_or("HOST:PORT");
         format!(
-            "kafka-consumer-groups.sh --bootstrap-server {}{} --group {} --reset-offsets {how} --execute",
+            "kafka-consumer-groups.sh --bootstrap-server {}{} {} --reset-offsets {how} --execute",
             shell::quote(address.replace(' ', "")),
             command_config_option(self.context),
-            shell::quote(group)
+            shell::quote_option("--group", group)
         )
     }
 
@@ -107,8 +115,9 @@ impl<'a> Failover<'a> {
     }
 
     fn no_position_finding(&self, it: &FailoverPosition) -> MirrorFinding {
-        let partition = shell::quote(format!("{}:{}", it.remote_topic, it.partition));
-        let reset = |to: &str| self.reset_command(&it.group, &format!("--topic {partition} {to}"));
+        let partition =
+            shell::quote_option("--topic", format!("{}:{}", it.remote_topic, it.partition));
+        let reset = |to: &str| self.reset_command(&it.group, &format!("{partition} {to}"));
         let next = match it.committed_at {
             Some(at) => format!(
                 "reset the group to the time of its last commit, or earlier if the clocks may differ: {}",

@@ -12,12 +12,7 @@ use crate::mirror::{ConnectFile, FACTS_SCHEMA, FactFinding, Facts, MirrorPropert
 use crate::ops::{ErrorCode, OpError};
 use crate::settings::SettingsError;
 use crate::settings::input::{read_input, read_input_text};
-use crate::terms::KafkaVersion;
-
-/// The size limit of a MirrorMaker 2 configuration, in bytes.
-const MAX_MM2: usize = 16 << 20;
-/// The size limit of a facts file, in bytes.
-const MAX_FACTS: usize = 1 << 30;
+use crate::terms::{KafkaVersion, limits};
 
 /// A MirrorMaker 2 configuration.
 pub(super) struct Mm2File {
@@ -35,8 +30,9 @@ pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
         path: path.to_owned(),
         source,
     };
-    let bytes = read_input(path, MAX_MM2).map_err(unreadable)?;
-    let text = decode(&bytes, MAX_MM2).map_err(|error| unreadable(io::Error::other(error)))?;
+    let bytes = read_input(path, limits::MM2_CONFIG.len()).map_err(unreadable)?;
+    let text = decode(&bytes, limits::MM2_CONFIG.len())
+        .map_err(|error| unreadable(io::Error::other(error)))?;
     let connect = ConnectFile::parse(&text).map_err(|error| {
         OpError::usage(format!("{} {error}", path.display()))
             .code(ErrorCode::MirrorInput)
@@ -62,7 +58,7 @@ pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
 /// Returns a warning for each connector that the file of `--mm2` shows as not running.
 pub(crate) fn halted_connectors(path: &Path) -> Vec<String> {
     // The command itself reports a file that cannot be read.
-    let text = read_input_text(path, MAX_MM2).unwrap_or_default();
+    let text = read_input_text(path, limits::MM2_CONFIG.len()).unwrap_or_default();
     let file = ConnectFile::parse(&text).ok().flatten();
     let warning = |(line, state)| {
         format!(
@@ -94,13 +90,14 @@ pub(super) fn facts_files(path: &Path) -> Result<Vec<Facts>, OpError> {
             .because(error)
             .hint(hint)
     };
-    let text = read_input_text(path, MAX_FACTS).map_err(|error| match error.kind() {
-        io::ErrorKind::InvalidData => OpError::usage(&message)
-            .code(ErrorCode::FileInvalid)
-            .because(&error)
-            .hint(hint),
-        _ => failed(&error),
-    })?;
+    let text =
+        read_input_text(path, limits::MIRROR_FACTS.len()).map_err(|error| match error.kind() {
+            io::ErrorKind::InvalidData => OpError::usage(&message)
+                .code(ErrorCode::FileInvalid)
+                .because(&error)
+                .hint(hint),
+            _ => failed(&error),
+        })?;
     let output = host_output(&text, "mirror_facts");
     let mut all = Vec::new();
     for json in &output.objects {

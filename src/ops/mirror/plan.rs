@@ -168,8 +168,9 @@ impl Failover<'_> {
     fn running_target(&self) -> Result<&str, OpError> {
         let alias = &self.flow.name.target;
         if let Some(cause) = self.known.facts.unreached.get(alias) {
-            let text =
-                format!("{alias} does not answer, so its offsets cannot be changed: {cause}");
+            let text = format!(
+                "the cluster {alias} does not answer, so its offsets cannot be changed: {cause}"
+            );
             return Err(OpError::failed(text).code(ErrorCode::ClusterUnreachable).hint(format!(
                 "Check the address in --cluster {alias}=HOST:PORT and that the cluster is running.", alias = shell::quote_display(&alias))));
         }

@@ -27,10 +27,7 @@ impl MirrorSources {
     /// Returns the arguments that select the same sources.
     pub fn words(&self) -> Vec<String> {
         let mut words = vec![];
-        let mut add = |option: &str, value: String| {
-            words.push(option.to_owned());
-            words.push(value);
-        };
+        let mut add = |option: &str, value: String| words.extend(shell::option(option, value));
         if let Some(file) = &self.mm2 {
             add("--mm2", file.display().to_string());
         }

@@ -10,6 +10,7 @@ use crate::disk::{RealStorage, Volume};
 use crate::engine::{CleanupDraft, WrongIndex};
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
@@ -329,7 +330,8 @@ impl Advisor<'_> {
         if found.has_unread_batches() {
             return self.check_batches();
         }
-        let kind = StepKind::Start(self.inspection.candidate.unit.clone());
+        let unit = self.inspection.candidate.unit.as_deref();
+        let kind = StepKind::Start(unit.map(|unit| UnitCommands::of(unit).start));
         NextStep { kind, code: None }.into()
     }
 

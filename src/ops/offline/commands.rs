@@ -3,13 +3,13 @@
 use std::fmt::{Display, Write as _};
 use std::path::{Path, PathBuf};
 
-use super::request::{Request, option};
+use super::request::Request;
 use crate::engine::{JobSpec, PlanStore};
 use crate::ops::Context;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::command_line::{move_words, short_hash, subcommand_of};
 use crate::settings::{Source, Sourced};
-use crate::terms::shell;
+use crate::terms::shell::{self, option};
 
 /// Returns the global options of this run that another plan needs to come out the same.
 pub(crate) fn global_arguments(context: &Context) -> Vec<String> {
@@ -161,6 +161,6 @@ pub(super) fn flag<T>(setting: Option<&Sourced<T>>) -> Option<&T> {
 
 fn push(line: &mut String, name: &str, value: Option<impl Display>) {
     if let Some(value) = value {
-        let _ = write!(line, " {name} {}", shell::quote_display(&value));
+        let _ = write!(line, " {}", shell::quote_option(name, value));
     }
 }

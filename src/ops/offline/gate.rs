@@ -10,12 +10,12 @@ use super::stored::log_dirs_of;
 use super::version::check_version;
 use crate::disk::users_in;
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
+use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::metadata::check_still_safe;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
 use crate::settings::{Source, is_writable};
-use crate::terms::shell;
 
 /// The proof that a plan has passed the gate.
 #[derive(Debug)]
@@ -208,10 +208,7 @@ pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
         Presence::Down => Ok(()),
         Presence::Running { how, .. } => {
             let stop = match &inspection.candidate.unit {
-                Some(unit) => format!(
-                    "Stop the broker first: systemctl mask --runtime {unit}; systemctl stop {unit}",
-                    unit = shell::quote_display(&unit)
-                ),
+                Some(unit) => format!("Stop the broker first: {}", UnitCommands::of(unit).hold),
                 None => "Stop the broker first, and anything that would restart it.".to_owned(),
             };
             Err(OpError::refused(format!("the broker is running: {how}"))

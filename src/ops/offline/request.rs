@@ -16,6 +16,7 @@ use crate::present::cleanup::request::{CleanupRequest, Copies};
 use crate::present::command_line::{hand_over_word, short_hash, truncation_option};
 use crate::present::offline::decision::option_name;
 use crate::settings::Quarantine;
+use crate::terms::shell::option;
 use crate::terms::{Offset, TopicPartition};
 
 /// An operation on the log dirs of a broker. The backup and the sources of facts come from the [`Context`].
@@ -263,14 +264,6 @@ impl Request {
 
 fn switch(name: &str, is_on: bool) -> Option<String> {
     is_on.then(|| name.to_owned())
-}
-
-/// Returns an option and its value. A value that looks like an option is joined to its name.
-pub(super) fn option(name: &str, value: impl std::fmt::Display) -> Vec<String> {
-    match value.to_string() {
-        value if value.starts_with('-') => vec![format!("{name}={value}")],
-        value => vec![name.to_owned(), value],
-    }
 }
 
 fn selection(partitions: &[TopicPartition]) -> Vec<String> {

@@ -7,10 +7,9 @@ use std::path::Path;
 use crate::ops::{ErrorCode, OpError};
 use crate::present::recording::{Fact, Header, Recorded};
 use crate::present::text;
+use crate::terms::limits;
 
 const HINT: &str = "Pass a file that was written by `krescue watch --record FILE`, or by :record in the dashboard.";
-/// The maximum length of a line, in bytes. A startup report of tens of thousands of partitions fits.
-const MAX_LINE: u64 = 64 << 20;
 
 /// A recording that was read.
 #[derive(Debug)]
@@ -58,13 +57,23 @@ impl Recording {
         loop {
             line.clear();
             number += 1;
-            let read = source.by_ref().take(MAX_LINE).read_until(b'\n', &mut line);
+            let read = source
+                .by_ref()
+                .take(limits::RECORDING_LINE.bytes())
+                .read_until(b'\n', &mut line);
             match read {
                 Ok(0) => break,
                 Ok(_) => {}
                 Err(error) => return Err(wrong(number, "the read failed").because(&error)),
             }
             let is_whole = line.last() == Some(&b'\n');
+            if !is_whole && line.len() == limits::RECORDING_LINE.len() {
+                let why = format!(
+                    "the line is longer than the limit of {}",
+                    limits::RECORDING_LINE
+                );
+                return Err(wrong(number, &why));
+            }
             let text = String::from_utf8_lossy(&line);
             if header.is_none() {
                 header = Some(Header::parse(text.trim_end()).map_err(|why| wrong(number, &why))?);

@@ -155,7 +155,9 @@ fn environment(storage: &Storage, version: Option<KafkaVersion>) -> Vec<Value> {
         ),
         ("PATH", Some(path)),
     ];
-    let variable =
-        |(name, value): (&str, Option<String>)| Some(json!({ "name": name, "value": value? }));
+    // Kubernetes replaces `$(NAME)` in a value, and reads `$$` as `$`.
+    let variable = |(name, value): (&str, Option<String>)| {
+        Some(json!({ "name": name, "value": value?.replace('$', "$$") }))
+    };
     variables.into_iter().filter_map(variable).collect()
 }

@@ -2,6 +2,7 @@
 //!
 //! The only input is the broker's pod as `kubectl get pod -o json` prints it. No cluster is contacted.
 
+mod command;
 mod manifest;
 mod pod;
 mod steps;
@@ -93,7 +94,7 @@ impl RescuePod {
             kafka_version: version.map(|version| version.to_string()),
             warnings,
             is_complete: storage.log_dirs.is_some()
-                && !storage.is_assumed
+                && storage.doubt.is_none()
                 && version.is_some()
                 && hold.is_known,
             steps: steps::steps(&pod, hold, request.image.is_none()),

@@ -6,9 +6,8 @@ use std::io::Read;
 use serde_json::Value;
 
 use crate::ops::{ErrorCode, OpError};
+use crate::terms::limits;
 
-/// The largest input in bytes. Kubernetes stores objects of at most 1.5 MiB.
-const MAX_INPUT: usize = 16 << 20;
 /// The longest name of a pod that is also a valid host name.
 const MAX_NAME: usize = 63;
 const HINT: &str = "Save the broker's pod first: kubectl get pod NAME -o json > pod.json";
@@ -21,17 +20,18 @@ fn invalid(message: String) -> OpError {
 pub(super) fn read(input: &mut dyn Read, source: &str) -> Result<Value, OpError> {
     let mut bytes = Vec::new();
     input
-        .take(MAX_INPUT as u64 + 1)
+        .take(limits::POD.bytes() + 1)
         .read_to_end(&mut bytes)
         .map_err(|error| {
             OpError::failed(format!("cannot read {source}"))
                 .code(ErrorCode::FileUnreadable)
                 .because(&error)
         })?;
-    if bytes.len() > MAX_INPUT {
-        return Err(invalid(format!("{source} is larger than 16 MiB")).hint(HINT));
+    if bytes.len() > limits::POD.len() {
+        let message = format!("{source} is larger than the limit of {}", limits::POD);
+        return Err(invalid(message).hint(HINT));
     }
-    let plain = crate::format::text::decode(&bytes, MAX_INPUT).map_err(|error| {
+    let plain = crate::format::text::decode(&bytes, limits::POD.len()).map_err(|error| {
         invalid(format!("cannot read {source}"))
             .because(&error)
             .hint(HINT)

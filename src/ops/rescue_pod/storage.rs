@@ -5,16 +5,20 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 
 use super::SCRATCH;
+use super::command::{Setting, Shown};
 use super::pod::{BrokerPod, items, text};
 use super::vendor::Vendor;
 use crate::ops::{ErrorCode, OpError};
 use crate::terms::shell;
 
-/// The variables that set `log.dirs` in the images of Confluent, Apache and Bitnami.
-const LOG_DIR_VARIABLES: [&str; 3] = ["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"];
-
-/// The variables that set `metadata.log.dir` there.
-const METADATA_DIR_VARIABLES: [&str; 2] = ["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"];
+const LOG_DIRS: Setting = Setting {
+    key: "log.dirs",
+    variables: &["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS", "KAFKA_CFG_LOG_DIR"],
+};
+const METADATA_DIR: Setting = Setting {
+    key: "metadata.log.dir",
+    variables: &["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"],
+};
 /// The volume that the images of Confluent and Apache declare.
 const IMAGE_VOLUME: &str = "/var/lib/kafka/data";
 
@@ -28,8 +32,8 @@ pub(super) struct Storage {
     pub(super) log_dirs: Option<Vec<PathBuf>>,
     /// A state dir on a volume, outside the log dirs.
     lasting_state_dir: Option<PathBuf>,
-    /// Whether the log dirs are the image's default, although the pod has variables that it does not show.
-    pub(super) is_assumed: bool,
+    /// Why the broker may have data in other dirs.
+    pub(super) doubt: Option<&'static str>,
 }
 
 impl Storage {
@@ -56,14 +60,14 @@ impl Storage {
             volume.is_some_and(|it| is_claim(it) || it.get("hostPath").is_some())
         };
 
-        let configured = given
-            .map(<[_]>::to_vec)
-            .or_else(|| configured_dirs(pod, "log.dirs=", &LOG_DIR_VARIABLES));
-        let is_hidden = LOG_DIR_VARIABLES.iter().any(|name| pod.sets_variable(name));
+        let (shown, shown_metadata) = (LOG_DIRS.in_pod(pod), METADATA_DIR.in_pod(pod));
         // Strimzi's log dirs cannot be configured. Another vendor's may be, in a file that is not part of the pod.
-        let is_certain = configured.is_some() || vendor == Some(Vendor::Strimzi);
+        let is_strimzi = vendor == Some(Vendor::Strimzi);
+        let configured = given.map(<[_]>::to_vec).or_else(|| dirs_of(&shown));
+        let is_certain = configured.is_some() || is_strimzi;
+        let has_default = shown == Shown::Unset || is_strimzi;
         let dirs = configured
-            .or_else(|| Some(vendor.filter(|_| !is_hidden)?.default_log_dirs(pod)))
+            .or_else(|| Some(vendor.filter(|_| has_default)?.default_log_dirs(pod)))
             .unwrap_or_default();
         let log_dirs = match dirs.iter().find(|dir| !outlives_pod(dir)) {
             Some(dir) if is_certain => {
@@ -77,7 +81,7 @@ impl Storage {
         };
 
         let known_dirs = log_dirs.as_deref().unwrap_or_default();
-        let metadata_dir = configured_dirs(pod, "metadata.log.dir=", &METADATA_DIR_VARIABLES);
+        let metadata_dir = dirs_of(&shown_metadata);
         let data_dirs = [known_dirs, metadata_dir.as_deref().unwrap_or_default()].concat();
         if let Some(dir) = data_dirs.iter().find(|dir| !outlives_pod(dir)) {
             let text = format!(
@@ -120,7 +124,7 @@ impl Storage {
             mounts,
             log_dirs,
             lasting_state_dir,
-            is_assumed: !is_certain && !items(pod.container, "/envFrom").is_empty(),
+            doubt: doubt(pod, &shown, &shown_metadata).filter(|_| given.is_none() && !is_strimzi),
         })
     }
 
@@ -153,10 +157,11 @@ impl Storage {
                 self.state_dir().display()
             )
         });
-        let assumed = self.is_assumed.then(|| {
-            "The log dirs are the image's default, but a variable from envFrom may replace it. Look up log.dirs in the \
-             broker's configuration before you delete its pod, and run this again with --log-dirs."
-                .to_owned()
+        let assumed = self.doubt.map(|doubt| {
+            format!(
+                "{doubt} Look up log.dirs and metadata.log.dir in the broker's configuration before you delete its pod, \
+                 and run this again with --log-dirs."
+            )
         });
         assumed.into_iter().chain(lost).collect()
     }
@@ -196,24 +201,26 @@ fn check_image_volume(pod: &BrokerPod<'_>, dir: &Path, mount: &Value) -> Result<
     .hint("If it is the claim's, name the log dirs with --log-dirs."))
 }
 
-/// Returns the dirs of `--override KEY=` or of one of `variables`, unless a shell script computes them.
-fn configured_dirs(pod: &BrokerPod<'_>, key: &str, variables: &[&str]) -> Option<Vec<PathBuf>> {
-    let command = items(pod.container, "/command")
-        .iter()
-        .chain(items(pod.container, "/args"));
-    let words = command
-        .filter_map(Value::as_str)
-        .flat_map(str::split_whitespace);
-    let mut overrides = words.filter_map(|word| word.trim_matches(['"', '\'']).strip_prefix(key));
-    let list = match overrides.next_back() {
-        Some(list) => pod.expand(list.trim_matches(['"', '\'']))?,
-        None => variables
-            .iter()
-            .find_map(|name| pod.variable(name))?
-            .to_owned(),
+fn dirs_of(shown: &Shown) -> Option<Vec<PathBuf>> {
+    let (Shown::Value(list) | Shown::Doubtful(list)) = shown else {
+        return None;
     };
     let dirs = list.split(',').map(str::trim).filter(|dir| !dir.is_empty());
-    (!list.contains('$')).then(|| dirs.map(PathBuf::from).collect())
+    Some(dirs.map(PathBuf::from).collect())
+}
+
+/// Returns why the dirs that the pod shows may not be those of the broker.
+fn doubt(pod: &BrokerPod<'_>, log_dirs: &Shown, metadata_dir: &Shown) -> Option<&'static str> {
+    match (log_dirs, metadata_dir) {
+        (Shown::Doubtful(_), _) => Some("The pod's command may change the log dirs."),
+        (_, Shown::Hidden) => {
+            Some("The pod sets metadata.log.dir to a value that it does not show.")
+        }
+        (Shown::Unset, _) if !items(pod.container, "/envFrom").is_empty() => Some(
+            "The log dirs are the image's default, but a variable from envFrom may replace it.",
+        ),
+        _ => None,
+    }
 }
 
 /// Copies a mount. A `subPathExpr` is resolved, because the rescue pod has another name and other variables.

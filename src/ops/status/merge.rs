@@ -11,9 +11,7 @@ use crate::plan::{ColdStartPlan, DownHost, plan_cold_start};
 use crate::present::status::cold_start::differing;
 use crate::present::status::fleet::{self, Host};
 use crate::settings::input::read_input_text;
-
-/// The size limit of the input, in bytes. A stopped broker with 20,000 partitions prints about 3 MiB.
-const MAX_INPUT: usize = 512 << 20;
+use crate::terms::limits;
 
 /// The merged status lines.
 #[derive(Debug)]
@@ -57,7 +55,7 @@ impl Fleet {
     ///
     /// The input cannot be read, is too large, or has no status line.
     pub(crate) fn read(path: &Path) -> Result<Self, OpError> {
-        let text = read_input_text(path, MAX_INPUT).map_err(|error| {
+        let text = read_input_text(path, limits::MERGED_STATUS.len()).map_err(|error| {
             let message = format!("cannot read the status lines from {}", path.display());
             match error.kind() {
                 io::ErrorKind::InvalidData => OpError::usage(message).code(ErrorCode::FileInvalid),

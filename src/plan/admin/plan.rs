@@ -347,8 +347,8 @@ impl LivePlan {
         match &self.act {
             LiveAction::TopicConfigs { topic, changes } => {
                 let entity = format!(
-                    "--alter --entity-type topics --entity-name {topic}",
-                    topic = shell::quote(topic)
+                    "--alter --entity-type topics {topic}",
+                    topic = shell::quote_option("--entity-name", topic)
                 );
                 format!(
                     "kafka-configs.sh {options} {entity}{}",
@@ -389,8 +389,8 @@ impl LivePlan {
                     || "--entity-type clients --entity-default".to_owned(),
                     |id| {
                         format!(
-                            "--entity-type clients --entity-name {id}",
-                            id = shell::quote(id)
+                            "--entity-type clients {id}",
+                            id = shell::quote_option("--entity-name", id)
                         )
                     },
                 );

@@ -182,20 +182,22 @@ impl AdminRequest {
     pub(crate) fn arguments(&self) -> Vec<String> {
         let on = |command: &str, object: &dyn Display| vec![command.to_owned(), object.to_string()];
         let switch = |name: &str| vec![name.to_owned()];
-        // A value that looks like an option is joined to its name.
-        let option = |name: &str, value: &dyn Display| match value.to_string() {
-            value if value.starts_with('-') => vec![format!("{name}={value}")],
-            value => vec![name.to_owned(), value],
-        };
+        let option = |name: &str, value: &dyn Display| shell::option(name, value);
         let parts = match self {
             Self::Configs { topic, set, reset } => {
                 let set = set
                     .iter()
                     .flat_map(|(key, value)| option("--set", &format!("{key}={value}")));
                 let reset = reset.iter().flat_map(|key| option("--reset", key));
-                vec![on("retention", topic), set.chain(reset).collect()]
+                vec![
+                    on("retention", &shell::name_argument(topic)),
+                    set.chain(reset).collect(),
+                ]
             }
-            Self::Restore { topic } => vec![on("retention", topic), switch("--restore")],
+            Self::Restore { topic } => vec![
+                on("retention", &shell::name_argument(topic)),
+                switch("--restore"),
+            ],
             Self::DeleteRecords { partition, to } => {
                 let to = match to {
                     RecordsTo::Offset(offset) => option("--to-offset", offset),

@@ -44,8 +44,8 @@ pub(crate) fn kafka_abort_command(
     start_offset: Offset,
 ) -> String {
     format!(
-        "kafka-transactions.sh {options} abort --topic {} --partition {} --start-offset {start_offset}",
-        shell::quote(&partition.topic),
+        "kafka-transactions.sh {options} abort {} --partition {} --start-offset {start_offset}",
+        shell::quote_option("--topic", &partition.topic),
         partition.partition
     )
 }

@@ -1,5 +1,8 @@
 //! Checks that the broker's user has the file permissions that startup needs.
 
+use std::fmt::Write as _;
+use std::path::Path;
+
 use super::facts::{
     Access, DirState, EntryFacts, LogDirFacts, PartitionFacts, StartupFacts, StartupUser,
 };
@@ -155,7 +158,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
                 )
                 .dir(&dir.path)
                 .file(first.name)
-                .next(chown(user, &dir.path.display().to_string()))
+                .next(next_step(user, &dir.path, &top_level))
                 .fix(top_level.iter().map(|refused| dir_fix(user, refused))),
             );
         }
@@ -188,10 +191,7 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
                 .dir(&dir.path)
                 .partition(&log.dir_name)
                 .file(first.name)
-                .next(chown(
-                    user,
-                    &dir.path.join(&log.dir_name).display().to_string(),
-                ))
+                .next(next_step(user, &dir.path.join(&log.dir_name), &refused))
                 .fix(refused.iter().map(|refused| step(user, refused))),
             );
         }
@@ -226,10 +226,62 @@ fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEf
     )
 }
 
-fn chown(user: &StartupUser, path: &str) -> String {
+fn next_step(user: &StartupUser, dir: &Path, refused: &[Denied<'_>]) -> String {
     format!(
-        "Run krescue preflight --fix to change the owner, or run: chown -R {}: {}",
-        shell::quote(&user.name),
-        shell::quote(path)
+        "Run krescue preflight --fix to change the owner, or run: {}",
+        chown_command(Some(user), dir, refused)
     )
+}
+
+/// Returns the owner as `chown` takes it. `NAME:` means the login group, which a bare uid does not have.
+pub(super) fn chown_owner(user: Option<&StartupUser>) -> String {
+    match user {
+        None => "BROKER_USER:".to_owned(),
+        Some(user) if user.name.parse::<u32>().is_err() => format!("{}:", shell::quote(&user.name)),
+        Some(user) => match user.gids.first() {
+            Some(gid) => format!("{}:{gid}", user.uid),
+            None => user.uid.to_string(),
+        },
+    }
+}
+
+/// Returns the command that gives the `refused` files in `dir` to the broker's user.
+fn chown_command(user: Option<&StartupUser>, dir: &Path, refused: &[Denied<'_>]) -> String {
+    let dir = shell::quote(dir);
+    // With the slash, `chown -R` follows a dir that is a symbolic link.
+    let mut command = format!("chown -R {} {dir}/", chown_owner(user));
+    if refused
+        .iter()
+        .any(|it| (it.access.mode >> 6) & it.wanted != it.wanted)
+    {
+        let _ = write!(command, " && chmod -R u+rwX {dir}/");
+    }
+    command
+}
+
+/// Returns the cause and the command if the broker's user cannot write to the log dir itself.
+///
+/// An unknown user is assumed not to be root, because a new volume belongs to root and few brokers run as root.
+pub(super) fn unwritable(facts: &StartupFacts, dir: &LogDirFacts) -> Option<(String, String)> {
+    let (access, wanted) = (dir.access, READ | WRITE | SEARCH);
+    let cause = match &facts.user {
+        Some(user) if user.may(access, wanted) => return None,
+        Some(user) => format!(
+            "The broker's user {} cannot write to the directory.",
+            user.name
+        ),
+        None if access.mode & 0o022 != 0 || (access.uid != 0 && access.mode & 0o200 != 0) => {
+            return None;
+        }
+        None => "The directory is not writable for any user but root.".to_owned(),
+    };
+    let denied = Denied {
+        name: ".",
+        access,
+        wanted,
+    };
+    Some((
+        cause,
+        chown_command(facts.user.as_ref(), &dir.path, &[denied]),
+    ))
 }

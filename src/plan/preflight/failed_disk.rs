@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 
+use super::access::chown_owner;
 use super::facts::{LogDirFacts, StartupFacts};
 use super::identity::format_command;
 use super::problem::{Problem, StartupEffect, effect_text, offline};
@@ -291,13 +292,14 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
         .user
         .as_ref()
         .map_or_else(|| "BROKER_USER".to_owned(), |user| shell::quote(&user.name));
+    let owner = chown_owner(facts.user.as_ref());
     let path = shell::quote(&failed.path);
     if !facts.config.is_kraft() {
         let text = "To replace the disk, make a file system and mount it at the same place. ZooKeeper mode has no format step.";
         return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text)
             .dir(&failed.path)
             .next(format!(
-                "Run mkdir -p {path} && chown {user}: {path}, put {path} back into log.dirs and start the broker. \
+                "Run mkdir -p {path} && chown {owner} {path}, put {path} back into log.dirs and start the broker. \
                  It fetches the partitions that are assigned to it."
             ));
     }
@@ -309,7 +311,7 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
         .severity(Severity::Routine)
         .dir(&failed.path)
         .next(format!(
-            "Run mkdir -p {path} && chown {user}: {path}, and put {path} back into log.dirs. \
+            "Run mkdir -p {path} && chown {owner} {path}, and put {path} back into log.dirs. \
              Format as {user}; dirs that are already formatted are not changed. Mount by UUID in \
              fstab and start the broker. It fetches the partitions that are assigned to it."
         ))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::access::unwritable;
 use super::facts::{DirState, LogDirFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{DirName, META_PROPERTIES};
@@ -27,7 +28,7 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
     {
         let path = dir.path.join(META_PROPERTIES);
         let off = offline(facts, &dir.path);
-        let (at_boot, text) = match &dir.meta {
+        let (at_boot, mut text) = match &dir.meta {
             SmallFile::Missing if facts.config.is_kraft() => (
                 StartupEffect::Exits,
                 format!(
@@ -79,8 +80,10 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
                  A broker in ZooKeeper mode writes a new one at startup."
                     .to_owned()
             }
-            (None, SmallFile::Missing) if dir.entries.is_empty() => {
-                "The directory is empty. Check that its volume is mounted, and do not format it.".to_owned()
+            (None, SmallFile::Missing) if dir.entries.iter().all(|it| it.name == "lost+found") => {
+                let (cause, chown) = unwritable(facts, dir).unzip();
+                text.extend(cause.map(|cause| format!(" {cause}")));
+                empty_dir_step(facts, dir, chown)
             }
             (None, SmallFile::Missing) => format!(
                 "Check that this is the right directory and that its volume is mounted. For a new \
@@ -103,6 +106,31 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
         );
     }
     problems
+}
+
+/// Returns the next step for an empty log dir. `chown` is the command that makes it writable, if it is not.
+fn empty_dir_step(facts: &StartupFacts, dir: &LogDirFacts, chown: Option<String>) -> String {
+    // A mount point without its volume is empty and belongs to root too, but it is on the root volume.
+    let volume = dir.volume.as_ref();
+    let is_mounted = volume.is_some_and(|it| it.mount_point.parent().is_some());
+    let format = format_command(facts);
+    match chown {
+        Some(chown) if is_mounted => format!(
+            "The directory is empty. If it should have data, the wrong volume is mounted. For a new volume, run \
+             {chown} as root, and then {format} as the broker's user."
+        ),
+        Some(chown) => format!(
+            "The directory is empty and on the root volume. If it should have data, check that its volume is mounted, and do \
+             not format it. If it is new, run {chown} as root."
+        ),
+        None if dir.entries.is_empty() => {
+            "The directory is empty. Check that its volume is mounted, and do not format it."
+                .to_owned()
+        }
+        None => format!(
+            "Check that this is the right directory and that its volume is mounted. For a new disk, run: {format}"
+        ),
+    }
 }
 
 /// Returns the command that formats a new, empty log dir of this broker.

@@ -194,18 +194,21 @@ pub fn loss_phrase(plan: &LivePlan) -> String {
 pub fn restore_arguments(plan: &LivePlan) -> String {
     match &plan.act {
         LiveAction::TopicConfigs { topic, .. } => {
-            format!("retention {topic} --restore", topic = shell::quote(topic))
+            format!(
+                "retention {topic} --restore",
+                topic = shell::quote(shell::name_argument(topic))
+            )
         }
         LiveAction::ProducerQuota { client_id, .. } => {
             let client = client_id.as_ref().map_or_else(String::new, |id| {
-                format!(" --client-id {}", shell::quote(id))
+                format!(" {}", shell::quote_option("--client-id", id))
             });
             format!("quota --restore{client}")
         }
         LiveAction::GroupPositions(positions) => format!(
-            "mirror failover {} --restore --cluster {}",
+            "mirror failover {} --restore {}",
             shell::quote_display(&positions.flow),
-            shell::quote_display(&positions.target)
+            shell::quote_option("--cluster", &positions.target)
         ),
         LiveAction::DeleteRecords { .. }
         | LiveAction::MoveReplica { .. }

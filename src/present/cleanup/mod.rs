@@ -13,7 +13,7 @@ use crate::plan::retention::parse_retention_bytes;
 use super::confirm::class_word;
 use crate::present::cleanup::offer::{FreeLine, FreeOffer};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
-use crate::present::text::{self, sentence};
+use crate::present::text::{self, finding_sentence, sentence};
 use crate::terms::shell;
 
 /// The form lists at most this many of the stale dirs that it keeps.
@@ -155,7 +155,7 @@ pub(crate) fn way_with_options(way: &Alternative, options: &str) -> (String, Str
                 ),
                 format!(
                     "krescue{options} cleanup --past-retention {topic} --what-if {limits}",
-                    topic = shell::quote_display(&topic)
+                    topic = shell::quote(shell::name_argument(topic))
                 ),
             )
         }
@@ -234,7 +234,7 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     let warnings = offer
         .notes
         .iter()
-        .map(|it| note("Warning", sentence(it), None));
+        .map(|it| note("Warning", finding_sentence(it), None));
     let costless = offer.costless.iter();
     let costless = costless.map(|it| note("Or", sentence(&it.text), Some(it.next.clone())));
     let ways = offer.ways.iter().map(|it| {
@@ -271,18 +271,18 @@ pub fn command_arguments(request: &CleanupRequest, freed: u64) -> Vec<String> {
         CleanupAsk::Strays => words.push("--strays".to_owned()),
         CleanupAsk::PastRetention(topics) => {
             words.push("--past-retention".to_owned());
-            words.extend(topics.iter().cloned());
+            words.extend(topics.iter().map(|name| shell::name_argument(name)));
         }
         CleanupAsk::Shorten(of) => {
             words.push("--past-retention".to_owned());
-            words.extend(of.names.iter().cloned());
+            words.extend(of.names.iter().map(|name| shell::name_argument(name)));
             words.extend(["--what-if".to_owned(), of.limits.to_string()]);
         }
         CleanupAsk::Free(bytes) => words.extend(["--free".to_owned(), bytes.to_string()]),
         CleanupAsk::Marked(_) => words.extend(["--free".to_owned(), freed.to_string()]),
     }
     if let Some(on) = &request.on {
-        words.extend(["--on".to_owned(), on.display().to_string()]);
+        words.extend(shell::option("--on", on.display()));
     }
     if request.copies == Copies::None {
         words.extend(["--quarantine".to_owned(), "none".to_owned()]);

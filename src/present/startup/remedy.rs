@@ -77,7 +77,7 @@ const REMEDIES: [(&str, &str); 57] = [
     ),
     (
         "AccessDeniedException",
-        "the broker's user cannot access that file. Run krescue preflight --fix to restore its owner",
+        "the broker's user cannot access that file. Run krescue preflight --fix to restore its owner. A new, empty volume needs a chown (in Kubernetes, an fsGroup)",
     ),
     (
         "Permission denied",

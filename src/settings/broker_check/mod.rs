@@ -4,6 +4,7 @@
 //! check what Kafka checks afterwards. They skip a key whose value was rejected or is unknown, so one mistake gives one issue.
 
 mod config;
+mod harmless;
 mod limits;
 mod listeners;
 mod plugins;
@@ -16,6 +17,7 @@ mod value;
 use std::path::{Path, PathBuf};
 
 use self::config::Config;
+pub(crate) use self::harmless::shown_setting;
 use self::table::Release;
 pub(super) use self::text::may_hold_secret;
 pub(crate) use self::text::visible;

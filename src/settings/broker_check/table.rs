@@ -83,6 +83,11 @@ impl Release {
         found.unwrap_or(oldest)
     }
 
+    /// Returns every release, newest first.
+    pub(super) fn all() -> impl Iterator<Item = &'static Self> {
+        RELEASES.iter().rev()
+    }
+
     /// Returns the releases from `oldest` to `newest`; at least that of `newest`.
     pub(super) fn between(
         oldest: KafkaVersion,

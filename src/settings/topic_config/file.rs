@@ -9,9 +9,8 @@ use super::{Overrides, apply_overrides};
 use crate::plan::LogConfig;
 use crate::settings::SettingsError;
 use crate::settings::input::read_input_text;
+use crate::terms::limits;
 
-/// The size limit in bytes. `kafka-topics.sh --describe` prints about 100 MiB for a million partitions.
-pub(super) const MAX_LEN: usize = 256 << 20;
 /// Parts of the lines with which a tool, `kubectl` or the JVM reports that the command failed.
 const FAILURES: [&str; 5] = [
     "Error while executing",
@@ -80,9 +79,11 @@ pub(crate) struct ReplacedValue {
 impl TopicConfigFile {
     /// Reads and parses the file at `path`.
     pub(crate) fn read(path: &Path) -> Result<Self, SettingsError> {
-        let text = read_input_text(path, MAX_LEN).map_err(|source| SettingsError::Read {
-            path: path.to_owned(),
-            source,
+        let text = read_input_text(path, limits::TOPIC_CONFIG.len()).map_err(|source| {
+            SettingsError::Read {
+                path: path.to_owned(),
+                source,
+            }
         })?;
         let parsed = Self::parse(&text);
         let file = parsed.map_err(|(line, cause)| SettingsError::TopicConfig {

@@ -19,6 +19,7 @@ pub(crate) use self::file::{TopicConfigFile, TopicEntry};
 use super::SettingsError;
 use crate::format::text::decode;
 use crate::plan::LogConfig;
+use crate::terms::limits;
 
 /// A topic's overrides, by Kafka's key.
 pub type Overrides = BTreeMap<String, String>;
@@ -84,7 +85,7 @@ pub fn read_topic_config(path: &Path) -> Result<BTreeMap<String, Overrides>, Set
 ///
 /// Returns the line, counted from 1, and the reason why it cannot be used.
 pub fn parse_topic_config(bytes: &[u8]) -> Result<BTreeMap<String, Overrides>, (usize, String)> {
-    let text = decode(bytes, file::MAX_LEN).map_err(|error| (1, error.to_string()))?;
+    let text = decode(bytes, limits::TOPIC_CONFIG.len()).map_err(|error| (1, error.to_string()))?;
     Ok(TopicConfigFile::parse(&text)?.overrides())
 }
 

@@ -72,13 +72,13 @@ fn input_past_the_limit_is_refused() {
     let file = fs::File::create(home.path().join("all")).unwrap();
     file.set_len((1 << 30) + 1).unwrap();
     for (words, limit) in [
-        (&["status", "--merge", "all"][..], "512"),
-        (&["mirror", "flows", "--facts", "all"], "1024"),
-        (&["mirror", "lint", "--mm2", "all"], "16"),
+        (&["status", "--merge", "all"][..], "512 MiB"),
+        (&["mirror", "flows", "--facts", "all"], "1 GiB"),
+        (&["mirror", "lint", "--mm2", "all"], "16 MiB"),
     ] {
         let ran = run(home.path(), words).exits(2);
         assert!(
-            ran.err.contains(&format!("limit of {limit} MiB")),
+            ran.err.contains(&format!("limit of {limit}")),
             "{}",
             ran.err
         );

@@ -6,15 +6,13 @@ use super::run::DumpDepth;
 use super::source::{Source, WINDOW, Window};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32_append, crc32c_append};
+use crate::format::compression::DecompressError;
 use crate::format::control_record::decode_end_txn_marker;
-use crate::format::legacy_message::{self, LegacyHeader};
+use crate::format::legacy_message::{LegacyError, LegacyHeader, MessageSet};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
 use crate::ops::OpError;
 use crate::present::dump::Row;
-use crate::terms::Offset;
-
-/// A longer batch is checked, but its records are not shown.
-const MAX_SHOWN: u64 = 64 << 20;
+use crate::terms::{Offset, limits};
 
 /// Reports a segment that begins at `base_offset`, or a snapshot, whose records are of `kind`.
 pub(super) fn dump_batches(
@@ -65,7 +63,7 @@ impl Walk<'_, '_> {
                 Err(end) => return self.tail(end, left),
             };
             let whole = match usize::try_from(framed.size) {
-                Ok(size) if framed.size <= MAX_SHOWN => {
+                Ok(size) if framed.size <= limits::DUMPED_BATCH.bytes() => {
                     window.get(self.source, self.position, size)?
                 }
                 _ => window.get(self.source, self.position, HEADER_LEN)?,
@@ -80,7 +78,7 @@ impl Walk<'_, '_> {
         }
     }
 
-    /// Reports a batch of magic 2. `bytes` is the whole batch, or only its header if it exceeds `MAX_SHOWN`.
+    /// Reports a batch of magic 2. `bytes` is the whole batch, or only its header if it is too large.
     fn batch(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let header = BatchHeader::decode(bytes);
         let Some(header) = header.filter(|_| framed.size >= HEADER_LEN as u64) else {
@@ -141,7 +139,7 @@ impl Walk<'_, '_> {
         Ok(())
     }
 
-    /// Reports a message of magic 0 or 1. `bytes` is the whole message, or only its header if it exceeds `MAX_SHOWN`.
+    /// Reports a message of magic 0 or 1. `bytes` is the whole message, or only its header if it is too large.
     fn message(&mut self, framed: Frame, bytes: &[u8]) -> Result<(), OpError> {
         let Some(header) = LegacyHeader::decode(bytes) else {
             let text = format!("The message has {} bytes, less than a header.", framed.size);
@@ -167,17 +165,21 @@ impl Walk<'_, '_> {
         if bytes.len() as u64 != framed.size {
             return self.too_long(framed);
         }
-        let cap = usize::try_from(MAX_SHOWN).unwrap_or(usize::MAX);
-        match legacy_message::messages(bytes, cap) {
-            Ok(messages) => {
-                self.records += messages.len() as u64;
-                if self.depth == DumpDepth::Records {
-                    records::dump_messages(&messages, self.report)?;
+        match MessageSet::decode(bytes, limits::DECOMPRESSED_BATCH.len()) {
+            Ok(set) => {
+                for message in set.messages() {
+                    self.records += 1;
+                    if self.depth == DumpDepth::Records {
+                        records::dump_message(message, self.report)?;
+                    }
                 }
+                Ok(())
             }
-            Err(error) => self.finding("record_invalid", Severity::Warning, error.to_string())?,
+            Err(error @ LegacyError::Decompress(DecompressError::TooLarge { .. })) => {
+                self.finding("batch_too_long", Severity::Warning, error.to_string())
+            }
+            Err(error) => self.finding("record_invalid", Severity::Warning, error.to_string()),
         }
-        Ok(())
     }
 
     /// Computes the checksum of a batch.
@@ -270,8 +272,9 @@ impl Walk<'_, '_> {
 
     fn too_long(&mut self, framed: Frame) -> Result<(), OpError> {
         let text = format!(
-            "The batch has {} bytes, which is too large to decode its records.",
-            framed.size
+            "The batch has {} bytes. Records are shown only up to the limit of {}.",
+            framed.size,
+            limits::DUMPED_BATCH
         );
         self.finding("batch_too_long", Severity::Warning, text)
     }

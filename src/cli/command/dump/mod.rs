@@ -20,6 +20,7 @@
 
 mod batches;
 mod index;
+mod record_row;
 mod records;
 mod report;
 mod run;

@@ -1,22 +1,23 @@
 //! Dumps the records of a batch.
 
+use super::record_row::{Headers, RecordRow};
 use super::report::{Report, Severity};
-use super::small_file::shown_value;
+use crate::cluster::ConfigKey;
 use crate::format::Cursor;
+use crate::format::compression::DecompressError;
 use crate::format::control_record::ControlType;
-use crate::format::legacy_message::LegacyMessage;
+use crate::format::legacy_message::MessageRef;
 use crate::format::metadata_record::{
     MetadataRecord, ResourceType, decode_kraft_version, decode_leader_change,
     decode_snapshot_header, decode_voters, record_type_name,
 };
-use crate::format::record::{Record, Records, plain_records};
+use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::BatchHeader;
 use crate::ops::OpError;
-use crate::present::dump::{Row, Value};
+use crate::present::dump::Row;
+use crate::settings::shown_setting;
 use crate::terms::Uuid;
-
-/// The limit on the decompressed size of a batch, in bytes.
-const PLAIN_CAP: usize = 256 << 20;
+use crate::terms::limits::{DECOMPRESSED_BATCH, DUMPED_METADATA_RECORD};
 
 /// How record values are decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,24 +36,40 @@ pub(super) fn dump_records(
     position: u64,
     report: &mut Report<'_>,
 ) -> Result<(), OpError> {
-    let plain = match plain_records(header, payload, PLAIN_CAP) {
+    let plain = match plain_records(header, payload, DECOMPRESSED_BATCH.len()) {
         Ok(plain) => plain,
         Err(error) => {
-            report.finding(
-                "record_invalid",
-                Severity::Warning,
-                position,
-                error.to_string(),
-            )?;
-            return Ok(());
+            let code = match error {
+                RecordError::Decompress(DecompressError::TooLarge { .. }) => "batch_too_long",
+                _ => "record_invalid",
+            };
+            return Ok(report.finding(code, Severity::Warning, position, error.to_string())?);
         }
     };
+    let is_control = header.attributes.is_control();
     for record in Records::new(header, &plain) {
         let row = match record {
             Err(error) => Err(error.to_string()),
-            Ok(record) if header.attributes.is_control() => control_row(&record),
-            Ok(record) if kind == RecordKind::Metadata => metadata_row(&record),
-            Ok(record) => Ok(record_row(&record)),
+            Ok(record) if !is_control && kind == RecordKind::Data => {
+                report.row(&RecordRow {
+                    head: base_row("record", &record).with("sequence", record.sequence),
+                    key: record.key,
+                    value: record.value,
+                    headers: Some(Headers(|| record.headers())),
+                })?;
+                continue;
+            }
+            // The decoded fields take many times the size of the record.
+            Ok(record) if record.value.map_or(0, <[u8]>::len) > DUMPED_METADATA_RECORD.len() => {
+                let text = format!(
+                    "The record at offset {} is larger than the limit of {DUMPED_METADATA_RECORD}.",
+                    record.offset
+                );
+                report.finding("batch_too_long", Severity::Warning, position, text)?;
+                continue;
+            }
+            Ok(record) if is_control => control_row(&record),
+            Ok(record) => metadata_row(&record),
         };
         match row {
             Ok(row) => report.row(&row)?,
@@ -62,37 +79,20 @@ pub(super) fn dump_records(
     Ok(())
 }
 
-/// Reports messages of magic 0 and 1.
-pub(super) fn dump_messages(
-    messages: &[LegacyMessage],
+/// Reports a message of magic 0 or 1.
+pub(super) fn dump_message(
+    message: MessageRef<'_>,
     report: &mut Report<'_>,
 ) -> Result<(), OpError> {
-    for message in messages {
-        let row = Row::new("record")
-            .with("offset", message.offset)
-            .with("timestamp", message.timestamp);
-        let row = with_bytes(row, ["key", "key_hex"], message.key.as_deref());
-        report.row(&with_bytes(
-            row,
-            ["value", "value_hex"],
-            message.value.as_deref(),
-        ))?;
-    }
-    Ok(())
-}
-
-fn record_row(record: &Record<'_>) -> Row {
-    let row = Row::new("record")
-        .with("offset", record.offset)
-        .with("timestamp", record.timestamp)
-        .with("sequence", record.sequence);
-    let row = with_bytes(row, ["key", "key_hex"], record.key);
-    let row = with_bytes(row, ["value", "value_hex"], record.value);
-    let headers: Vec<Value> = record
-        .headers()
-        .map(|(key, value)| Value::List(vec![bytes_value(key), value.map(bytes_value).into()]))
-        .collect();
-    row.with("headers", headers)
+    let head = Row::new("record")
+        .with("offset", message.offset)
+        .with("timestamp", message.timestamp);
+    Ok(report.row(&RecordRow {
+        head,
+        key: message.key,
+        value: message.value,
+        headers: None::<Headers<fn() -> std::iter::Empty<_>>>,
+    })?)
 }
 
 fn base_row(kind: &'static str, record: &Record<'_>) -> Row {
@@ -189,8 +189,8 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
         MetadataRecord::Config(it) => {
             let value = it.value.as_deref();
             let shown = value.map(|value| match it.resource_type {
-                ResourceType::Topic => value,
-                _ => shown_value(&it.key, value),
+                ResourceType::Topic if is_kafkas_topic_key(&it.key) => value,
+                _ => shown_setting(&it.key, value).1,
             });
             row.with("resource_type", it.resource_type.to_string())
                 .with("resource", it.resource_name.as_str())
@@ -221,33 +221,10 @@ fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
     }
 }
 
+fn is_kafkas_topic_key(key: &str) -> bool {
+    ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.")
+}
+
 fn uuids(ids: &[Uuid]) -> Vec<String> {
     ids.iter().map(ToString::to_string).collect()
-}
-
-/// Adds `bytes` as the field `text` if they are UTF-8, or else in hexadecimal as the field `hex`.
-fn with_bytes(row: Row, [text, hex]: [&'static str; 2], bytes: Option<&[u8]>) -> Row {
-    match bytes.map(std::str::from_utf8) {
-        None => row.with(text, Value::Null),
-        Some(Ok(value)) => row.with(text, value),
-        Some(Err(_)) => row.with(hex, hex_digits(bytes.unwrap_or_default())),
-    }
-}
-
-fn bytes_value(bytes: &[u8]) -> Value {
-    match std::str::from_utf8(bytes) {
-        Ok(text) => text.into(),
-        Err(_) => format!("0x{}", hex_digits(bytes)).into(),
-    }
-}
-
-fn hex_digits(bytes: &[u8]) -> String {
-    const DIGITS: [char; 16] = [
-        '0', '1', '2', '3', '4', '5', '6', '7', '8', '9', 'a', 'b', 'c', 'd', 'e', 'f',
-    ];
-    let digit = |nibble: u8| DIGITS.get(usize::from(nibble)).copied().unwrap_or_default();
-    bytes
-        .iter()
-        .flat_map(|byte| [digit(byte >> 4), digit(byte & 0x0f)])
-        .collect()
 }

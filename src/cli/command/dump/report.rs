@@ -1,12 +1,17 @@
 //! Writes the rows of a dump as text or JSON, and counts the findings.
 
-use std::io::{self, Write};
+use std::fmt::{self, Display, Write as _};
+use std::io::{self, BufWriter, Write};
+
+use serde::Serialize;
 
 use crate::present::dump::Row;
 use crate::terms::printable::excerpt;
 
 /// How many characters of a finding are shown. It may quote a damaged file.
 const MAX_TEXT: usize = 4096;
+/// The most bytes of a row that are held in memory.
+const PIECE: usize = 16 << 10;
 
 /// The severity of a finding. The names are those of the other commands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,13 +54,23 @@ impl<'a> Report<'a> {
         self.findings
     }
 
-    pub(super) fn row(&mut self, row: &Row) -> io::Result<()> {
+    pub(super) fn row(&mut self, row: &(impl Display + Serialize)) -> io::Result<()> {
         if self.is_json {
-            serde_json::to_writer(&mut *self.out, row)?;
-            self.out.write_all(b"\n")
-        } else {
-            writeln!(self.out, "{row}")
+            let mut out = BufWriter::with_capacity(PIECE, &mut *self.out);
+            serde_json::to_writer(&mut out, row)?;
+            out.write_all(b"\n")?;
+            // `flush` would also flush `out`, with a system call for each row.
+            out.into_inner()?;
+            return Ok(());
         }
+        let mut pieces = Pieces {
+            out: self.out,
+            text: String::new(),
+            written: Ok(()),
+        };
+        let _ = write!(pieces, "{row}");
+        pieces.written?;
+        writeln!(pieces.out, "{}", pieces.text)
     }
 
     pub(super) fn finding(
@@ -73,5 +88,30 @@ impl<'a> Report<'a> {
             .with("position", position)
             .with("text", excerpt(&text.into(), MAX_TEXT).into_owned());
         self.row(&row)
+    }
+}
+
+/// Passes a long row on in pieces. The terminal's writer holds all text of one `write!` in memory to escape it.
+struct Pieces<'a> {
+    out: &'a mut dyn Write,
+    text: String,
+    written: io::Result<()>,
+}
+
+impl fmt::Write for Pieces<'_> {
+    fn write_str(&mut self, mut rest: &str) -> fmt::Result {
+        while self.text.len() + rest.len() > PIECE {
+            let mut end = PIECE - self.text.len();
+            while !rest.is_char_boundary(end) {
+                end -= 1;
+            }
+            let (start, after) = rest.split_at(end);
+            self.written = write!(self.out, "{}{start}", self.text);
+            self.written.as_ref().map_err(|_| fmt::Error)?;
+            self.text.clear();
+            rest = after;
+        }
+        self.text.push_str(rest);
+        Ok(())
     }
 }

@@ -13,9 +13,9 @@ use crate::format::file_name::{
     LEADER_EPOCH_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE, SWAP_SUFFIX,
     leading_offset,
 };
-use crate::format::quantity::size_text;
 use crate::ops::{ErrorCode, Exit, OpError};
 use crate::present::dump::Row;
+use crate::terms::limits::{self, Limit};
 use crate::terms::{Offset, shell};
 
 /// How deeply a segment is decoded.
@@ -64,16 +64,17 @@ impl Content {
         }
     }
 
-    /// Returns the size limit in bytes of a kind that is read whole.
-    fn max_len(self) -> Option<u64> {
+    /// Returns the size limit of a kind that is read whole.
+    fn limit(self) -> Option<Limit> {
         match self {
-            Self::ProducerSnapshot => Some(256 << 20),
-            Self::OffsetCheckpoint => Some(128 << 20),
-            Self::LeaderEpochs | Self::Properties => Some(16 << 20),
+            Self::ProducerSnapshot => Some(limits::PRODUCER_SNAPSHOT),
+            Self::OffsetCheckpoint => Some(limits::OFFSET_CHECKPOINT),
+            Self::LeaderEpochs => Some(limits::LEADER_EPOCHS),
+            Self::Properties => Some(limits::PROPERTIES_FILE),
             Self::MetaProperties
             | Self::PartitionMetadata
             | Self::CleanShutdown
-            | Self::QuorumState => Some(1 << 20),
+            | Self::QuorumState => Some(limits::SMALL_FILE),
             Self::Segment { .. }
             | Self::Metadata
             | Self::Index { .. }
@@ -84,12 +85,11 @@ impl Content {
 
     /// Refuses a file that is too large to be of this kind.
     fn check_len(self, path: &Path, len: u64) -> Result<(), OpError> {
-        let Some(max) = self.max_len().filter(|max| len > *max) else {
+        let Some(max) = self.limit().filter(|max| len > max.bytes()) else {
             return Ok(());
         };
-        let (len, max) = (size_text(len), size_text(max));
         let text = format!(
-            "cannot dump {}: it has {len}, and the limit for this kind of file is {max}",
+            "cannot dump {}: it has {len} bytes, and the limit for this kind of file is {max}",
             path.display()
         );
         Err(OpError::usage(text)

@@ -14,6 +14,7 @@ use crate::format::quorum_state::QuorumState;
 use crate::format::{leader_epoch_checkpoint, producer_snapshot};
 use crate::ops::OpError;
 use crate::present::dump::Row;
+use crate::settings::shown_setting;
 
 pub(super) fn producer_snapshot(source: &Source, report: &mut Report<'_>) -> Result<Row, OpError> {
     let entries = match producer_snapshot::decode(&source.read_all()?) {
@@ -150,30 +151,15 @@ pub(super) fn properties(source: &Source, report: &mut Report<'_>) -> Result<Row
         }
     };
     for property in &properties.entries {
+        let (key, value) = shown_setting(&property.key, &property.value);
         report.row(
             &Row::new("property")
                 .with("line", property.line)
-                .with("key", property.key.as_str())
-                .with("value", shown_value(&property.key, &property.value)),
+                .with("key", key)
+                .with("value", value),
         )?;
     }
     Ok(Row::new("summary").with("entries", properties.entries.len()))
-}
-
-/// Returns `value`, or a placeholder if `key` names a secret.
-pub(super) fn shown_value<'a>(key: &str, value: &'a str) -> &'a str {
-    let key = key.to_ascii_lowercase();
-    let is_secret = [
-        "password",
-        "secret",
-        "jaas",
-        "credential",
-        "keystore.key",
-        "token",
-    ]
-    .iter()
-    .any(|word| key.contains(word));
-    if is_secret { "[hidden]" } else { value }
 }
 
 pub(super) fn partition_metadata(source: &Source, report: &mut Report<'_>) -> Result<Row, OpError> {

@@ -192,7 +192,7 @@ fn reset_commands(
         "Stop MirrorMaker 2 and the groups' consumers, then set the offsets:",
     )?;
     for (group, file) in files {
-        let how = format!("--from-file {}", shell::quote(file.as_os_str()));
+        let how = shell::quote_option("--from-file", file.display());
         writeln!(
             report.out,
             "      {}",

@@ -9,7 +9,7 @@ use crate::cli::report::{MirrorLine, SkippedCheckLine};
 use crate::mirror::lint as run_checks;
 use crate::ops::{Exit, OpError};
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};
-use crate::present::text::{plural, sentence};
+use crate::present::text::plural;
 
 pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     let known = report.known;
@@ -43,7 +43,7 @@ pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     }
     for (missing, codes) in skipped {
         let codes = output::dim(format!("[{}]", output::name_some(codes, 3)));
-        output::hanging(report.out, "  - ", format!("{} {codes}", sentence(missing)))?;
+        output::hanging(report.out, "  - ", format!("{missing} {codes}"))?;
     }
     report.print_sources()?;
     if hidden > 0 {

@@ -12,7 +12,7 @@ use crate::ops::mirror::MirrorSources;
 use crate::ops::mirror::sources::MirrorInspection;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};
-use crate::present::text::{age, capitalized, count, sentence};
+use crate::present::text::{age, capitalized, count, finding_sentence};
 
 /// Facts older than this, in ms, are shown with their age even without `--verbose`.
 const STALE_MS: i64 = 60_000;
@@ -129,9 +129,9 @@ impl<'a> MirrorReport<'a> {
             }
             let places = name_some(same.iter().filter_map(|it| it.place.as_ref()), MAX_LISTED);
             let text = if places.is_empty() {
-                sentence(text)
+                finding_sentence(text)
             } else {
-                format!("{places}: {}", sentence(text))
+                format!("{places}: {}", finding_sentence(text))
             };
             output::hanging(
                 self.out,

@@ -10,13 +10,13 @@ use crate::cli::report::{
 };
 use crate::engine::Reading;
 use crate::log::Severity;
+use crate::observe::UnitCommands;
 use crate::ops::OpError;
 use crate::ops::broker::Inspection;
 use crate::ops::offline::request::Request;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::offline::has_work;
 use crate::settings::state_dir_warning;
-use crate::terms::shell;
 
 impl PlanRun<'_> {
     /// Prints the `run` line for a plan that exists already.
@@ -72,9 +72,9 @@ impl PlanRun<'_> {
         }
         let unit = inspection.candidate.unit.as_ref();
         if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {
-            let unit = shell::quote(unit);
+            let hold = UnitCommands::of(unit).hold;
             self.note(&format!(
-                "Warning: systemd could start the broker during the apply. Prevent that: systemctl mask --runtime {unit}"
+                "Warning: systemd could start the broker during the apply. Prevent that: {hold}"
             ))?;
         }
         let state_dir = self.context.settings.state_dir.as_ref();

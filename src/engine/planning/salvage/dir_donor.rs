@@ -9,16 +9,14 @@ use crate::engine::read::segment_file::{SegmentFile, segment_context};
 use crate::format::file_name::{FileKind, PARTITION_METADATA, PartitionFile, segment_file_name};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::{BatchWalk, Found, SegmentContext, SegmentSource as _};
-use crate::terms::{Offset, Uuid};
-
-const MAX_PARTITION_METADATA: u64 = 64 << 10;
+use crate::terms::{Offset, Uuid, limits};
 
 /// Returns the topic id of a partition dir, if it has a valid one.
 pub(super) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let bytes = read_whole(
         storage,
         &dir.join(PARTITION_METADATA),
-        MAX_PARTITION_METADATA,
+        limits::SMALL_FILE.bytes(),
     )
     .ok()?;
     Some(PartitionMetadata::parse(&bytes).ok()?.topic_id)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::inspect::{DamagedSegment, Inspection, MAX_SMALL_FILE, Replacement};
+use super::inspect::{DamagedSegment, Inspection, Replacement};
 use super::{Failure, SalvageSpec};
 use crate::disk::WindowBuffer;
 use crate::engine::planning::log_target::LogTarget;
@@ -18,7 +18,7 @@ use crate::plan::salvage::{
     Effects, Evidence, Gap, Part, RangeRepair, Refusal, RestoredMarker, Rewrite, Salvage, SideFile,
     TransactionOutcome, TxnIndex, check_drop, filling, findings, repaired_epochs,
 };
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
 type Markers = BTreeMap<Offset, RestoredMarker>;
 
@@ -141,7 +141,11 @@ impl<'a> Planner<'a> {
                 .source
                 .dir
                 .join(segment_file_name(base, FileKind::TxnIndex));
-            let bytes = match read_whole(self.reader.storage, &path, MAX_SMALL_FILE) {
+            let bytes = match read_whole(
+                self.reader.storage,
+                &path,
+                limits::PRODUCER_SNAPSHOT.bytes(),
+            ) {
                 Err(error) if error.is_not_found() => Some(Vec::new()),
                 // Kafka creates the file with its first entry, so an empty one has lost some.
                 read => read.ok().filter(|bytes| !bytes.is_empty()),

@@ -20,7 +20,7 @@ use super::line::{LineTime, LogLine};
 use crate::format::text::{TextDecoder, TextError, without_colors};
 
 /// The bytes of a line that are parsed. The rest is skipped.
-const LINE_CAP: usize = 256 << 10;
+const LINE_CAP: usize = crate::terms::limits::SERVER_LOG_LINE.len();
 /// A part of the first message of every Kafka process.
 pub(super) const FIRST_MESSAGE: &str = "kafka.Log4jController";
 

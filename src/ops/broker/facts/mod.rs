@@ -6,6 +6,7 @@ use super::identity::read_meta;
 use super::{Inspection, VersionBasis};
 use crate::engine::{EngineError, JobState, JobSummary, start_plan};
 use crate::log::Severity;
+use crate::observe::UnitCommands;
 use crate::ops::Context;
 use crate::ops::offline::check_version_before_planning;
 use crate::plan::PlanKind;
@@ -13,7 +14,7 @@ use crate::plan::{LogDirPlan, RecoveryPlan, StopState};
 use crate::present::facts::{BrokerFacts, LogDirFacts, PartitionFacts, Presence, Supervisor};
 use crate::present::metadata;
 use crate::settings::Source;
-use crate::terms::{Timestamp, shell};
+use crate::terms::Timestamp;
 
 /// Reads the names, sizes and checkpoints of the log dirs, but no batch.
 pub(crate) fn list_log_dirs(
@@ -127,16 +128,13 @@ pub(crate) fn broker_facts(
         version_source: inspection.version.source.clone(),
         config: broker.path.clone(),
         presence: inspection.presence.summary(),
-        supervisor: inspection.candidate.unit.as_ref().map(|unit| Supervisor {
-            name: unit.clone(),
-            hold: format!(
-                "systemctl mask --runtime {unit}",
-                unit = shell::quote_display(&unit)
-            ),
-            release: format!(
-                "systemctl unmask --runtime {unit}",
-                unit = shell::quote_display(&unit)
-            ),
+        supervisor: inspection.candidate.unit.clone().map(|name| {
+            let UnitCommands { hold, release, .. } = UnitCommands::of(&name);
+            Supervisor {
+                name,
+                hold,
+                release,
+            }
         }),
         flags: flags(context, inspection),
         metadata: metadata_lines(inspection),

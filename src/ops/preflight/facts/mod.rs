@@ -179,12 +179,18 @@ fn user(
         let unit = unit?;
         let setting = unit_setting(root, unit, "User")?;
         let source = setting.source("User");
-        let user = match setting.value.parse() {
-            Ok(uid) => nix::unistd::User::from_uid(nix::unistd::Uid::from_raw(uid)),
-            Err(_) => nix::unistd::User::from_name(&setting.value),
+        let of_name = || {
+            Some(
+                nix::unistd::User::from_name(&setting.value)
+                    .ok()??
+                    .uid
+                    .as_raw(),
+            )
         };
-        let user = user.ok().flatten()?;
-        Some(named_user(user.uid.as_raw(), source))
+        Some(named_user(
+            setting.value.parse().ok().or_else(of_name)?,
+            source,
+        ))
     };
     let of_file = || {
         dirs.iter().find_map(|dir| {

@@ -21,10 +21,8 @@ use crate::log::{
 };
 use crate::plan::Content;
 use crate::plan::salvage::{RangeRepair, Refusal, SalvagedRange, Transactions};
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
-/// The largest snapshot or transaction index that is read. A snapshot of a million producers has 46 MB.
-pub(super) const MAX_SMALL_FILE: u64 = 256 << 20;
 /// Progress is counted, and cancellation is checked, after this many bytes.
 const PROGRESS_STEP: u64 = 1 << 20;
 /// Real control batches have fewer than 100 bytes.
@@ -162,7 +160,12 @@ impl<'a> Inspection<'a> {
         let path = source
             .dir
             .join(segment_file_name(offset, FileKind::Snapshot));
-        let bytes = read_whole(self.reader.storage, &path, MAX_SMALL_FILE).unwrap_or_default();
+        let bytes = read_whole(
+            self.reader.storage,
+            &path,
+            limits::PRODUCER_SNAPSHOT.bytes(),
+        )
+        .unwrap_or_default();
         if let Ok(entries) = producer_snapshot::decode(&bytes) {
             self.transactions.on_snapshot(offset, &entries, is_here);
         }
