@@ -5,9 +5,17 @@ use std::time::Duration;
 
 use super::report::{ProgressLine, ProgressReport, RunLine};
 use crate::engine::{DraftPlan, PlanHandle, PlanSpec, Reading, start_plan};
-use crate::ops::broker::Inspection;
+use crate::ops::broker::{Candidate, Inspection, SearchResult, only_candidate};
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
+
+/// Returns the only broker, and warns of each file or process that may be another one but could not be inspected.
+pub(super) fn only_candidate_with_notes(found: SearchResult) -> Result<Candidate, OpError> {
+    if found.candidates.len() == 1 {
+        found.notes.iter().for_each(super::output::warn);
+    }
+    only_candidate(found)
+}
 
 impl Inspection {
     /// Returns the `run` line, which says what was inspected.

@@ -49,6 +49,12 @@ pub(crate) fn connect_blocking(
     Err(last_error)
 }
 
+/// Returns the socket addresses of `HOST:PORT`, or none if the name cannot be resolved.
+pub(crate) fn resolve(address: &str) -> Vec<SocketAddr> {
+    let found = check_enabled().and_then(|()| address.to_socket_addrs());
+    found.map(Iterator::collect).unwrap_or_default()
+}
+
 /// Connects to `host` without blocking the thread.
 pub(super) async fn connect(host: &str, port: u16) -> io::Result<tokio::net::TcpStream> {
     check_enabled()?;

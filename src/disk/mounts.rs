@@ -43,6 +43,39 @@ pub fn mount_of<'a>(mounts: &'a [Mount], path: &Path) -> Option<&'a Mount> {
         .max_by_key(|mount| mount.mount_point.components().count())
 }
 
+/// Returns each mount point of the process at `dir` (`/proc/PID`), with a path by which this process reaches the same
+/// directory.
+///
+/// The path is on one of this process's own mounts if possible, because `/proc/PID/root` ends with the other process.
+pub(crate) fn mounts_seen_from_here(dir: &Path) -> Vec<(PathBuf, PathBuf)> {
+    use std::os::unix::fs::MetadataExt as _;
+    let table = |dir: &Path| -> Vec<(Mount, PathBuf)> {
+        let text = std::fs::read(dir.join("mountinfo")).unwrap_or_default();
+        let with_root = |line: &[u8]| {
+            let root = unescape(line.split(|byte| *byte == b' ').nth(3)?);
+            Some((parse_mount(line)?, OsString::from_vec(root).into()))
+        };
+        text.split(|byte| *byte == b'\n')
+            .filter_map(with_root)
+            .collect()
+    };
+    let identity = |path: &Path| std::fs::metadata(path).map(|it| (it.dev(), it.ino())).ok();
+    let ours = table(Path::new("/proc/self"));
+    let theirs = table(dir).into_iter().map(|(mount, root)| {
+        let point = mount.mount_point;
+        let through_proc = dir
+            .join("root")
+            .join(point.strip_prefix("/").unwrap_or(&point));
+        let here = (ours.iter().filter(|(ours, _)| ours.device == mount.device))
+            .filter_map(|(ours, our_root)| {
+                Some(ours.mount_point.join(root.strip_prefix(our_root).ok()?))
+            })
+            .find(|path| identity(path).is_some() && identity(path) == identity(&through_proc));
+        (point, here.unwrap_or(through_proc))
+    });
+    theirs.collect()
+}
+
 /// Returns the mount point that `/etc/fstab` lists for `path` if nothing is mounted there.
 pub(super) fn missing_mount(mounts: &[Mount], path: &Path) -> Option<PathBuf> {
     let text = std::fs::read_to_string("/etc/fstab").unwrap_or_default();

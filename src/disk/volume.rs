@@ -158,7 +158,7 @@ impl VolumeSpace {
 
 /// Returns the blocks that root may use, given the free blocks and those that any user may use.
 ///
-/// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that nobody gets.
+/// ext4 keeps some blocks for its own metadata and counts them as free. A full ext4 shows up to 16 MiB that no user can write to.
 fn free_for_root(path: &Path, free: u64, available: u64) -> u64 {
     let is_ext4 = rustix::fs::statfs(path).is_ok_and(|it| it.f_type == 0xEF53);
     if !is_ext4 {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::kernel_log::{attached_disk, is_on_disk};
 use super::kernel_records::each_line;
 use super::unit::{UNIT_DIRS, list};
 
@@ -127,7 +128,16 @@ pub fn mount_error(root: &Path, source: &str) -> Option<String> {
     let mut last = None;
     let take = |record: &str| {
         let message = record.split_once(';').map(|(_, message)| message);
-        if let Some(message) = message.filter(|it| it.contains(&name) && is_error(it)) {
+        let is_named = |text: &str| {
+            text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-')
+                .any(|it| it == name)
+        };
+        if message
+            .and_then(attached_disk)
+            .is_some_and(|disk| is_on_disk(&name, disk))
+        {
+            last = None;
+        } else if let Some(message) = message.filter(|it| is_named(it) && is_error(it)) {
             last = Some(format!("kernel: {message}"));
         }
     };

@@ -1,6 +1,7 @@
 //! I/O errors that the kernel reports, from its ring buffer.
 
 use std::collections::BTreeMap;
+use std::fs::read_to_string;
 use std::path::Path;
 
 use super::kernel_records::each_line;
@@ -15,19 +16,74 @@ pub struct DeviceErrors {
 }
 
 /// Reads the kernel's I/O errors, by device name (`sdb1`). The result is empty if the ring buffer is not readable.
+///
+/// Linux gives a new device the name of one that was removed. The errors from before a device was attached are left out.
 pub fn kernel_io_errors(kmsg: &Path) -> BTreeMap<String, DeviceErrors> {
     let mut errors: BTreeMap<String, DeviceErrors> = BTreeMap::new();
+    let mut attached = BTreeMap::new();
+    let root = kmsg.ancestors().nth(2).unwrap_or(kmsg);
     let take = |line: &str| {
-        let text = line.split_once(';').map_or(line, |(_, text)| text);
-        if let Some(device) = device_of(text) {
-            let of_device = errors.entry(device.to_owned()).or_default();
-            of_device.count += 1;
-            text.clone_into(&mut of_device.last);
+        let (header, text) = line.split_once(';').unwrap_or(("", line));
+        if let Some(disk) = attached_disk(text) {
+            errors.retain(|device, _| !is_on_disk(device, disk));
+        } else if let Some(device) = device_of(text) {
+            let since = attached.entry(device.to_owned());
+            let since = since.or_insert_with(|| attached_at(root, device));
+            let at = header
+                .split(',')
+                .nth(2)
+                .and_then(|it| it.parse::<u64>().ok());
+            if at.zip(*since).is_none_or(|(at, since)| at >= since) {
+                let of_device = errors.entry(device.to_owned()).or_default();
+                of_device.count += 1;
+                text.clone_into(&mut of_device.last);
+            }
         }
     };
     // Without permission to read the kernel log there are no errors to report.
     let _ = each_line(kmsg, take);
     errors
+}
+
+/// Returns when udev first saw a device, in µs since the host started.
+fn attached_at(root: &Path, device: &str) -> Option<u64> {
+    let numbers = read_to_string(root.join("sys/class/block").join(device).join("dev")).ok()?;
+    let record = read_to_string(root.join(format!("run/udev/data/b{}", numbers.trim()))).ok()?;
+    record
+        .lines()
+        .find_map(|line| line.strip_prefix("I:")?.parse().ok())
+}
+
+/// Returns the disk that a line reports as newly attached.
+pub(super) fn attached_disk(text: &str) -> Option<&str> {
+    if let Some((disk, _)) = text.split_once(": detected capacity change from 0 to ") {
+        // Other disks also get this line when they come back after a failure.
+        return disk.starts_with("loop").then_some(disk);
+    }
+    let is_new = text.contains("] Attached SCSI ")
+        || text.starts_with("virtio_blk ")
+            && text.contains("-byte logical blocks")
+            && !text.contains("new size");
+    Some(
+        text.split_once('[')
+            .filter(|_| is_new)?
+            .1
+            .split_once(']')?
+            .0,
+    )
+}
+
+/// Checks whether `device` is `disk` or one of its partitions: `sdb1` of `sdb`, `loop1p1` of `loop1`.
+pub(super) fn is_on_disk(device: &str, disk: &str) -> bool {
+    let is_number = |text: &str| text.parse::<u32>().is_ok();
+    match device.strip_prefix(disk) {
+        None => false,
+        Some("") => true,
+        Some(rest) if disk.ends_with(|c: char| c.is_ascii_digit()) => {
+            rest.strip_prefix('p').is_some_and(is_number)
+        }
+        Some(rest) => is_number(rest),
+    }
 }
 
 /// Returns the device that a line reports an I/O error of.
@@ -84,5 +140,41 @@ mod tests {
         );
         assert_eq!(errors["sdb"].last, "I/O error, dev sdb, sector 4096");
         assert!(kernel_io_errors(&dir.path().join("none")).is_empty());
+    }
+
+    #[test]
+    fn the_errors_of_an_earlier_device_with_the_same_name_are_left_out() {
+        let root = tempfile::tempdir().unwrap();
+        let lines = "3,1,10,-;I/O error, dev sdb, sector 1\n\
+                     3,2,11,-;EXT4-fs error (device sdb1): ext4_find_entry\n\
+                     3,3,12,-;I/O error, dev sdba, sector 1\n\
+                     3,4,13,-;I/O error, dev loop1, sector 1\n\
+                     3,5,14,-;I/O error, dev loop10, sector 1\n\
+                     3,6,15,-;I/O error, dev vdb, sector 1\n\
+                     3,7,16,-;I/O error, dev vdc, sector 1\n\
+                     3,8,17,-;I/O error, dev nvme1n1, sector 1\n\
+                     6,9,20,-;sd 2:0:0:0: [sdb] Attached SCSI disk\n\
+                     6,10,21,-;loop1: detected capacity change from 0 to 2048\n\
+                     6,11,22,-;virtio_blk virtio2: [vdb] 2048 512-byte logical blocks (1.05 MB/1.00 MiB)\n\
+                     6,12,23,-;virtio_blk virtio3: [vdc] new size: 4096 512-byte logical blocks (2.10 MB/2.00 MiB)\n\
+                     3,13,31,-;I/O error, dev nvme1n1, sector 2\n";
+        for (file, text) in [
+            ("dev/kmsg", lines),
+            ("sys/class/block/nvme1n1/dev", "259:1\n"),
+            ("run/udev/data/b259:1", "S:disk/by-id/x\nI:30\n"),
+        ] {
+            let path = root.path().join(file);
+            std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+            std::fs::write(path, text).unwrap();
+        }
+        let errors = kernel_io_errors(&root.path().join("dev/kmsg"));
+        let found: Vec<_> = errors
+            .iter()
+            .map(|(name, it)| (name.as_str(), it.count))
+            .collect();
+        assert_eq!(
+            found,
+            [("loop10", 1), ("nvme1n1", 1), ("sdba", 1), ("vdc", 1)]
+        );
     }
 }

@@ -15,7 +15,9 @@ mod metrics;
 pub mod mirror;
 mod notice;
 mod process;
+mod script;
 pub mod server_log;
+mod start_command;
 mod supervisor;
 mod time_span;
 mod unit;
@@ -41,10 +43,13 @@ pub use metrics::{
 pub use process::{
     BrokerProcess, BrokerSearch, ProcessConfig, find_brokers, is_broker, open_under,
 };
+pub(crate) use script::Script;
+pub(crate) use start_command::{StartCommand, jar_dirs_in};
 pub use supervisor::{Cgroup, KernelKill, Supervision, UnitLimits, supervision_of};
 pub use time_span::seconds_of;
 pub use unit::{BrokerUnit, USUAL_CONFIGS, find_units, usual_configs};
 pub(crate) use unit_hold::UnitCommands;
+pub(crate) use unit::{read_text, unit_starts};
 pub use unit_setting::{UnitSetting, unit_setting};
 
 #[doc(hidden)]

@@ -1,14 +1,16 @@
 //! Running brokers, from `/proc`.
 
+use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
 use std::io;
-use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
+use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use super::jar::{JarVersion, version_of_class_path};
+use super::start_command::dirs_of_class_path;
 
 /// The class that a broker's Java process runs.
 const MAIN_CLASS: &[u8] = b"kafka.Kafka";
@@ -54,12 +56,19 @@ pub struct BrokerProcess {
 }
 
 impl BrokerProcess {
-    /// Returns a variable of the process's environment, if that is readable. `proc` is `/proc`, except in tests.
-    pub(crate) fn variable(&self, proc: &Path, name: &str) -> Option<String> {
-        environment(
-            &proc.join(self.pid.to_string()),
-            format!("{name}=").as_bytes(),
-        )
+    /// Returns the process's environment, if that is readable. `proc` is `/proc`, except in tests.
+    pub(crate) fn variables(&self, proc: &Path) -> BTreeMap<String, String> {
+        environment(&proc.join(self.pid.to_string()))
+    }
+
+    /// Returns the directories of the jars on the process's class path, as the process sees them.
+    pub(crate) fn jar_dirs(&self, proc: &Path) -> Vec<PathBuf> {
+        let line = fs::read(proc.join(format!("{}/cmdline", self.pid))).unwrap_or_default();
+        let words: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
+        let class_path = parse_command(&words).and_then(|it| it.class_path);
+        let class_path = class_path.or_else(|| self.variables(proc).remove("CLASSPATH"));
+        let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
+        dirs_of_class_path(&class_path.unwrap_or_default(), &|entry| cwd.join(entry))
     }
 }
 
@@ -161,7 +170,7 @@ fn broker(proc: &Path, dir: &Path, pid: u32, line: &[u8]) -> Option<BrokerProces
     };
     let class_path = command
         .class_path
-        .or_else(|| environment(dir, b"CLASSPATH="));
+        .or_else(|| environment(dir).remove("CLASSPATH"));
     Some(BrokerProcess {
         pid,
         uid: fs::metadata(dir).map_or(0, |meta| meta.uid()),
@@ -180,7 +189,7 @@ pub fn open_under(root: &Path, path: &Path) -> PathBuf {
     root.join(path.strip_prefix("/").unwrap_or(path))
 }
 
-/// Returns whether a process has its own root file system. It is `false` if the namespace is not readable.
+/// Returns whether a process has its own root file system.
 fn is_elsewhere(proc: &Path, dir: &Path) -> bool {
     let namespace = |dir: PathBuf| fs::read_link(dir.join("ns/mnt")).ok();
     match (namespace(proc.join("self")), namespace(dir.to_owned())) {
@@ -191,8 +200,21 @@ fn is_elsewhere(proc: &Path, dir: &Path) -> bool {
                 .ok()
                 != fs::metadata("/").map(|meta| (meta.dev(), meta.ino())).ok()
         }
+        // Another user's namespace is hidden, but its mount table is not.
+        (_, None) => (root_mount(&proc.join("self")).zip(root_mount(dir)))
+            .is_some_and(|(ours, theirs)| ours != theirs),
         _ => false,
     }
+}
+
+/// Returns the device and the directory that are a process's root.
+fn root_mount(dir: &Path) -> Option<(String, String)> {
+    let table = fs::read_to_string(dir.join("mountinfo")).ok()?;
+    table.lines().rev().find_map(|line| {
+        let mut fields = line.split(' ').skip(2);
+        let (device, root) = (fields.next()?, fields.next()?);
+        (fields.next()? == "/").then(|| (device.to_owned(), root.to_owned()))
+    })
 }
 
 /// The relevant parts of a broker's command line.
@@ -252,17 +274,13 @@ fn lossy(word: &[u8]) -> String {
     String::from_utf8_lossy(word).into_owned()
 }
 
-/// Returns a variable of a process's environment, if that is readable. `name` ends in `=`.
-fn environment(dir: &Path, name: &[u8]) -> Option<String> {
-    let bytes = fs::read(dir.join("environ")).ok()?;
-    let value = bytes
-        .split(|byte| *byte == 0)
-        .find_map(|pair| pair.strip_prefix(name))?;
-    Some(
-        std::ffi::OsString::from_vec(value.to_vec())
-            .to_string_lossy()
-            .into_owned(),
-    )
+/// Returns a process's environment, or nothing if it is not readable.
+fn environment(dir: &Path) -> BTreeMap<String, String> {
+    let text = lossy(&fs::read(dir.join("environ")).unwrap_or_default());
+    let pairs = text.split('\0').filter_map(|pair| pair.split_once('='));
+    pairs
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
 }
 
 /// Returns the systemd service that a cgroup path ends in.

@@ -126,6 +126,10 @@ fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, Se
             origin: origin(),
         });
     }
+    // The link `/proc/PID/root` reads as `/`, although it leads into a container.
+    if dir.starts_with("/proc") && dir.iter().nth(3).is_some_and(|it| it == "root") {
+        return Ok(dir.to_owned());
+    }
     dir.canonicalize().map_err(unreadable)
 }
 

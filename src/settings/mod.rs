@@ -23,7 +23,7 @@ pub use broker::BrokerConfig;
 pub(crate) use broker::Environment;
 use broker::split_list;
 pub use broker_check::{ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin};
-pub(crate) use broker_check::{shown_setting, visible};
+pub(crate) use broker_check::{may_hold_secret, shown_setting, visible};
 pub(crate) use client::resolve_client_properties;
 pub use client::{BrokerListener, broker_listeners, read_client_properties};
 pub use error::SettingsError;

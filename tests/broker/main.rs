@@ -53,6 +53,7 @@ mod preflight;
 mod preflight_cluster;
 mod preflight_host;
 mod preflight_metadata;
+mod quickstart;
 mod relocating;
 mod retaining;
 mod safety;

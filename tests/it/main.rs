@@ -31,6 +31,7 @@ mod host_advice;
 mod input;
 mod killed;
 mod limits;
+mod launch;
 mod live;
 mod manual;
 mod metadata;

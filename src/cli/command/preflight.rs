@@ -9,10 +9,11 @@ use super::findings::{
 };
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
+use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::planning::{ScanProgress, make_plan};
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::engine::Reading;
-use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
+use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::start::{Depth, FailPolicy, StartCheck, exit_of};
@@ -37,7 +38,7 @@ pub(in crate::cli) fn preflight(
     } else {
         ReadWhileRunning::StructureOnly
     };
-    let candidate = only_candidate(SearchResult::to_check(context)?)?;
+    let candidate = only_candidate_with_notes(SearchResult::to_check(context)?)?;
     let mut inspection = Inspection::of_any_state(context, candidate, beside)?;
     if wants_plan(args) {
         check_stopped(&inspection)?;

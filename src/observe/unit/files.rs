@@ -51,37 +51,81 @@ pub(super) fn service_names(root: &Path) -> BTreeSet<String> {
     names
 }
 
-/// Returns the assignments of a unit and its drop-ins, highest precedence last.
-pub(in crate::observe) fn assignments(root: &Path, unit: &str) -> Vec<Assignment> {
-    let stem = unit.strip_suffix(SUFFIX).unwrap_or(unit);
-    let (prefix, instance) = stem.split_once('@').unwrap_or((stem, ""));
-    let mut names = vec![unit.to_owned()];
-    if !instance.is_empty() {
-        names.push(format!("{prefix}@{SUFFIX}"));
-    }
-    // A masked unit is skipped in favor of the file that it hides: operators mask a broker to keep it down.
-    let main = names
-        .iter()
-        .flat_map(|name| UNIT_DIRS.map(|dir| root.join(dir).join(name)))
-        .find(|file| fs::metadata(file).is_ok_and(|it| it.is_file() && it.len() > 0));
-    let mut found = Vec::new();
-    for file in main.into_iter().chain(drop_ins(root, names, prefix)) {
-        for (line, text) in logical_lines(&read_text(&file).unwrap_or_default()) {
-            if let Some((key, value)) = text.split_once('=') {
-                found.push(Assignment {
-                    key: key.trim().to_owned(),
-                    value: with_specifiers(value.trim(), stem, prefix, instance),
-                    file: file.clone(),
-                    line,
-                });
+/// Checks whether a target wants or requires `unit`.
+pub(super) fn is_enabled(root: &Path, unit: &str) -> bool {
+    let dirs = UNIT_DIRS.iter().flat_map(|dir| list(&root.join(dir), ""));
+    dirs.filter(|(name, _)| matches!(name.rsplit_once('.'), Some((_, "wants" | "requires"))))
+        .any(|(_, dir)| dir.join(unit).symlink_metadata().is_ok())
+}
+
+/// The contents of a unit and its drop-ins.
+#[derive(Default)]
+pub(super) struct UnitFiles {
+    /// The assignments, highest precedence last.
+    pub(super) assignments: Vec<Assignment>,
+    /// The files and drop-in directories that cannot be read.
+    pub(super) unreadable: Vec<(PathBuf, io::Error)>,
+}
+
+impl UnitFiles {
+    pub(super) fn read(root: &Path, unit: &str) -> Self {
+        let stem = unit.strip_suffix(SUFFIX).unwrap_or(unit);
+        let (prefix, instance) = stem.split_once('@').unwrap_or((stem, ""));
+        let mut names = vec![unit.to_owned()];
+        if !instance.is_empty() {
+            names.push(format!("{prefix}@{SUFFIX}"));
+        }
+        // A masked unit is skipped in favor of the file that it hides: operators mask a broker to keep it down.
+        let main = names
+            .iter()
+            .flat_map(|name| UNIT_DIRS.map(|dir| root.join(dir).join(name)))
+            .find(|file| fs::metadata(file).is_ok_and(|it| it.is_file() && it.len() > 0));
+        let mut found = Self::default();
+        let drop_ins = drop_ins(root, names, prefix, &mut found.unreadable);
+        for file in main.into_iter().chain(drop_ins) {
+            let text = read_text(&file).unwrap_or_else(|error| {
+                if error.kind() == io::ErrorKind::PermissionDenied {
+                    found.unreadable.push((file.clone(), error));
+                }
+                String::new()
+            });
+            for (line, text) in logical_lines(&text) {
+                if let Some((key, value)) = text.split_once('=') {
+                    found.assignments.push(Assignment {
+                        key: key.trim().to_owned(),
+                        value: with_specifiers(value.trim(), stem, prefix, instance),
+                        file: file.clone(),
+                        line,
+                    });
+                }
             }
         }
+        found
     }
-    found
+
+    /// Checks whether every file is in a directory that belongs to packages.
+    pub(super) fn is_packaged(&self, root: &Path) -> bool {
+        let is_packaged = |file: &Path| {
+            ["usr/lib", "lib"]
+                .iter()
+                .any(|it| file.starts_with(root.join(it)))
+        };
+        self.unreadable.is_empty() && self.assignments.iter().all(|it| is_packaged(&it.file))
+    }
+}
+
+/// Returns the assignments of a unit and its drop-ins, highest precedence last.
+pub(in crate::observe) fn assignments(root: &Path, unit: &str) -> Vec<Assignment> {
+    UnitFiles::read(root, unit).assignments
 }
 
 /// Returns the drop-ins in the order of their file names. Of files with one name, only the most specific one counts.
-fn drop_ins(root: &Path, mut names: Vec<String>, prefix: &str) -> Vec<PathBuf> {
+fn drop_ins(
+    root: &Path,
+    mut names: Vec<String>,
+    prefix: &str,
+    unreadable: &mut Vec<(PathBuf, io::Error)>,
+) -> Vec<PathBuf> {
     // `confluent-.service.d` applies to every unit whose name starts with `confluent-`.
     let families = prefix
         .rmatch_indices('-')
@@ -93,8 +137,18 @@ fn drop_ins(root: &Path, mut names: Vec<String>, prefix: &str) -> Vec<PathBuf> {
     });
     let general = UNIT_DIRS.map(|dir| root.join(dir).join("service.d"));
     let mut files = BTreeMap::new();
-    for (name, path) in specific.chain(general).flat_map(|dir| list(&dir, ".conf")) {
-        files.entry(name).or_insert(path);
+    for dir in specific.chain(general) {
+        match fs::read_dir(&dir) {
+            Ok(_) => {
+                for (name, path) in list(&dir, ".conf") {
+                    files.entry(name).or_insert(path);
+                }
+            }
+            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+                unreadable.push((dir, error));
+            }
+            Err(_) => {}
+        }
     }
     files.into_values().collect()
 }
@@ -146,7 +200,7 @@ fn with_specifiers(value: &str, stem: &str, prefix: &str, instance: &str) -> Str
 }
 
 /// Reads a small regular file. Bytes that are not UTF-8 are replaced.
-pub(in crate::observe) fn read_text(path: &Path) -> io::Result<String> {
+pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     let stat = fs::metadata(path)?;
     if !stat.is_file() || stat.len() > MAX_FILE_LEN {
         return Err(io::Error::other("not a regular file of at most 1 MiB"));

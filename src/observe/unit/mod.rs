@@ -4,10 +4,14 @@ mod files;
 mod service;
 mod words;
 
+use std::collections::BTreeMap;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use super::jar::{JarVersion, version_of_jar_dir};
-pub(super) use files::{UNIT_DIRS, assignments, list, read_text};
+use super::{Script, StartCommand};
+pub(crate) use files::read_text;
+pub(super) use files::{UNIT_DIRS, assignments, list};
 pub(super) use service::Service;
 
 /// The usual locations of a broker's configuration, most likely first.
@@ -44,34 +48,43 @@ pub struct BrokerUnit {
     pub server_log: Option<PathBuf>,
 }
 
-/// Finds the broker units under `root`, sorted by name. `root` is `/`, except in tests.
-pub fn find_units(root: &Path) -> Vec<BrokerUnit> {
-    let names = files::service_names(root).into_iter();
-    names.filter_map(|name| unit(root, name)).collect()
+/// A unit that starts a broker, or that may do so in a file which cannot be read.
+pub(crate) struct UnitStart {
+    pub(crate) name: String,
+    /// The start commands of `ExecStart=` and the scripts that it runs.
+    pub(crate) commands: Vec<StartCommand>,
+    /// The unit's files, environment files and scripts that exist but cannot be read.
+    pub(crate) unreadable: Vec<(PathBuf, io::Error)>,
+    /// Whether the unit is disabled and exactly as a package installed it.
+    pub(crate) is_untouched: bool,
 }
 
-impl BrokerUnit {
-    /// Returns a variable that the unit sets for the broker.
-    pub(crate) fn variable(&self, root: &Path, name: &str) -> Option<String> {
-        let mut service = Service::of(root, assignments(root, &self.name));
-        service.environment.remove(name).map(|it| it.value)
-    }
+/// Finds the broker units under `root`, sorted by name. `root` is `/`, except in tests.
+pub fn find_units(root: &Path) -> Vec<BrokerUnit> {
+    let under = |path: &Path| super::open_under(root, path);
+    let units = unit_starts(root).into_iter().filter_map(|unit| {
+        let command = unit.commands.into_iter().next()?;
+        let version = match &command.class_path {
+            Some(class_path) => super::version_of_class_path(class_path, &under),
+            None => (command.jar_dirs.iter()).find_map(|dir| version_of_jar_dir(&under(dir))),
+        };
+        Some(BrokerUnit {
+            name: unit.name,
+            file: command.file,
+            config: command.config,
+            overrides: command.overrides,
+            cwd: command.cwd,
+            version,
+            server_log: command.server_log,
+        })
+    });
+    units.collect()
+}
 
-    /// Returns a sentence that explains why the unit's configuration is unknown.
-    pub(crate) fn missing_config_note(&self, root: &Path) -> String {
-        let name = &self.name;
-        match Service::read(root, name).unreadable.first() {
-            Some((file, error)) => format!(
-                "The command of {name} depends on {}, which cannot be read: {error}. Run krescue \
-                 as root, or pass --config.",
-                file.display()
-            ),
-            None => format!(
-                "The command of {name} in {} names no configuration file. Pass --config.",
-                self.file.display()
-            ),
-        }
-    }
+/// Finds the units under `root` that start a broker or may do so, sorted by name.
+pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
+    let names = files::service_names(root).into_iter();
+    names.filter_map(|name| unit(root, name)).collect()
 }
 
 /// Returns the usual configuration files that exist under `root`.
@@ -83,70 +96,47 @@ pub fn usual_configs(root: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns the unit of this name, if its command starts a broker.
-fn unit(root: &Path, name: String) -> Option<BrokerUnit> {
-    let assignments = assignments(root, &name);
+/// Returns the unit of this name, if its command starts a broker or cannot be read.
+fn unit(root: &Path, name: String) -> Option<UnitStart> {
+    let files = files::UnitFiles::read(root, &name);
     // The environment files of other services hold their secrets, and are not read.
     let names_kafka = |text: &str| text.to_ascii_lowercase().contains("kafka");
-    if !names_kafka(&name) && !assignments.iter().any(|it| names_kafka(&it.value)) {
+    if !names_kafka(&name) && !files.assignments.iter().any(|it| names_kafka(&it.value)) {
         return None;
     }
-    let service = Service::of(root, assignments);
-    let words = service.command();
-    let start = words.iter().position(|word| {
-        word.ends_with("kafka-server-start.sh")
-            || word.ends_with("kafka-server-start")
-            || word == "kafka.Kafka"
-    })?;
-    let (before, rest) = words.split_at_checked(start)?;
-    let run_class = before.iter().find(|word| word.contains("kafka-run-class"));
-    let script = Path::new(run_class.or(rest.first())?.as_str());
-    let named = rest.iter().skip(1).find(|word| !word.starts_with('-'));
-    let named = named.filter(|_| !service.is_uncertain());
-    let cwd = service.working_directory;
-    let absolute = |path: &str| cwd.as_deref().unwrap_or(Path::new("/")).join(path);
-    let class_path = before
-        .iter()
-        .position(|word| word == "-cp" || word == "-classpath")
-        .and_then(|at| before.get(at + 1));
-    let under = |path: &Path| super::open_under(root, path);
-    let version = match class_path {
-        Some(class_path) => super::version_of_class_path(class_path, &under),
-        None => jar_dirs(script)
-            .iter()
-            .find_map(|dir| version_of_jar_dir(&under(dir))),
-    };
-    let logs = service.environment.get("LOG_DIR");
-    let logs = logs.map(|dir| absolute(&dir.value));
-    let logs = logs.or_else(|| Some(script.parent()?.parent()?.join("logs")));
-    Some(BrokerUnit {
+    let is_untouched = files.is_packaged(root) && !files::is_enabled(root, &name);
+    let mut service = Service::of(root, files);
+    let mut commands = Vec::new();
+    let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
+    if let Some(exec_start) = &service.exec_start {
+        let (words, cwd) = (service.command(), service.working_directory.clone());
+        let variables: BTreeMap<String, String> = (service.environment.iter())
+            .map(|(name, it)| (name.clone(), it.value.clone()))
+            .collect();
+        commands.extend(StartCommand::parse(
+            &exec_start.file,
+            &words,
+            &variables,
+            cwd.as_deref(),
+        ));
+        if commands.is_empty() {
+            let script = Script::of_command(root, (&exec_start.file, &words), variables, cwd);
+            commands = script.found;
+            is_hidden = !script.unreadable.is_empty();
+            service.unreadable.extend(script.unreadable);
+        }
+    }
+    if service.is_uncertain() {
+        for command in &mut commands {
+            command.config = None;
+        }
+    }
+    (is_hidden || !commands.is_empty()).then_some(UnitStart {
         name,
-        file: service.exec_start?.file,
-        config: named.map(|named| absolute(named)),
-        overrides: rest
-            .windows(2)
-            .filter_map(|pair| match pair {
-                [flag, value] if flag == "--override" => value.split_once('='),
-                _ => None,
-            })
-            .map(|(key, value)| (key.to_owned(), value.to_owned()))
-            .collect(),
-        cwd,
-        version,
-        server_log: logs.map(|dir| dir.join("server.log")),
+        commands,
+        unreadable: service.unreadable,
+        is_untouched,
     })
-}
-
-/// Returns the jar dirs of a start script: `../libs` for Apache Kafka, `share/java/kafka` for Confluent packages.
-fn jar_dirs(script: &Path) -> Vec<PathBuf> {
-    let Some(home) = script.parent().and_then(Path::parent) else {
-        return Vec::new();
-    };
-    vec![
-        home.join("libs"),
-        home.join("share/java/kafka"),
-        home.join("lib"),
-    ]
 }
 
 #[cfg(test)]
@@ -341,7 +331,8 @@ mod tests {
         fs::create_dir(root.join("etc/kafka.env")).unwrap();
         let unit = find_units(root).remove(0);
         assert_eq!(unit.config, None);
-        assert!(unit.missing_config_note(root).contains("/etc/kafka.env"));
+        let (file, _) = unit_starts(root).remove(0).unreadable.remove(0);
+        assert_eq!(file, Path::new("/etc/kafka.env"));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::files::{Assignment, assignments, list, read_text};
+use super::files::{Assignment, UnitFiles, list, read_text};
 use super::words::{environment_file, split_words};
 use crate::observe::open_under;
 
@@ -23,21 +23,24 @@ pub(in crate::observe) struct Service {
     pub(super) exec_start: Option<Assignment>,
     pub(super) working_directory: Option<PathBuf>,
     pub(in crate::observe) environment: BTreeMap<String, Variable>,
-    /// The environment files that exist but cannot be read, each with the error.
+    /// The drop-ins and environment files that exist but cannot be read, each with the error.
     pub(in crate::observe) unreadable: Vec<(PathBuf, io::Error)>,
 }
 
 impl Service {
     /// Reads a unit with its drop-ins.
     pub(in crate::observe) fn read(root: &Path, unit: &str) -> Self {
-        Self::of(root, assignments(root, unit))
+        Self::of(root, UnitFiles::read(root, unit))
     }
 
     /// Applies the assignments of a unit, and reads its environment files.
-    pub(super) fn of(root: &Path, assignments: Vec<Assignment>) -> Self {
-        let mut service = Self::default();
+    pub(super) fn of(root: &Path, files: UnitFiles) -> Self {
+        let mut service = Self {
+            unreadable: files.unreadable,
+            ..Self::default()
+        };
         let mut patterns = Vec::new();
-        for assignment in assignments {
+        for assignment in files.assignments {
             let value = assignment.value.trim_start_matches('-');
             // An empty assignment resets the setting.
             match (assignment.key.as_str(), value.is_empty()) {

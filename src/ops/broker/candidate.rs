@@ -75,10 +75,12 @@ impl Candidate {
         real_paths(&self.broker.log_dirs.value)
     }
 
-    /// Checks whether one of the log dirs has a `meta.properties`.
+    /// Checks whether one of the log dirs has a `meta.properties`, or cannot be inspected.
     pub(crate) fn was_used(&self) -> bool {
         let dirs = &self.broker.log_dirs.value;
-        dirs.iter().any(|dir| dir.join("meta.properties").exists())
+        let metadata_dir = self.broker.metadata_log_dir.iter().map(|it| &it.value);
+        (dirs.iter().chain(metadata_dir))
+            .any(|dir| dir.join("meta.properties").try_exists().unwrap_or(true))
     }
 }
 
@@ -87,8 +89,12 @@ pub(crate) fn real_paths(paths: &[PathBuf]) -> BTreeSet<PathBuf> {
     paths.iter().map(|path| real_path(path)).collect()
 }
 
-/// Resolves symbolic links. A path that does not exist is returned unchanged.
+/// Resolves symbolic links. A path that does not exist is returned unchanged, and so is one into a container: the link
+/// `/proc/PID/root` reads as `/`.
 pub(crate) fn real_path(path: &Path) -> PathBuf {
+    if path.starts_with("/proc") && path.iter().nth(3).is_some_and(|it| it == "root") {
+        return path.to_owned();
+    }
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }
 

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::launch::{Launch, Launches};
 use super::old_listeners::derive_listeners;
 use super::{
     Candidate, Identity, Presence, TopicSettings, VersionChoice, choose_version,
@@ -12,12 +13,13 @@ use crate::engine::{
     AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs,
 };
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::cluster::connection::client_properties_beside;
 use crate::ops::cluster::running::{ClusterEvidence, LocalBroker};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::Holders;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::{SettingsError, check_log_dirs};
-use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
+use crate::terms::{KafkaVersion, Timestamp, TopicPartition, shell};
 
 const DAY_MS: i64 = 86_400_000;
 /// The first release with `producer.id.expiration.ms`.
@@ -42,6 +44,8 @@ pub struct Inspection {
     pub version: VersionChoice,
     /// The settings of each topic.
     pub topics: TopicSettings,
+    /// How the broker is started.
+    pub(crate) launch: Launch,
     /// The running cluster's answer, after [`Self::ask_cluster`].
     cluster: Option<Arc<ClusterEvidence>>,
     /// Why the running cluster did not answer.
@@ -108,6 +112,7 @@ impl Inspection {
         let version = choose_version(&context.settings, &candidate, topics.metadata_version);
         derive_listeners(&mut candidate.broker.properties, version.version);
         Ok(Self {
+            launch: Launches::of_candidate(context, &candidate),
             candidate,
             identity: Identity::read(&checked.usable),
             log_dirs: checked.usable,
@@ -162,7 +167,20 @@ impl Inspection {
         };
         match ClusterEvidence::query(context, &asked) {
             Ok(cluster) => self.cluster = cluster.map(Arc::new),
-            Err(finding) => self.cluster_error = Some(*finding),
+            Err(mut finding) => {
+                let config = self.candidate.broker.path.as_ref();
+                if let Some(file) = config
+                    .filter(|_| context.command_config.is_none())
+                    .and_then(|it| client_properties_beside(it, None))
+                {
+                    finding.next = format!(
+                        "{} This file has a client's settings: --command-config {}",
+                        finding.next,
+                        shell::quote(file)
+                    );
+                }
+                self.cluster_error = Some(*finding);
+            }
         }
         self.cluster_error.as_ref()
     }

@@ -5,6 +5,7 @@ pub(crate) mod encoding;
 pub(crate) mod facts;
 pub(crate) mod identity;
 pub(crate) mod inspection;
+pub(crate) mod launch;
 pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;
 pub(crate) mod presence;

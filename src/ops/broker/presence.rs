@@ -1,14 +1,13 @@
 //! Decides whether the broker is running. This is the only rule for that: every other form of the broker's state is
 //! derived from [`Presence`] here.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::Candidate;
-use super::candidate::real_path;
+use super::launch::Launches;
 use crate::disk::{LockState, lock_state, writers_in};
 use crate::engine::BrokerActivity;
-use crate::observe::{ProcessConfig, find_brokers};
 use crate::ops::Context;
 use crate::present::facts;
 use crate::settings::BrokerConfig;
@@ -154,22 +153,9 @@ pub fn presence_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Presence {
 fn process_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<u32> {
     candidate.broker.path.as_ref()?;
     let ours = super::candidate::real_paths(log_dirs);
-    find_brokers(std::path::Path::new("/proc"))
-        .brokers
-        .into_iter()
-        .find_map(|process| {
-            let ProcessConfig::Path(path) = &process.config else {
-                return None;
-            };
-            let cwd = process.cwd.clone().unwrap_or_else(|| PathBuf::from("/"));
-            let environment = |name: &str| process.variable(std::path::Path::new("/proc"), name);
-            let broker =
-                BrokerConfig::read_leniently_in(path, &process.overrides, &cwd, &environment)
-                    .ok()?;
-            let theirs = &broker.log_dirs.value;
-            theirs
-                .iter()
-                .any(|dir| ours.contains(&real_path(dir)))
-                .then_some(process.pid)
-        })
+    let running = Launches::of_processes(Path::new("/")).found.into_iter();
+    running
+        .filter_map(|launch| launch.candidate(BrokerConfig::read_leniently_in).ok())
+        .find(|theirs| !theirs.real_log_dirs().is_disjoint(&ours))?
+        .pid
 }

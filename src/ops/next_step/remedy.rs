@@ -17,7 +17,7 @@ pub(crate) enum Remedy {
     Accept,
     /// `preflight --fix` if the rule found a safe repair. Otherwise the finding names a step outside krescue.
     FixOrOutside,
-    /// The finding describes a plan or a check, or is about a running broker. It never stands in the way of a start.
+    /// The finding describes a plan or a check, or is about a running broker. It never blocks a start.
     None,
 }
 

@@ -173,50 +173,105 @@ pub(crate) fn controllers(broker: &BrokerConfig, ports: Ports) -> Vec<Controller
             None => (None, one),
         })
         .collect();
-    let own: Vec<&str> = listeners_of(broker)
-        .into_iter()
-        .filter(|listener| listener.is_controller)
-        .map(|listener| listener.address)
-        .collect();
-    let is_self = |id: Option<i32>, address: &str| match id {
-        Some(_) => id == node && has_role(broker, "controller"),
-        None => own.contains(&address),
-    };
+    let own = OwnController::of(broker);
     let asked: Vec<_> = all
         .into_iter()
         .map(|(id, address)| {
-            let answer = (!is_self(id, address)).then(|| connect(address.to_owned()));
-            (address, answer)
+            let is_self = id.map(|id| Some(id) == node && has_role(broker, "controller"));
+            (address, ask(address.to_owned(), is_self, own.clone()))
         })
         .collect();
     let until = Instant::now() + CONNECT_TIMEOUT * 2;
-    let answered = asked.into_iter().map(|(address, answer)| ControllerFacts {
-        address: address.to_owned(),
-        key,
-        is_self: answer.is_none(),
-        refused: answer.and_then(|answer| {
-            let left = until.saturating_duration_since(Instant::now());
-            let late = || {
-                Some(format!(
-                    "no answer within {} s",
-                    (CONNECT_TIMEOUT * 2).as_secs()
-                ))
-            };
-            answer.recv_timeout(left).unwrap_or_else(|_| late())
-        }),
+    let answered = asked.into_iter().map(|(address, answer)| {
+        let left = until.saturating_duration_since(Instant::now());
+        let answer = answer.recv_timeout(left).unwrap_or_else(|_| {
+            let seconds = (CONNECT_TIMEOUT * 2).as_secs();
+            Answer::Refused(format!("no answer within {seconds} s"))
+        });
+        ControllerFacts {
+            address: address.to_owned(),
+            key,
+            is_self: answer == Answer::ThisNode,
+            refused: match answer {
+                Answer::Refused(cause) => Some(cause),
+                Answer::ThisNode | Answer::Accepted => None,
+            },
+        }
     });
     answered.collect()
 }
 
-/// Connects in a thread, because resolving a name can take long. The thread sends the error, or `None` on success.
-fn connect(address: String) -> Receiver<Option<String>> {
+#[derive(PartialEq, Eq)]
+enum Answer {
+    ThisNode,
+    Accepted,
+    Refused(String),
+}
+
+/// Connects in a thread, because resolving a name can take long. `is_self` is known if the address has a node id.
+fn ask(address: String, is_self: Option<bool>, own: OwnController) -> Receiver<Answer> {
     let (sender, receiver) = sync_channel(1);
     std::thread::spawn(move || {
-        let connection = network::connect_blocking(address, || Ok(CONNECT_TIMEOUT));
+        let answer = if is_self.unwrap_or_else(|| own.has(&address)) {
+            Answer::ThisNode
+        } else {
+            match network::connect_blocking(address, || Ok(CONNECT_TIMEOUT)) {
+                Ok(_) => Answer::Accepted,
+                Err(error) => Answer::Refused(error.to_string()),
+            }
+        };
         // The receiver may have timed out.
-        let _ = sender.send(connection.err().map(|error| error.to_string()));
+        let _ = sender.send(answer);
     });
     receiver
+}
+
+/// The addresses of this node's controller, as `HOST:PORT`.
+#[derive(Clone)]
+struct OwnController {
+    bound: Vec<String>,
+    advertised: Vec<String>,
+}
+
+impl OwnController {
+    fn of(broker: &BrokerConfig) -> Self {
+        let mut listeners = listeners_of(broker);
+        listeners.retain(|it| it.is_controller);
+        let advertised = broker.properties.get("advertised.listeners");
+        let advertised = advertised
+            .iter()
+            .flat_map(|list| list.split(','))
+            .filter_map(|entry| {
+                let (name, address) = entry.trim().split_once("://")?;
+                let is_named = |it: &Listener<'_>| {
+                    it.text
+                        .split_once("://")
+                        .is_some_and(|it| it.0.eq_ignore_ascii_case(name))
+                };
+                listeners.iter().any(is_named).then(|| address.to_owned())
+            });
+        Self {
+            advertised: advertised.collect(),
+            bound: listeners.iter().map(|it| it.address.to_owned()).collect(),
+        }
+    }
+
+    /// Checks whether a connection to `address` would reach this node's controller once it runs.
+    fn has(&self, address: &str) -> bool {
+        let mut written = self.bound.iter().chain(&self.advertised);
+        if written.any(|it| it.eq_ignore_ascii_case(address)) {
+            return true;
+        }
+        // Only an address of this host can be bound. Port 0 keeps the controller's port free.
+        let is_local = |ip| network::try_bind((ip, 0)).is_ok();
+        self.bound.iter().any(|bound| {
+            let wildcard = parse(bound).filter(|(ip, _)| ip.is_unspecified());
+            network::resolve(address).iter().any(|it| match wildcard {
+                Some((_, port)) => it.port() == port && is_local(it.ip()),
+                None => network::resolve(bound).contains(it),
+            })
+        })
+    }
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use crate::format::file_name::DirName;
 use crate::observe::{LoadedDir, LogBytes, SegmentBytes, reads_per_byte};
+use crate::ops::broker::launch::Launch;
 use crate::plan::{PartitionPlan, RecoveryPlan, StopState};
 
 /// The size of an offset index entry, in bytes.
@@ -13,10 +14,10 @@ const UNTRIMMED: u64 = 10 << 20;
 
 /// Returns the partitions that a startup loads, with the paths that the broker sees. The metadata log is left out,
 /// because Kafka reads it earlier.
-pub(crate) fn loaded_dirs(plan: &RecoveryPlan) -> Vec<LoadedDir> {
+pub(crate) fn loaded_dirs(plan: &RecoveryPlan, launch: &Launch) -> Vec<LoadedDir> {
     let dirs = plan.log_dirs.iter();
     dirs.map(|dir| {
-        let path = path_in_container(&dir.path);
+        let path = path_in_container(&launch.as_seen_by_broker(&dir.path));
         let logs = dir.partitions.iter();
         let logs = logs.filter(|log| !DirName::parse(&log.dir_name).is_cluster_metadata());
         LoadedDir {

@@ -56,7 +56,7 @@ pub(crate) fn probe_startup(inspection: &Inspection, plan: &RecoveryPlan) -> Sta
         process: Some(process),
         log: open_server_log(process),
         origin: Origin::Own,
-        dirs: Some(loaded_dirs(plan)),
+        dirs: Some(loaded_dirs(plan, &inspection.launch)),
         ports,
         // `status` makes no network requests.
         agents: vec![],

@@ -99,7 +99,10 @@ pub(super) fn dirs_to_load(
     context: &Context,
     inspection: &Inspection,
 ) -> Result<Vec<LoadedDir>, OpError> {
-    Ok(loaded_dirs(&list_log_dirs(context, inspection)?))
+    Ok(loaded_dirs(
+        &list_log_dirs(context, inspection)?,
+        &inspection.launch,
+    ))
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@ use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::{killed_job_advice, repeated_options};
 use crate::ops::preflight::checks::{log_problems, version_check};
+use crate::ops::preflight::facts::next_startup_problems;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::scan::host_problems;
 use crate::ops::startup::last_stop::problems_and_last_stop;

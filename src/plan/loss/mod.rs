@@ -355,7 +355,7 @@ impl LossAccount {
             let is_tail = entry.last_offset.is_none()
                 || end_of(&entry.partition).is_some_and(|end| Some(end) <= entry.first_offset);
             let new_end = match entry.cause {
-                // Consumers read from the leader, whose log goes on.
+                // Consumers read from the leader, which has later records.
                 Cause::StartupTruncation => end_of(&entry.partition),
                 // A salvage keeps the log end offset.
                 Cause::Plan if is_tail => entry.first_offset.max(end_of(&entry.partition)),

@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use self::config::Config;
 pub(crate) use self::harmless::shown_setting;
 use self::table::Release;
-pub(super) use self::text::may_hold_secret;
+pub(crate) use self::text::may_hold_secret;
 pub(crate) use self::text::visible;
 use super::SettingsError;
 use crate::format::properties::Properties;
@@ -95,15 +95,19 @@ impl ConfigCheck {
         }
     }
 
-    /// Reads the file at `path`. Plug-ins are looked for in the `libs` folder of the installation that holds the file.
+    /// Reads the file at `path`. Plug-ins are looked for in `jar_dirs`, and in the `libs` folder of the installation that
+    /// holds the file.
     pub(crate) fn read(
         path: &Path,
         overrides: Vec<(String, String)>,
+        mut jar_dirs: Vec<PathBuf>,
     ) -> Result<Self, SettingsError> {
         let bytes = super::properties::read_existing(path)?;
         let homes = path.ancestors().skip(2).take(2);
+        jar_dirs.extend(homes.map(|home| home.join("libs")));
+        jar_dirs.dedup();
         Ok(Self {
-            jar_dirs: homes.map(|home| home.join("libs")).collect(),
+            jar_dirs,
             ..Self::new(&bytes, overrides)
         })
     }

@@ -8,7 +8,7 @@ const MAX_SHOWN: usize = 120;
 /// Returns whether a value may contain a secret although its key is not a password.
 ///
 /// A backslash at the end of a line, or a lost line break, makes the next setting a part of the value.
-pub(in crate::settings) fn may_hold_secret(value: &str) -> bool {
+pub(crate) fn may_hold_secret(value: &str) -> bool {
     let value = value.to_ascii_lowercase();
     let signs = ["=", "password", "passphrase", "secret", "jaas", ".key"];
     signs.iter().any(|sign| value.contains(sign))

@@ -375,7 +375,7 @@ impl Page<'_> {
             .as_ref()
             .and_then(|it| row_of(&it.report, &self.form.dir));
         let full = world.logs.advice().and_then(|it| it.full_dir.as_ref());
-        // krescue can clean up an offline log dir beside the broker, and retention cannot.
+        // krescue can clean up an offline log dir of a running broker, and retention cannot.
         let is_offline = row.is_some_and(|it| it.state == DirState::Offline)
             || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
         if matches!(world.presence(), Some(Presence::Running { .. })) && !is_offline {

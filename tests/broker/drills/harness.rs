@@ -2,7 +2,6 @@
 
 use std::fs::{self, File};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
@@ -13,10 +12,8 @@ use super::faults::Scene;
 use super::judge::{Check, Evidence, Judgement, judge};
 use super::operator::{Operator, Shift};
 use super::{base, known_failures};
+use crate::support::isolation;
 use crate::support::kafka::{Kafka, target};
-
-/// The environment variable that is set inside the namespaces.
-const INSIDE: &str = "KRESCUE_IN_DRILL";
 
 /// What a fault does if Kafka is simply started. Checking it shows that the fault is real.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,7 +73,7 @@ impl Drill {
         let seed = std::env::var("KRESCUE_SEED").map_or(1, |it| it.parse::<u64>().unwrap());
         let test = format!("drills::{}::{run}", self.name());
         let label = format!("{}.{run}.{seed}", self.name().replace("::", "."));
-        if std::env::var_os(INSIDE).is_none() {
+        if !isolation::is_inside() {
             return run_in_namespaces(&test, seed, &label);
         }
         let begin = Instant::now();
@@ -163,28 +160,16 @@ fn folder(kind: &str, label: &str) -> PathBuf {
     parent.join(label)
 }
 
-/// In its own mount, network and PID namespaces, krescue finds only this drill's brokers, and nothing outlives the drill.
 fn run_in_namespaces(test: &str, seed: u64, label: &str) {
     // Brokers that wait for the CPU miss their heartbeats, which would be a further fault.
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
-    assert!(
-        nix::unistd::geteuid().is_root(),
-        "a drill needs root, for its namespaces and volumes"
-    );
+    let mut command = isolation::test_command(test);
     let (work, result) = (folder("work", label), folder("results", label));
     let _ = fs::remove_dir_all(&work);
     let _ = fs::remove_file(&result);
     fs::create_dir(&work).unwrap();
     let transcript = File::create(work.join("transcript")).unwrap();
-    let mut command = Command::new("unshare");
-    command.args(["--mount", "--net", "--pid", "--kill-child", "--mount-proc"]);
-    // The shell stays as process 1, and reaps krescue's detached jobs.
-    command.args(["bash", "-c", "ip link set lo up && \"$@\"; exit $?", "init"]);
-    command.arg(std::env::current_exe().unwrap());
-    command.args(["--exact", test, "--nocapture"]);
-    command.env("RUST_BACKTRACE", "0");
-    command.env(INSIDE, "true").stdin(Stdio::null());
     command
         .stdout(transcript.try_clone().unwrap())
         .stderr(transcript);

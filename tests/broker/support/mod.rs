@@ -12,6 +12,7 @@ pub(crate) mod damage;
 #[expect(dead_code, reason = "archives are only unpacked whole here")]
 #[path = "../../it/support/golden_archive.rs"]
 pub(crate) mod golden_archive;
+pub(crate) mod isolation;
 pub(crate) mod kafka;
 pub(crate) mod krescue;
 pub(crate) mod loader;
@@ -23,6 +24,8 @@ pub(crate) mod process;
 pub(crate) mod random;
 mod resident;
 pub(crate) mod secured;
+#[path = "../../it/support/shipped.rs"]
+pub(crate) mod shipped;
 #[path = "../../it/support/skip.rs"]
 pub(crate) mod skip;
 pub(crate) mod source;

@@ -17,6 +17,7 @@ pub(crate) mod ports;
 pub(crate) mod power_cut;
 pub(crate) mod program;
 pub(crate) mod random;
+pub(crate) mod shipped;
 pub(crate) mod skip;
 pub(crate) mod storage;
 #[cfg(feature = "tui")]

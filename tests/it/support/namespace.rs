@@ -39,6 +39,11 @@ pub(crate) fn can_mount() -> bool {
 /// Returns true only inside the namespace, where the test body should run. If mounting is impossible, it reports a skip
 /// and returns false.
 pub(crate) fn inside() -> bool {
+    inside_with(&[])
+}
+
+/// Works like [`inside`], with further options for `unshare`.
+pub(crate) fn inside_with(options: &[&str]) -> bool {
     if is_inside() {
         return true;
     }
@@ -51,6 +56,7 @@ pub(crate) fn inside() -> bool {
         stdout,
         stderr,
     } = unshare()
+        .args(options)
         .arg(std::env::current_exe().unwrap())
         .args(["--exact", thread.name().unwrap(), "--nocapture"])
         .env(INSIDE, if is_root() { "root" } else { "mapped" })

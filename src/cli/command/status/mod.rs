@@ -11,9 +11,10 @@ pub(super) use self::text::write_log_dirs;
 use super::findings::write_next_step;
 use crate::cli::args::StatusArgs;
 use crate::cli::planning::make_plan;
+use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, RunLine};
 use crate::engine::Reading;
-use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates, only_candidate};
+use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates};
 use crate::ops::status::textfile::write_metrics;
 use crate::ops::status::{LogEnds, inspect};
 use crate::ops::{Context, Exit, OpError};
@@ -40,7 +41,7 @@ pub(in crate::cli) fn status(
     if let Some(input) = &args.merge {
         return merge::merge(input, args.json, out);
     }
-    let candidate = only_candidate(find_candidates(context)?)?;
+    let candidate = only_candidate_with_notes(find_candidates(context)?)?;
     let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
     let listing = make_plan(inspection.structure_spec(context), |_| Ok(()))?.plan;
     let log_ends = if args.json {

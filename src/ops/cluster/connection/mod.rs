@@ -3,7 +3,7 @@
 mod hidden;
 mod identity;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +13,8 @@ use super::running::peers;
 use crate::client::{Address, Client, ClientError, network};
 use crate::format::properties::Properties;
 use crate::observe::cluster::SAMPLE_TIMEOUT;
+use crate::observe::read_text;
+use crate::ops::broker::launch::expand;
 use crate::ops::broker::old_listeners::derive_listeners;
 use crate::ops::broker::{
     Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate,
@@ -265,11 +267,15 @@ fn local_listener(
         ))
         .code(ErrorCode::BrokerNotFound);
         let list = listeners.iter().map(|listener| {
-            format!(
-                "To use listener {} ({}), pass --bootstrap {} --command-config FILE, with the client properties that kafka-topics.sh takes.",
- listener.name,
- listener.protocol, shell::quote(listener.addresses.join(","))
-            )
+            let (name, protocol) = (&listener.name, &listener.protocol);
+            let options = match client_properties_beside(path, Some(protocol)) {
+                Some(file) => format!("--command-config {}", shell::quote(file)),
+                None => format!(
+                    "--bootstrap {} --command-config FILE, with the client properties that kafka-topics.sh takes.",
+                    shell::quote(listener.addresses.join(","))
+                ),
+            };
+            format!("To use listener {name} ({protocol}), pass {options}")
         });
         return Err(list.fold(error, OpError::hint));
     };
@@ -278,6 +284,31 @@ fn local_listener(
         parse(&addresses, "the broker's listener")?,
         format!("listener {} of {}", listener.name, path.display()),
     ))
+}
+
+/// Returns a file beside the broker's `config` that has a client's settings for `protocol`, or else for any secured listener.
+///
+/// krescue only offers it: the file decides as whom krescue logs in.
+pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) -> Option<PathBuf> {
+    let patterns = [
+        "client.properties",
+        "*client*.properties",
+        "*admin*.properties",
+        "*command*.properties",
+    ];
+    let dir = config.parent()?;
+    let mut files = patterns
+        .iter()
+        .flat_map(|it| expand(dir, it, &mut Vec::new()));
+    files.find(|file| {
+        let text = read_text(file).ok();
+        let settings = text.and_then(|it| Properties::parse(it.as_bytes()).ok());
+        let named = settings.as_ref().and_then(|it| it.get("security.protocol"));
+        named.map(str::trim).is_some_and(|named| match protocol {
+            Some(protocol) => named.eq_ignore_ascii_case(protocol),
+            None => !named.eq_ignore_ascii_case("PLAINTEXT"),
+        })
+    })
 }
 
 fn config_error(error: &ClientError, file: Option<&PathBuf>) -> OpError {

@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::observe::{find_brokers, find_units};
-use crate::ops::broker::{Candidate, Inspection, Presence, VersionBasis};
+use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::preflight::ports::has_role;
 use crate::ops::{ErrorCode, OpError};
 use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
@@ -63,7 +62,8 @@ fn setting_problems(inspection: &Inspection) -> Vec<Problem> {
     };
     // The file is read again: the operator may have corrected it since the dashboard opened. A pipe can be read only once.
     let check = if path.is_file() || !path.exists() {
-        ConfigCheck::read(path, overrides(&inspection.candidate))
+        let launch = &inspection.launch;
+        ConfigCheck::read(path, launch.overrides.clone(), launch.jar_dirs.clone())
     } else {
         Ok(ConfigCheck::of_settings(broker.properties.clone()))
     };
@@ -92,20 +92,6 @@ fn unchecked(text: &str) -> Problem {
         rule: UNCHECKED_RULE,
         ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
     }
-}
-
-/// Returns the `--override` values of the broker's process, or else of its unit.
-fn overrides(candidate: &Candidate) -> Vec<(String, String)> {
-    let of_process = candidate.pid.and_then(|pid| {
-        let mut processes = find_brokers(Path::new("/proc")).brokers.into_iter();
-        Some(processes.find(|process| process.pid == pid)?.overrides)
-    });
-    let of_unit = || {
-        let name = candidate.unit.as_ref()?;
-        let mut units = find_units(Path::new("/")).into_iter();
-        Some(units.find(|unit| unit.name == *name)?.overrides)
-    };
-    of_process.or_else(of_unit).unwrap_or_default()
 }
 
 /// Returns the oldest release that can read the node's metadata.

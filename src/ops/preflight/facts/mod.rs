@@ -47,6 +47,11 @@ pub fn startup_facts_with_progress(
     read: &StartupReadProgress,
 ) -> StartupFacts {
     let broker = &inspection.candidate.broker;
+    let ports = if inspection.launch.is_in_container() {
+        Ports::Leave
+    } else {
+        ports
+    };
     let metadata_dir = configured_metadata_dir(inspection);
     let dirs = read_startup_facts(
         &RealStorage,
@@ -287,6 +292,18 @@ fn mounts(root: &Path, dirs: &[LogDirFacts]) -> Vec<ExpectedMount> {
 
 /// Runs all preflight rules. For a running broker, the problems apply to its next startup.
 pub fn startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
+    let mut problems = next_startup_problems(inspection, facts);
+    if let Some(how) = running_broker(inspection) {
+        let text = format!("A second broker cannot start on these log dirs: {how}.");
+        let problem = Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text);
+        let next = "Run krescue preflight --stop to check a shutdown. The other findings apply to the next startup.";
+        problems.insert(0, problem.severity(Severity::Warning).next(next));
+    }
+    problems
+}
+
+/// Works like [`startup_problems`], but a running broker is no problem: it stops before it starts again.
+pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
     let metadata = metadata_log_facts(inspection, facts, WhileRunning::Skip);
     let mut problems = check_startup_with_metadata(facts, &metadata);
     problems.extend(zookeeper_problem(inspection));
@@ -300,23 +317,18 @@ pub fn startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Pr
             (problem.finding).advise_other_replicas(|| holders(partition).others);
         }
     }
-    if let Presence::Running { how, pid, locked } = &inspection.presence
-        && (locked.is_empty() || pid.is_none_or(may_be_broker))
-    {
-        // The broker's own lock does not prevent its next startup.
+    if running_broker(inspection).is_some() {
         problems.retain(|problem| problem.finding.code != FindingCode::LockHeld);
-        let text = format!("A second broker cannot start on these log dirs: {how}.");
-        problems.insert(
-            0,
-            Problem::new(FindingCode::LockHeld, StartupEffect::Exits, text)
-                .severity(Severity::Warning)
-                .next(
-                    "Run krescue preflight --stop to check a shutdown. The other findings apply \
-                     to the next startup.",
-                ),
-        );
     }
     problems
+}
+
+/// Returns the evidence that the broker is running, unless another kind of process holds the lock.
+fn running_broker(inspection: &Inspection) -> Option<&str> {
+    let Presence::Running { how, pid, locked } = &inspection.presence else {
+        return None;
+    };
+    (locked.is_empty() || pid.is_none_or(may_be_broker)).then_some(how)
 }
 
 /// Checks whether a process is a broker, or its command line is hidden. Any other holder of the lock prevents startup.

@@ -1,15 +1,14 @@
-//! Finds the broker from the command line, or else from running processes, systemd units and default paths.
+//! Finds the broker from the command line, or else from the evidence on this host.
+
+mod configs;
+mod volumes;
 
 use std::path::{Path, PathBuf};
 
 use super::Candidate;
-use super::candidate::real_path;
-use crate::observe::{
-    BrokerProcess, BrokerSearch, BrokerUnit, ProcessConfig, find_brokers, find_units,
-    usual_configs, version_of_jar_dir,
-};
+use super::launch::{LastBroker, Launches, ReadConfig, Standing};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::settings::{BrokerConfig, Environment, SettingsError, Sourced};
+use crate::settings::{BrokerConfig, SettingsError, Sourced};
 use crate::terms::shell;
 
 /// The result of a search for brokers.
@@ -22,22 +21,25 @@ pub struct SearchResult {
     pub notes: Vec<String>,
 }
 
-/// A way to read a broker's configuration: from its path, overrides, working directory and environment.
-type ReadConfig =
-    fn(&Path, &[(String, String)], &Path, &Environment<'_>) -> Result<BrokerConfig, SettingsError>;
-
 impl SearchResult {
     /// Finds brokers like [`find_candidates`], also those with a value that Kafka rejects, so that a check can report it.
     pub(crate) fn to_check(context: &Context) -> Result<Self, OpError> {
         find(context, BrokerConfig::read_leniently_in)
     }
-}
 
-/// Where and how to search. Tests use other directories.
-struct Roots<'a> {
-    proc: &'a Path,
-    root: &'a Path,
-    read: ReadConfig,
+    /// Adds a candidate, unless an earlier one has the same log dirs.
+    fn add(&mut self, candidate: Candidate) {
+        let dirs = candidate.real_log_dirs();
+        if !self.candidates.iter().any(|it| it.real_log_dirs() == dirs) {
+            self.candidates.push(candidate);
+        }
+    }
+
+    fn note(&mut self, text: String) {
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
 }
 
 /// Finds the brokers that a command could apply to.
@@ -50,19 +52,14 @@ pub fn find_candidates(context: &Context) -> Result<SearchResult, OpError> {
 }
 
 fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
-    let roots = Roots {
-        proc: Path::new("/proc"),
-        root: Path::new("/"),
-        read,
-    };
     let settings = &context.settings;
     let Some(log_dirs) = &settings.log_dirs else {
         return match &settings.config {
             Some(config) => Ok(SearchResult {
-                candidates: vec![configured(&roots, config)?],
+                candidates: vec![configured(context, config, read)?],
                 notes: Vec::new(),
             }),
-            None => Ok(search(&roots)),
+            None => Ok(search(&Launches::of_host(context), read)),
         };
     };
     let log_dirs = Sourced::new(
@@ -71,7 +68,7 @@ fn find(context: &Context, read: ReadConfig) -> Result<SearchResult, OpError> {
     );
     let candidate = match &settings.config {
         Some(config) => {
-            let mut candidate = configured(&roots, config)?;
+            let mut candidate = configured(context, config, read)?;
             let own = std::mem::replace(&mut candidate.broker.log_dirs, log_dirs);
             candidate.replaced_log_dirs = own.value;
             candidate
@@ -119,188 +116,56 @@ pub fn only_candidate(found: SearchResult) -> Result<Candidate, OpError> {
 }
 
 /// Returns the broker of a given configuration, with its process and unit if they are found.
-fn configured(roots: &Roots<'_>, config: &Sourced<PathBuf>) -> Result<Candidate, OpError> {
-    let path = absolute(&config.value);
-    let same = |other: &Path| real_path(other) == real_path(&path);
-    let process = find_brokers(roots.proc)
-        .brokers
-        .into_iter()
-        .find(|process| matches!(&process.config, ProcessConfig::Path(other) if same(other)));
-    let unit = find_units(roots.root)
-        .into_iter()
-        .find(|unit| unit.config.as_deref().is_some_and(same));
-    let found_by = config.source.to_string();
-    let candidate = match (process, unit) {
-        (Some(process), unit) => {
-            of_process(roots, &process, &path, found_by).map(|candidate| match unit {
-                Some(unit) => with_unit(candidate, &unit),
-                None => candidate,
-            })?
-        }
-        (None, Some(unit)) => with_unit(of_unit(roots, &unit, &path, found_by)?, &unit),
-        (None, None) => {
-            // Kafka's scripts keep the working directory, so a relative log dir is resolved against the current one.
-            let broker = (roots.read)(&path, &[], &absolute(Path::new(".")), &|_| None)?;
-            Candidate::new(found_by, broker)
-        }
-    };
-    Ok(with_jars_beside(candidate, &path))
+fn configured(
+    context: &Context,
+    config: &Sourced<PathBuf>,
+    read: ReadConfig,
+) -> Result<Candidate, OpError> {
+    // Kafka's scripts keep the working directory, so a relative log dir is resolved against the current one.
+    let cwd = Some(absolute(Path::new(".")));
+    let launch = Launches::of_host(context).of_config(&absolute(&config.value), cwd);
+    Ok(Candidate {
+        found_by: config.source.to_string(),
+        ..launch.candidate(read)?
+    })
 }
 
-/// Searches the processes and units. The default paths are tried only if these give nothing.
-fn search(roots: &Roots<'_>) -> SearchResult {
-    let mut found = SearchResult::default();
-    let units = find_units(roots.root);
-    let BrokerSearch { brokers, hidden } = find_brokers(roots.proc);
-    for process in &brokers {
-        let path = match &process.config {
-            ProcessConfig::Path(path) => path.clone(),
-            ProcessConfig::UnknownDir { named } => {
-                found.notes.push(format!(
-                    "Process {} is another user's broker. Its working directory is hidden, so {} \
-                     cannot be found. Run krescue as root or as that user, or pass --config.",
-                    process.pid,
-                    named.display()
-                ));
-                continue;
-            }
-            ProcessConfig::Elsewhere { inside } => {
-                found.notes.push(format!(
-                    "Process {} is a broker in a container (config: {}). Run krescue inside it, \
-                     or pass --config and --log-dirs with this host's paths.",
-                    process.pid,
-                    inside.display()
-                ));
-                continue;
-            }
-            ProcessConfig::Unnamed => {
-                found.notes.push(format!(
-                    "Process {} is a broker with no configuration file on its command line. Pass \
-                     --config.",
-                    process.pid
-                ));
-                continue;
-            }
-        };
-        let candidate = of_process(roots, process, &path, format!("process {}", process.pid));
-        let unit = units
-            .iter()
-            .find(|unit| process.unit.as_ref() == Some(&unit.name));
-        let candidate = candidate.map(|candidate| match unit {
-            Some(unit) => with_unit(candidate, unit),
-            None => candidate,
-        });
-        add(&mut found, candidate);
+/// Searches in steps from the strongest evidence to the weakest, and stops at the first step that finds a broker.
+fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
+    let mut found = SearchResult {
+        candidates: Vec::new(),
+        notes: launches.notes.clone(),
+    };
+    let mut packaged = Vec::new();
+    for launch in &launches.found {
+        match launches.completed(launch.clone()).candidate(read) {
+            Ok(it) if launch.standing == Standing::Intended || it.was_used() => found.add(it),
+            Ok(it) if launch.standing == Standing::Packaged => packaged.push(it),
+            Ok(_) => {}
+            Err(error) => found.note(sentence(&error)),
+        }
     }
-    for unit in &units {
-        if let Some(path) = &unit.config {
-            let candidate = of_unit(roots, unit, path, format!("unit {}", unit.name));
-            add(
-                &mut found,
-                candidate.map(|candidate| with_unit(candidate, unit)),
-            );
-        } else if !brokers
-            .iter()
-            .any(|it| it.unit.as_ref() == Some(&unit.name))
-        {
-            found.notes.push(unit.missing_config_note(roots.root));
+    if !found.candidates.is_empty() {
+        return found;
+    }
+    let unused = configs::add_configured(&mut found, launches, read);
+    // Without its configuration a broker is only partly checked. That is no substitute for reading a file as root.
+    if found.candidates.is_empty() && found.notes.is_empty() {
+        let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
+        found.candidates = match last.filter(Candidate::was_used) {
+            Some(last) => vec![last],
+            None => volumes::by_log_dirs(&launches.root, &mut found.notes),
+        };
+    }
+    if found.candidates.is_empty() {
+        for candidate in packaged {
+            found.add(candidate);
         }
     }
     if found.candidates.is_empty() {
-        for path in usual_configs(roots.root) {
-            let place = path.display().to_string();
-            match (roots.read)(&path, &[], Path::new("/"), &|_| None) {
-                // A sample configuration whose log dirs were never used is not a broker.
-                Ok(broker) if Candidate::new("", broker.clone()).was_used() => {
-                    let candidate = with_jars_beside(Candidate::new(place, broker), &path);
-                    add(&mut found, Ok(candidate));
-                }
-                Ok(_) => {}
-                Err(error) => found.notes.push(sentence(&error)),
-            }
-        }
-    }
-    if hidden > 0 && brokers.is_empty() {
-        found.notes.push(format!(
-            "The command lines of {hidden} processes are hidden from this user. One of them may \
-             be a running broker."
-        ));
+        found.notes.extend(unused);
     }
     found
-}
-
-/// Adds a candidate, unless an earlier one has the same log dirs.
-fn add(found: &mut SearchResult, candidate: Result<Candidate, SettingsError>) {
-    match candidate {
-        Ok(candidate) => {
-            let dirs = candidate.real_log_dirs();
-            if !found
-                .candidates
-                .iter()
-                .any(|known| known.real_log_dirs() == dirs)
-            {
-                found.candidates.push(candidate);
-            }
-        }
-        Err(error) => found.notes.push(sentence(&error)),
-    }
-}
-
-fn of_process(
-    roots: &Roots<'_>,
-    process: &BrokerProcess,
-    path: &Path,
-    found_by: String,
-) -> Result<Candidate, SettingsError> {
-    let cwd = process.cwd.as_deref().unwrap_or(Path::new("/"));
-    let broker = (roots.read)(path, &process.overrides, cwd, &|name| {
-        process.variable(roots.proc, name)
-    })?;
-    let mut candidate = Candidate::new(found_by, broker);
-    candidate.pid = Some(process.pid);
-    candidate.unit.clone_from(&process.unit);
-    candidate.jar = process.version.clone().map(|jar| {
-        let place = format!("class path of process {}", process.pid);
-        (jar, place)
-    });
-    Ok(candidate)
-}
-
-fn of_unit(
-    roots: &Roots<'_>,
-    unit: &BrokerUnit,
-    path: &Path,
-    found_by: String,
-) -> Result<Candidate, SettingsError> {
-    let cwd = unit.cwd.as_deref().unwrap_or(Path::new("/"));
-    let broker = (roots.read)(path, &unit.overrides, cwd, &|name| {
-        unit.variable(roots.root, name)
-    })?;
-    Ok(Candidate::new(found_by, broker))
-}
-
-/// Fills in the unit's name and Kafka version where the process did not provide them.
-fn with_unit(mut candidate: Candidate, unit: &BrokerUnit) -> Candidate {
-    candidate.unit.get_or_insert_with(|| unit.name.clone());
-    if candidate.jar.is_none() {
-        candidate.jar = unit
-            .version
-            .clone()
-            .map(|jar| (jar, format!("beside the command of {}", unit.name)));
-    }
-    candidate
-}
-
-/// Takes the Kafka version from the `libs` directory of the installation (`KAFKA/config/server.properties`,
-/// `config/kraft/…`).
-fn with_jars_beside(mut candidate: Candidate, path: &Path) -> Candidate {
-    if candidate.jar.is_none() {
-        candidate.jar = path.ancestors().skip(2).take(2).find_map(|home| {
-            let libs = home.join("libs");
-            version_of_jar_dir(&libs).map(|jar| (jar, format!("in {}", libs.display())))
-        });
-    }
-    candidate
 }
 
 fn absolute(path: &Path) -> PathBuf {
@@ -351,11 +216,7 @@ mod tests {
     }
 
     fn found_in(root: &Path) -> SearchResult {
-        search(&Roots {
-            proc: &root.join("proc"),
-            root,
-            read: BrokerConfig::read_in,
-        })
+        search(&Launches::under(root), BrokerConfig::read_in)
     }
 
     #[test]
@@ -441,8 +302,8 @@ mod tests {
         let root = tmp.path();
         let config = add_broker(root, "opt/kafka");
         write(root, "opt/kafka/libs/kafka_2.13-3.9.1.jar", "");
-        let broker = BrokerConfig::read(&config, &[], root).unwrap();
-        let candidate = with_jars_beside(Candidate::new("x", broker), &config);
+        let launch = Launches::under(root).of_config(&config, None);
+        let candidate = launch.candidate(BrokerConfig::read_in).unwrap();
         assert_eq!(candidate.jar.unwrap().0.version.to_string(), "3.9.1");
     }
 }

@@ -1,0 +1,222 @@
+//! Resolves a container's paths from its host, while it runs and after Docker has stopped it.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::path::{Component, Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::installation::expand;
+use super::{Launch, in_dir};
+use crate::disk::mounts_seen_from_here;
+use crate::observe::{jar_dirs_in, open_under, read_text};
+
+/// The configurations that the Confluent, Strimzi, Bitnami and Apache images generate when a container starts.
+const GENERATED_CONFIGS: [&str; 5] = [
+    "/etc/kafka/kafka.properties",
+    "/tmp/strimzi.properties",
+    "/opt/bitnami/kafka/config/server.properties",
+    "/opt/bitnami/kafka/config/kraft/server.properties",
+    "/opt/kafka/config/server.properties",
+];
+const IMAGE_HOMES: [&str; 3] = ["/opt/kafka", "/opt/bitnami/kafka", "/usr"];
+/// Linux follows this many symbolic links in one path.
+const MAX_LINKS: usize = 40;
+
+/// Where the files of a container are on its host.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub(super) struct ContainerFiles {
+    /// Each mount point in the container, with its directory on the host.
+    mounts: Vec<(PathBuf, PathBuf)>,
+    /// The directories that make up the rest, the writable layer first.
+    layers: Vec<PathBuf>,
+}
+
+impl ContainerFiles {
+    /// Reads the mounts of the process at `dir` (`/proc/PID`).
+    pub(super) fn of_process(dir: &Path) -> Self {
+        Self {
+            mounts: mounts_seen_from_here(dir),
+            layers: vec![dir.join("root")],
+        }
+    }
+
+    /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
+    pub(super) fn on_host(&self, path: &Path) -> PathBuf {
+        let parts = |path: &Path| -> Vec<OsString> {
+            let named = path
+                .components()
+                .filter(|it| matches!(it, Component::Normal(_) | Component::ParentDir));
+            named.rev().map(|it| it.as_os_str().to_owned()).collect()
+        };
+        let (mut done, mut left, mut links) = (PathBuf::from("/"), parts(path), 0);
+        while let Some(part) = left.pop() {
+            if part == ".." {
+                done.pop();
+                continue;
+            }
+            let next = done.join(part);
+            match self.place(&next).read_link() {
+                Ok(target) if links < MAX_LINKS && !self.mounts.iter().any(|it| it.0 == next) => {
+                    links += 1;
+                    if target.is_absolute() {
+                        done = PathBuf::from("/");
+                    }
+                    left.extend(parts(&target));
+                }
+                _ => done = next,
+            }
+        }
+        self.place(&done).components().collect()
+    }
+
+    /// Returns the container's path of a path on this host.
+    pub(super) fn inside(&self, path: &Path) -> Option<PathBuf> {
+        let mounts = self
+            .mounts
+            .iter()
+            .filter(|(_, host)| path.starts_with(host));
+        let (point, host) = mounts.max_by_key(|(_, host)| host.components().count())?;
+        Some(
+            point
+                .join(path.strip_prefix(host).ok()?)
+                .components()
+                .collect(),
+        )
+    }
+
+    /// Returns where a path without symbolic links is.
+    fn place(&self, path: &Path) -> PathBuf {
+        let mounts = self.mounts.iter();
+        let mounts = mounts
+            .filter_map(|(point, host)| Some((point, host.join(path.strip_prefix(point).ok()?))));
+        if let Some((_, found)) = mounts.max_by_key(|(point, _)| point.components().count()) {
+            // A single file can be mounted, and its path must not end in a slash.
+            return found.components().collect();
+        }
+        let mut layers = self.layers.iter().map(|layer| open_under(layer, path));
+        let top = layers.clone().next().unwrap_or_default();
+        layers
+            .find(|it| it.symlink_metadata().is_ok())
+            .unwrap_or(top)
+    }
+}
+
+/// The parts of Docker's `config.v2.json` that krescue uses.
+#[derive(Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct DockerContainer {
+    name: String,
+    state: DockerState,
+    config: DockerConfig,
+    mount_points: Option<BTreeMap<PathBuf, DockerMount>>,
+    log_path: PathBuf,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct DockerState {
+    running: bool,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct DockerConfig {
+    image: String,
+    env: Option<Vec<String>>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(rename_all = "PascalCase", default)]
+struct DockerMount {
+    /// The name of a volume, which may have no `Source`.
+    name: String,
+    source: PathBuf,
+}
+
+/// Returns Docker's data directory.
+pub(in crate::ops::broker) fn docker_dir(root: &Path) -> PathBuf {
+    let configured = read_text(&root.join("etc/docker/daemon.json"))
+        .ok()
+        .and_then(|text| {
+            let settings: serde_json::Value = serde_json::from_str(&text).ok()?;
+            Some(PathBuf::from(settings.get("data-root")?.as_str()?))
+        });
+    open_under(
+        root,
+        &configured.unwrap_or_else(|| "/var/lib/docker".into()),
+    )
+}
+
+/// Returns the brokers of Docker's stopped containers. Only root can read them.
+pub(super) fn stopped_containers(root: &Path, notes: &mut Vec<String>) -> Vec<Launch> {
+    let docker = docker_dir(root);
+    let files = expand(&docker, "/containers/*/config.v2.json", notes).into_iter();
+    files
+        .filter_map(|file| stopped_container(&docker, &file))
+        .collect()
+}
+
+fn stopped_container(docker: &Path, file: &Path) -> Option<Launch> {
+    let found: DockerContainer = serde_json::from_str(&read_text(file).ok()?).ok()?;
+    let variables = found
+        .config
+        .env
+        .iter()
+        .flatten()
+        .filter_map(|it| it.split_once('='));
+    let variables: BTreeMap<String, String> = variables
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect();
+    let is_kafka =
+        found.config.image.contains("kafka") || variables.keys().any(|it| it.starts_with("KAFKA_"));
+    if found.state.running || !is_kafka {
+        return None;
+    }
+    let id = file.parent()?.file_name()?;
+    let layer = docker
+        .join("image/overlay2/layerdb/mounts")
+        .join(id)
+        .join("mount-id");
+    let layer = docker.join("overlay2").join(read_text(&layer).ok()?.trim());
+    let lower = read_text(&layer.join("lower")).unwrap_or_default();
+    let lower = lower.trim().split(':').filter(|it| !it.is_empty());
+    let lower = lower.map(|it| docker.join("overlay2").join(it));
+    let mounts = found
+        .mount_points
+        .into_iter()
+        .flatten()
+        .map(|(point, mount)| {
+            let volume = docker.join("volumes").join(&mount.name).join("_data");
+            (
+                point,
+                if mount.source.is_absolute() {
+                    mount.source
+                } else {
+                    volume
+                },
+            )
+        });
+    let files = ContainerFiles {
+        mounts: mounts.collect(),
+        layers: std::iter::once(layer.join("diff")).chain(lower).collect(),
+    };
+    // A file in one of the image's layers is a sample.
+    let is_own = |path: &PathBuf| {
+        path.is_file() && !files.layers.iter().skip(1).any(|it| path.starts_with(it))
+    };
+    let configs = GENERATED_CONFIGS.map(|it| files.on_host(Path::new(it)));
+    let config = configs.into_iter().find(is_own)?;
+    let found_by = format!("container {}", found.name.trim_start_matches('/'));
+    let mut launch = Launch {
+        variables,
+        server_logs: vec![found.log_path],
+        ..Launch::of_config(found_by, &config, None)
+    };
+    let jar_dirs = IMAGE_HOMES
+        .iter()
+        .flat_map(|home| jar_dirs_in(Path::new(home)));
+    launch.add_jars(jar_dirs.map(|dir| files.on_host(&dir)), in_dir);
+    launch.container = Some(files);
+    Some(launch)
+}

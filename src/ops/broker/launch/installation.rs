@@ -1,0 +1,214 @@
+//! The places where packages, tarballs, cluster managers and images put a broker's configuration, jars and log.
+
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use super::{Launch, in_dir};
+use crate::observe::{USUAL_CONFIGS, jar_dirs_in, open_under, version_of_jar_dir};
+use crate::ops::broker::candidate::real_path;
+
+/// The directories that Kafka is unpacked or installed into.
+const HOMES: [&str; 17] = [
+    "/opt/*kafka*",
+    "/opt/*/*kafka*",
+    "/opt/confluent*",
+    "/opt/*/confluent*",
+    "/opt/cloudera/parcels/*/lib/kafka",
+    "/usr/local/*kafka*",
+    "/usr/local/confluent*",
+    "/usr/lib/kafka",
+    "/usr/share/kafka",
+    "/usr/*/current/kafka-broker",
+    "/usr",
+    "/srv/*kafka*",
+    "/snap/*kafka*/current/opt/kafka",
+    "/home/*kafka*",
+    "/home/*/*kafka*",
+    "/root/*kafka*",
+    "/kafka*",
+];
+/// The directories with configurations below a home.
+const HOME_CONFIGS: [&str; 4] = ["config", "config/kraft", "etc/kafka", "etc/kafka/kraft"];
+/// The directories with configurations that are apart from the jars.
+const SYSTEM_CONFIGS: [&str; 7] = [
+    "/etc/kafka*",
+    "/etc/kafka*/conf",
+    "/etc/kafka*/kraft",
+    "/etc/controller",
+    "/usr/local/etc/kafka",
+    "/var/snap/*kafka*/current/etc/kafka",
+    "/mnt/shared/config",
+];
+/// Confluent's image generates this file. A `server.properties` beside it is a sample.
+const GENERATED: &str = "/etc/kafka/kafka.properties";
+/// Cloudera Manager writes a new directory with a higher number for each startup.
+const CLOUDERA: &str = "/var/run/cloudera-scm-agent/process/*-KAFKA_BROKER";
+const SYSTEM_LOGS: [&str; 3] = [
+    "/var/log/kafka/server.log",
+    "/var/log/kafka/kafka-broker-*.log",
+    "/var/snap/*kafka*/common/var/log/kafka/server.log",
+];
+/// The words in the name of a broker's configuration, as opposed to a client's or a connector's.
+const BROKER_WORDS: [&str; 6] = ["server", "broker", "controller", "kafka", "node", "kraft"];
+
+/// Returns the existing paths under `root` that match `pattern`, in which `*` stands for any part of a visible name.
+/// `notes` gets a sentence for each of Kafka's directories that cannot be entered.
+pub(crate) fn expand(root: &Path, pattern: &str, notes: &mut Vec<String>) -> Vec<PathBuf> {
+    let mut found = vec![root.to_owned()];
+    for part in pattern.split('/').filter(|it| !it.is_empty()) {
+        for dir in std::mem::take(&mut found) {
+            let inside = if part.contains('*') {
+                dir.read_dir().map(|entries| {
+                    let names = entries.filter_map(|it| it.ok()?.file_name().into_string().ok());
+                    let names = names.filter(|name| !name.starts_with('.') && is_match(part, name));
+                    names.map(|name| dir.join(name)).collect::<BTreeSet<_>>()
+                })
+            } else {
+                dir.join(part).metadata().map(|_| [dir.join(part)].into())
+            };
+            let is_kafkas = ["kafka", "cloudera"]
+                .iter()
+                .any(|it| dir.to_string_lossy().contains(it));
+            match inside {
+                Ok(paths) => found.extend(paths),
+                Err(error) if error.kind() == ErrorKind::PermissionDenied && is_kafkas => {
+                    let note = format!(
+                        "{} cannot be read: {error}. Run krescue as root, or pass --config.",
+                        dir.display()
+                    );
+                    if !notes.contains(&note) {
+                        notes.push(note);
+                    }
+                }
+                Err(_) => {}
+            }
+        }
+    }
+    found
+}
+
+fn is_match(pattern: &str, name: &str) -> bool {
+    let Some((start, rest)) = pattern.split_once('*') else {
+        return pattern == name;
+    };
+    name.strip_prefix(start).is_some_and(|name| {
+        (0..=name.len()).any(|at| name.get(at..).is_some_and(|tail| is_match(rest, tail)))
+    })
+}
+
+/// Returns the directories that hold Kafka's jars, including the working directory and those in it.
+fn homes(root: &Path, notes: &mut Vec<String>) -> Vec<PathBuf> {
+    let mut homes: Vec<PathBuf> = HOMES
+        .iter()
+        .flat_map(|it| expand(root, it, notes))
+        .collect();
+    if let Ok(cwd) = std::env::current_dir() {
+        let cwd = open_under(root, &cwd);
+        homes.extend(expand(&cwd, "*kafka*", &mut Vec::new()));
+        homes.push(cwd);
+    }
+    homes.retain(|home| jar_dirs_in(home).iter().any(|it| has_broker_jar(it)));
+    homes
+}
+
+/// Checks whether `dir` has the broker's own jar. Clients and tools bring only Kafka's libraries.
+fn has_broker_jar(dir: &Path) -> bool {
+    version_of_jar_dir(dir).is_some_and(|it| it.jar.starts_with("kafka_2."))
+}
+
+/// Returns the files that may be a broker's configuration. With each comes its rank, if it has one: of two files with the
+/// same log dirs, the one with the lower rank is in use.
+pub(in crate::ops::broker) fn usual_configs(
+    root: &Path,
+    notes: &mut Vec<String>,
+) -> Vec<(PathBuf, Option<usize>)> {
+    let mut ranked = Vec::from_iter(cloudera_config(root, notes));
+    for path in [GENERATED].iter().chain(&USUAL_CONFIGS) {
+        ranked.extend(expand(root, path, notes));
+    }
+    let mut dirs: Vec<PathBuf> = SYSTEM_CONFIGS
+        .iter()
+        .flat_map(|it| expand(root, it, notes))
+        .collect();
+    for home in homes(root, notes) {
+        dirs.extend(HOME_CONFIGS.map(|dir| home.join(dir)));
+    }
+    let others = dirs
+        .iter()
+        .flat_map(|dir| expand(dir, "*.properties", notes));
+    let others = others.filter(|path| {
+        let name = path.file_name().unwrap_or_default().to_string_lossy();
+        BROKER_WORDS.iter().any(|word| name.contains(word))
+    });
+    let ranked = ranked
+        .into_iter()
+        .enumerate()
+        .map(|(rank, path)| (path, Some(rank)));
+    let mut seen = BTreeSet::new();
+    let all = ranked.chain(others.map(|path| (path, None)));
+    all.filter(|(path, _)| path.is_file() && seen.insert(real_path(path)))
+        .collect()
+}
+
+fn cloudera_config(root: &Path, notes: &mut Vec<String>) -> Option<PathBuf> {
+    let number = |dir: &PathBuf| {
+        dir.file_name()?
+            .to_str()?
+            .split_once('-')?
+            .0
+            .parse::<u64>()
+            .ok()
+    };
+    let newest = expand(root, CLOUDERA, notes)
+        .into_iter()
+        .max_by_key(number)?;
+    expand(&newest, "kafka.properties", notes).pop()
+}
+
+/// Adds the jars and the log of the installation that the launch's configuration belongs to.
+///
+/// For a configuration that is apart from the jars, that is the host's installation, if all have the same version.
+pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
+    let config = launch.config.clone();
+    for home in config.ancestors().skip(2).take(3) {
+        let dirs = jar_dirs_in(home);
+        // Three levels up is only for `HOME/etc/kafka/kraft`.
+        let is_home = HOME_CONFIGS
+            .iter()
+            .any(|it| config.parent() == Some(&home.join(it)))
+            || config.parent().and_then(Path::parent) == Some(home);
+        if is_home && home != root && dirs.iter().any(|it| version_of_jar_dir(it).is_some()) {
+            launch.add_jars(dirs, in_dir);
+            return launch.server_logs.push(home.join("logs/server.log"));
+        }
+    }
+    let system = [
+        "etc",
+        "usr/local/etc",
+        "var/snap",
+        "var/run",
+        "run",
+        "mnt/shared",
+        "tmp/strimzi.properties",
+    ];
+    if !system.iter().any(|it| config.starts_with(root.join(it))) {
+        return;
+    }
+    let logs = SYSTEM_LOGS
+        .iter()
+        .flat_map(|it| expand(root, it, &mut Vec::new()));
+    launch.server_logs.extend(logs);
+    if launch.jar.is_some() {
+        return;
+    }
+    let homes = homes(root, &mut Vec::new());
+    let dirs = homes.iter().flat_map(|home| jar_dirs_in(home));
+    let jars: BTreeSet<String> = dirs
+        .filter_map(|dir| Some(version_of_jar_dir(&dir)?.jar))
+        .collect();
+    if let (1, Some(home)) = (jars.len(), homes.first()) {
+        launch.add_jars(jar_dirs_in(home), in_dir);
+        launch.server_logs.push(home.join("logs/server.log"));
+    }
+}

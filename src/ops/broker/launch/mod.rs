@@ -1,0 +1,153 @@
+//! How a broker is started on this host: its configuration, jars and server log, by process, unit, script or container.
+
+mod container;
+mod installation;
+mod remembered;
+mod sources;
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use self::container::ContainerFiles;
+pub(super) use self::container::docker_dir;
+pub(crate) use self::installation::expand;
+pub(super) use self::installation::usual_configs;
+pub(super) use self::remembered::LastBroker;
+pub(super) use self::sources::Launches;
+use super::Candidate;
+use crate::observe::{JarVersion, version_of_jar_dir};
+use crate::settings::{BrokerConfig, Environment, SettingsError};
+
+/// A way to read a broker's configuration: from its path, overrides, working directory and environment.
+pub(super) type ReadConfig =
+    fn(&Path, &[(String, String)], &Path, &Environment<'_>) -> Result<BrokerConfig, SettingsError>;
+
+/// What a launch proves about the broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Standing {
+    /// Someone set up or started this broker. It counts even if its log dirs are missing.
+    Intended,
+    /// A package may have installed it as a sample. Without a used log dir, it counts only if nothing else is found.
+    Packaged,
+    /// It counts only with a used log dir.
+    #[default]
+    Possible,
+}
+
+/// One way in which a broker is or was started. Paths are those of this host.
+#[derive(Clone, Default)]
+pub(crate) struct Launch {
+    /// How it was found, as in [`Candidate::found_by`].
+    pub(super) found_by: String,
+    pub(super) standing: Standing,
+    pub(super) config: PathBuf,
+    /// The `--override` values of the command line.
+    pub(crate) overrides: Vec<(String, String)>,
+    cwd: Option<PathBuf>,
+    variables: BTreeMap<String, String>,
+    pid: Option<u32>,
+    unit: Option<String>,
+    /// The directories that hold the broker's jars and plug-ins.
+    pub(crate) jar_dirs: Vec<PathBuf>,
+    jar: Option<(JarVersion, String)>,
+    /// The files that the broker may log to.
+    server_logs: Vec<PathBuf>,
+    container: Option<ContainerFiles>,
+}
+
+impl std::fmt::Debug for Launch {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        // Overrides and variables may be passwords.
+        let mut fields = f.debug_struct("Launch");
+        fields
+            .field("found_by", &self.found_by)
+            .finish_non_exhaustive()
+    }
+}
+
+impl Launch {
+    /// Returns a launch of which only the configuration is known.
+    pub(super) fn of_config(found_by: String, config: &Path, cwd: Option<PathBuf>) -> Self {
+        Self {
+            found_by,
+            config: config.to_owned(),
+            cwd,
+            ..Self::default()
+        }
+    }
+
+    /// Reads the broker's configuration.
+    pub(super) fn candidate(&self, read: ReadConfig) -> Result<Candidate, SettingsError> {
+        let cwd = self.cwd.as_deref().unwrap_or(Path::new("/"));
+        let mut broker = read(&self.config, &self.overrides, cwd, &|name| {
+            self.variables.get(name).cloned()
+        })?;
+        if let Some(files) = &self.container {
+            let metadata_dir = broker.metadata_log_dir.iter_mut().map(|it| &mut it.value);
+            for dir in broker.log_dirs.value.iter_mut().chain(metadata_dir) {
+                *dir = files.on_host(dir);
+            }
+        }
+        Ok(Candidate {
+            pid: self.pid,
+            unit: self.unit.clone(),
+            jar: self.jar.clone(),
+            ..Candidate::new(&*self.found_by, broker)
+        })
+    }
+
+    /// Checks whether the broker runs in a container, where this host's ports and names do not apply.
+    pub(crate) fn is_in_container(&self) -> bool {
+        self.container.is_some()
+    }
+
+    /// Returns the path by which the broker knows a directory of this host.
+    pub(crate) fn as_seen_by_broker(&self, path: &Path) -> PathBuf {
+        let inside = self.container.as_ref().and_then(|it| it.inside(path));
+        inside.unwrap_or_else(|| path.to_owned())
+    }
+
+    /// Returns the most recently written of the files that the broker may log to.
+    pub(crate) fn server_log(&self) -> Option<&Path> {
+        let written = |path: &PathBuf| {
+            let stat = path.metadata().ok()?;
+            stat.modified().ok().filter(|_| stat.len() > 0)
+        };
+        let logs = self.server_logs.iter().rev();
+        let newest = logs
+            .filter_map(|it| Some((written(it)?, it)))
+            .max_by_key(|it| it.0);
+        newest.map(|(_, path)| path.as_path())
+    }
+
+    /// Adds `dirs` to the jar dirs, and takes the Kafka version from them unless it is known.
+    fn add_jars(
+        &mut self,
+        dirs: impl IntoIterator<Item = PathBuf>,
+        place: impl Fn(&Path) -> String,
+    ) {
+        for dir in dirs.into_iter().filter(|dir| dir.is_dir()) {
+            if self.jar.is_none() {
+                self.jar = version_of_jar_dir(&dir).map(|jar| (jar, place(&dir)));
+            }
+            if !self.jar_dirs.contains(&dir) {
+                self.jar_dirs.push(dir);
+            }
+        }
+    }
+
+    /// Fills in what only `other`, a launch of the same configuration, knows.
+    fn learn_from(&mut self, other: &Self) {
+        self.unit = self.unit.take().or_else(|| other.unit.clone());
+        if self.jar.is_none() {
+            self.jar.clone_from(&other.jar);
+            self.jar_dirs.extend_from_slice(&other.jar_dirs);
+        }
+        self.server_logs.extend_from_slice(&other.server_logs);
+    }
+}
+
+/// Describes where a jar is, for the source of a Kafka version.
+fn in_dir(dir: &Path) -> String {
+    format!("in {}", dir.display())
+}

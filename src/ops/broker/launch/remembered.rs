@@ -1,0 +1,122 @@
+//! Remembers the broker that krescue last saw running, because a stopped one leaves fewer traces.
+
+use std::fs::{self, DirBuilder, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::container::ContainerFiles;
+use super::{Launch, in_dir};
+use crate::observe::{read_text, version_of_jar_name};
+use crate::ops::Context;
+use crate::ops::broker::Candidate;
+use crate::settings::{BrokerConfig, Source, Sourced, may_hold_secret};
+
+/// The file in the state dir. It is only a hint: krescue ignores one that it cannot parse.
+const FILE: &str = "last-broker.json";
+const FOUND_BY: &str = "the broker that krescue last saw running";
+
+/// How the broker ran. It holds no secret.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(in crate::ops::broker) struct LastBroker {
+    pub(in crate::ops::broker) config: PathBuf,
+    pub(super) log_dirs: Vec<PathBuf>,
+    overrides: Vec<(String, String)>,
+    cwd: Option<PathBuf>,
+    jar_dirs: Vec<PathBuf>,
+    jar: Option<String>,
+    server_log: Option<PathBuf>,
+    container: Option<ContainerFiles>,
+}
+
+impl LastBroker {
+    pub(super) fn read(state_dir: &Path) -> Option<Self> {
+        serde_json::from_str(&read_text(&state_dir.join(FILE)).ok()?).ok()
+    }
+
+    /// Stores the launch of `candidate` if it is running and differs from the `known` one.
+    pub(super) fn remember(
+        context: &Context,
+        launch: &Launch,
+        candidate: &Candidate,
+        known: Option<&Self>,
+    ) {
+        let Some(state_dir) = &context.settings.state_dir else {
+            return;
+        };
+        if launch.pid.is_none()
+            || !candidate.has_configured_log_dirs()
+            || context.forbidden().is_some()
+        {
+            return;
+        }
+        let overrides = launch.overrides.iter().cloned();
+        let last = Self {
+            config: launch.config.clone(),
+            log_dirs: candidate.broker.log_dirs.value.clone(),
+            overrides: overrides
+                .filter(|(key, value)| !may_hold_secret(key) && !may_hold_secret(value))
+                .collect(),
+            cwd: launch.cwd.clone(),
+            jar_dirs: launch.jar_dirs.clone(),
+            jar: launch.jar.as_ref().map(|(jar, _)| jar.jar.clone()),
+            server_log: launch.server_log().map(Path::to_owned),
+            container: launch.container.clone(),
+        };
+        // A path through `/proc` ends with the process, and another process can get its id.
+        let is_lasting = !last.log_dirs.iter().any(|dir| dir.starts_with("/proc"));
+        if is_lasting
+            && known != Some(&last)
+            && let Err(error) = last.write(&state_dir.value)
+        {
+            tracing::debug!(target: "process", %error, "Cannot remember the broker.");
+        }
+    }
+
+    fn write(&self, state_dir: &Path) -> io::Result<()> {
+        DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(state_dir)?;
+        let temporary = state_dir.join(format!("{FILE}.{}.tmp", std::process::id()));
+        let mut options = File::options();
+        let mut file = options
+            .write(true)
+            .create_new(true)
+            .mode(0o600)
+            .open(&temporary)?;
+        let written = (file.write_all(&serde_json::to_vec(self)?))
+            .and_then(|()| fs::rename(&temporary, state_dir.join(FILE)));
+        if written.is_err() {
+            // The first error is the one to report.
+            let _ = fs::remove_file(&temporary);
+        }
+        written
+    }
+
+    /// Returns the launch. The version is that of the jars as they are now, or else the one that ran.
+    pub(in crate::ops::broker) fn launch(&self) -> Launch {
+        let mut launch = Launch {
+            overrides: self.overrides.clone(),
+            server_logs: Vec::from_iter(self.server_log.clone()),
+            container: self.container.clone(),
+            ..Launch::of_config(FOUND_BY.to_owned(), &self.config, self.cwd.clone())
+        };
+        launch.add_jars(self.jar_dirs.iter().cloned(), in_dir);
+        let ran = self.jar.as_deref().and_then(version_of_jar_name);
+        launch.jar = (launch.jar.take()).or(ran.map(|jar| (jar, format!("of {FOUND_BY}"))));
+        launch
+    }
+
+    /// Returns the broker without its configuration, which a container takes with it.
+    pub(in crate::ops::broker) fn by_log_dirs(&self) -> Candidate {
+        let how = FOUND_BY.to_owned();
+        let log_dirs = Sourced::new(self.log_dirs.clone(), Source::Detected { how });
+        Candidate {
+            jar: self.launch().jar,
+            ..Candidate::new(FOUND_BY, BrokerConfig::of_log_dirs(log_dirs))
+        }
+    }
+}

@@ -1,0 +1,281 @@
+//! Collects the launches of this host from processes, units, init scripts and stopped containers.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::container::{ContainerFiles, stopped_containers};
+use super::installation::{add_installation, expand};
+use super::remembered::LastBroker;
+use super::{Launch, Standing, in_dir};
+use crate::observe::{
+    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, log_file_of, open_under,
+    unit_starts,
+};
+use crate::ops::broker::Candidate;
+use crate::ops::broker::candidate::real_path;
+use crate::ops::{Context, DataOrigin};
+
+/// The files in which other service managers than systemd have a broker's command.
+const SERVICE_SCRIPTS: [&str; 7] = [
+    "/etc/init.d/*kafka*",
+    "/etc/rc.d/init.d/*kafka*",
+    "/etc/init/*kafka*.conf",
+    "/etc/sv/*kafka*/run",
+    "/etc/service/*kafka*/run",
+    "/etc/supervisor/conf.d/*kafka*",
+    "/etc/supervisord.d/*kafka*",
+];
+
+/// Every launch that this host shows, running brokers first.
+#[derive(Debug, Default)]
+pub(in crate::ops::broker) struct Launches {
+    /// `/`, except in tests.
+    pub(in crate::ops::broker) root: PathBuf,
+    pub(in crate::ops::broker) found: Vec<Launch>,
+    /// The broker that krescue last saw running.
+    pub(in crate::ops::broker) last: Option<LastBroker>,
+    /// A sentence for each broker or file that could not be inspected.
+    pub(in crate::ops::broker) notes: Vec<String>,
+}
+
+impl Launches {
+    /// Inspects this host.
+    pub(in crate::ops::broker) fn of_host(context: &Context) -> Self {
+        let state_dir = context.settings.state_dir.as_ref();
+        Self {
+            last: state_dir.and_then(|dir| LastBroker::read(&dir.value)),
+            ..Self::under(Path::new("/"))
+        }
+    }
+
+    pub(in crate::ops::broker) fn under(root: &Path) -> Self {
+        let mut launches = Self::of_processes(root);
+        launches.add_units();
+        launches.add_scripts();
+        let containers = stopped_containers(root, &mut launches.notes);
+        launches.found.extend(containers);
+        launches
+    }
+
+    /// Inspects only the running brokers.
+    pub(in crate::ops::broker) fn of_processes(root: &Path) -> Self {
+        let mut launches = Self {
+            root: root.to_owned(),
+            ..Self::default()
+        };
+        let proc = root.join("proc");
+        let processes = find_brokers(&proc);
+        for process in &processes.brokers {
+            launches.add_process(&proc, process);
+        }
+        if processes.hidden > 0 && processes.brokers.is_empty() {
+            launches.notes.push(format!(
+                "The command lines of {} processes are hidden from this user. One of them may \
+                 be a running broker.",
+                processes.hidden
+            ));
+        }
+        launches
+    }
+
+    /// Returns the launch of an inspected broker, and remembers it if the broker is running.
+    pub(in crate::ops::broker) fn of_candidate(context: &Context, candidate: &Candidate) -> Launch {
+        if context.whose == DataOrigin::Demo {
+            return Launch::default();
+        }
+        let Some(config) = &candidate.broker.path else {
+            let last =
+                (context.settings.state_dir.as_ref()).and_then(|it| LastBroker::read(&it.value));
+            let last = last.filter(|it| it.log_dirs == candidate.broker.log_dirs.value);
+            return last.map(|it| it.launch()).unwrap_or_default();
+        };
+        let mut launches = Self::of_host(context);
+        // The instances of a template unit can share one configuration.
+        launches.found.sort_by_key(|it| {
+            let is_same_process = it.pid.is_some() && it.pid == candidate.pid;
+            (
+                !is_same_process,
+                it.unit.is_some() && it.unit != candidate.unit,
+            )
+        });
+        let launch = launches.of_config(config, None);
+        LastBroker::remember(context, &launch, candidate, launches.last.as_ref());
+        launch
+    }
+
+    /// Returns the launch that uses `config`. If there is none, a relative log dir is resolved against `cwd`.
+    pub(in crate::ops::broker) fn of_config(&self, config: &Path, cwd: Option<PathBuf>) -> Launch {
+        let known = self.with_config(config).into_iter().next();
+        let mut launch =
+            known.unwrap_or_else(|| Launch::of_config(config.display().to_string(), config, cwd));
+        config.clone_into(&mut launch.config);
+        self.completed(launch)
+    }
+
+    /// Adds what the other launches of the same configuration and the installation show.
+    pub(in crate::ops::broker) fn completed(&self, mut launch: Launch) -> Launch {
+        for other in self.with_config(&launch.config) {
+            launch.learn_from(&other);
+        }
+        if !launch.is_in_container() {
+            add_installation(&self.root, &mut launch);
+        }
+        launch
+    }
+
+    fn with_config(&self, config: &Path) -> Vec<Launch> {
+        let config = real_path(config);
+        let all = self
+            .found
+            .iter()
+            .cloned()
+            .chain(self.last.iter().map(LastBroker::launch));
+        all.filter(|it| real_path(&it.config) == config).collect()
+    }
+
+    fn add_process(&mut self, proc: &Path, process: &BrokerProcess) {
+        let pid = process.pid;
+        let dir = proc.join(pid.to_string());
+        let (config, container) = match &process.config {
+            ProcessConfig::Path(path) => (path.clone(), None),
+            ProcessConfig::Elsewhere { inside } if dir.join("root/").is_dir() => {
+                let files = ContainerFiles::of_process(&dir);
+                (files.on_host(inside), Some(files))
+            }
+            ProcessConfig::Elsewhere { inside } => {
+                return self.notes.push(format!(
+                    "Process {pid} is a broker in a container (config: {}), whose files are hidden from this user. Run \
+                     krescue as root or inside the container, or pass --config and --log-dirs with this host's paths.",
+                    inside.display()
+                ));
+            }
+            ProcessConfig::UnknownDir { named } => {
+                return self.notes.push(format!(
+                    "Process {pid} is another user's broker. Its working directory is hidden, so {} \
+                     cannot be found. Run krescue as root or as that user, or pass --config.",
+                    named.display()
+                ));
+            }
+            ProcessConfig::Unnamed => {
+                return self.notes.push(format!(
+                    "Process {pid} is a broker with no configuration file on its command line. Pass --config."
+                ));
+            }
+        };
+        let on_host = |path: PathBuf| {
+            let inside = path.strip_prefix(dir.join("root")).unwrap_or(&path);
+            let mapped = container.as_ref().map(|it| it.on_host(inside));
+            mapped.unwrap_or(path)
+        };
+        let place = format!("class path of process {pid}");
+        let jar_dirs: Vec<PathBuf> = process.jar_dirs(proc).into_iter().map(on_host).collect();
+        let mut launch = Launch {
+            standing: Standing::Intended,
+            overrides: process.overrides.clone(),
+            variables: process.variables(proc),
+            pid: Some(pid),
+            unit: process.unit.clone(),
+            jar: process.version.clone().map(|jar| (jar, place.clone())),
+            server_logs: Vec::from_iter(log_file_of(proc, pid).ok().flatten().map(on_host)),
+            container,
+            ..Launch::of_config(format!("process {pid}"), &config, process.cwd.clone())
+        };
+        launch.add_jars(jar_dirs, |_| place.clone());
+        self.found.push(launch);
+    }
+
+    fn add_units(&mut self) {
+        for unit in unit_starts(&self.root) {
+            let name = unit.name;
+            let standing = match (unit.commands.len(), unit.unreadable.len()) {
+                (1, 0) if unit.is_untouched => Standing::Packaged,
+                (1, 0) => Standing::Intended,
+                _ => Standing::Possible,
+            };
+            let is_running = self.found.iter().any(|it| it.unit.as_ref() == Some(&name));
+            if !is_running {
+                self.note_gaps(&name, &unit.commands, &unit.unreadable);
+            }
+            for command in unit.commands {
+                let place = format!("beside the command of {name}");
+                let launch = self.launch_of(format!("unit {name}"), command, |_| place.clone());
+                self.found.extend(launch.map(|launch| Launch {
+                    standing,
+                    unit: Some(name.clone()),
+                    ..launch
+                }));
+            }
+        }
+    }
+
+    fn add_scripts(&mut self) {
+        let mut seen = Vec::new();
+        for pattern in SERVICE_SCRIPTS {
+            for file in expand(&self.root, pattern, &mut self.notes) {
+                if seen.contains(&real_path(&file)) {
+                    continue;
+                }
+                seen.push(real_path(&file));
+                let name = file.display().to_string();
+                let script = Script::read(Path::new("/"), &file);
+                self.note_gaps(&name, &script.found, &script.unreadable);
+                let standing = match (script.found.len(), script.unreadable.len()) {
+                    (1, 0) => Standing::Packaged,
+                    _ => Standing::Possible,
+                };
+                for command in script.found {
+                    let launch = self.launch_of(format!("script {name}"), command, in_dir);
+                    self.found
+                        .extend(launch.map(|launch| Launch { standing, ..launch }));
+                }
+            }
+        }
+    }
+
+    /// Notes why the configuration of `service` is unknown or may be another one.
+    fn note_gaps(
+        &mut self,
+        service: &str,
+        commands: &[StartCommand],
+        unreadable: &[(PathBuf, io::Error)],
+    ) {
+        self.notes.extend(unreadable.iter().map(|(file, error)| {
+            format!(
+                "The command of {service} depends on {}, which cannot be read: {error}. Run krescue \
+                 as root, or pass --config.",
+                file.display()
+            )
+        }));
+        let unnamed = commands
+            .iter()
+            .find(|it| it.config.is_none() && unreadable.is_empty());
+        self.notes.extend(unnamed.map(|command| {
+            format!(
+                "The command of {service} in {} does not show which configuration file it uses. Pass --config.",
+                command.file.display()
+            )
+        }));
+    }
+
+    fn launch_of(
+        &self,
+        found_by: String,
+        command: StartCommand,
+        place: impl Fn(&Path) -> String,
+    ) -> Option<Launch> {
+        let mut launch = Launch {
+            overrides: command.overrides,
+            variables: command.variables,
+            server_logs: Vec::from_iter(command.server_log),
+            ..Launch::of_config(found_by, &command.config?, command.cwd)
+        };
+        launch.add_jars(
+            command
+                .jar_dirs
+                .iter()
+                .map(|dir| open_under(&self.root, dir)),
+            place,
+        );
+        Some(launch)
+    }
+}

@@ -1,0 +1,152 @@
+//! Finds a stopped broker that no service starts: a configuration in a usual place whose log dirs were used.
+
+use std::cmp::Reverse;
+use std::path::Path;
+use std::time::SystemTime;
+
+use super::{SearchResult, sentence};
+
+use crate::format::meta_properties::MetaPropertiesVersion;
+use crate::format::quorum_state::QuorumState;
+use crate::observe::read_text;
+use crate::ops::broker::Candidate;
+use crate::ops::broker::identity::read_meta;
+use crate::ops::broker::launch::{Launches, ReadConfig, usual_configs};
+use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::settings::BrokerConfig;
+use crate::terms::shell;
+
+/// A broker's configuration has at least one of these keys.
+const BROKER_KEYS: [&str; 5] = [
+    "log.dirs",
+    "log.dir",
+    "process.roles",
+    "broker.id",
+    "node.id",
+];
+/// The most configurations with unused log dirs that an error names.
+const MAX_UNUSED: usize = 3;
+
+/// The evidence that a configuration is the one in use, strongest first. Less is better.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the fields are the keys of an order"
+)]
+struct Rank {
+    is_not_last_run: bool,
+    contradicts_log_dirs: bool,
+    place: usize,
+    last_logged: Reverse<Option<SystemTime>>,
+    has_other_name: bool,
+}
+
+/// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of the configurations that share a
+/// log dir, only those with the best evidence count. Returns a sentence for the first few whose log dirs are unused.
+pub(super) fn add_configured(
+    found: &mut SearchResult,
+    launches: &Launches,
+    read: ReadConfig,
+) -> Vec<String> {
+    let last = launches
+        .last
+        .as_ref()
+        .map(|it| &it.config)
+        .filter(|it| it.is_file());
+    let usual = usual_configs(&launches.root, &mut found.notes);
+    let usual = usual.into_iter().filter(|(path, _)| Some(path) != last);
+    let (mut ranked, mut unused) = (Vec::new(), Vec::new());
+    for (path, place) in last
+        .map(|it| (it.clone(), Some(0)))
+        .into_iter()
+        .chain(usual)
+    {
+        // Kafka's scripts are usually run from the installation.
+        let home = path.ancestors().find(|dir| dir.join("bin").is_dir());
+        let launch = launches.of_config(&path, home.map(Path::to_owned));
+        let candidate = match launch.candidate(read) {
+            Ok(candidate) => candidate,
+            Err(error) => {
+                found.note(sentence(&error));
+                continue;
+            }
+        };
+        let broker = &candidate.broker;
+        if place.is_none()
+            && !BROKER_KEYS
+                .iter()
+                .any(|key| broker.properties.contains_key(*key))
+        {
+            continue;
+        }
+        let rank = Rank {
+            is_not_last_run: Some(&path) != last,
+            contradicts_log_dirs: contradicts_log_dirs(broker),
+            place: place.unwrap_or(usize::MAX),
+            last_logged: Reverse(
+                launch
+                    .server_log()
+                    .and_then(|it| it.metadata().ok()?.modified().ok()),
+            ),
+            has_other_name: !path.ends_with("server.properties"),
+        };
+        // A broker that ran counts even if its disk is gone, unless there is another one.
+        if candidate.was_used() || !rank.is_not_last_run {
+            ranked.push((rank, candidate));
+        } else if place.is_some() || !rank.has_other_name {
+            unused.push(unused_note(&path, &candidate));
+        }
+    }
+    if ranked.len() > 1 {
+        ranked.retain(|(_, candidate)| candidate.was_used());
+    }
+    for (rank, candidate) in &ranked {
+        let dirs = candidate.real_log_dirs();
+        let is_better = |(other_rank, other): &(Rank, Candidate)| {
+            other_rank < rank && !other.real_log_dirs().is_disjoint(&dirs)
+        };
+        if !ranked.iter().any(is_better) {
+            found.candidates.push(candidate.clone());
+        }
+    }
+    unused.truncate(MAX_UNUSED);
+    unused
+}
+
+fn unused_note(path: &Path, candidate: &Candidate) -> String {
+    let dirs = candidate.broker.log_dirs.value.iter();
+    let dirs: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
+    format!(
+        "{} names {}, which no broker has used. If that is this broker and its disk is new or not mounted, pass --config {}",
+        path.display(),
+        dirs.join(","),
+        shell::quote(path)
+    )
+}
+
+/// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.
+fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
+    let configured = broker
+        .node_id
+        .as_ref()
+        .map(|id| id.value)
+        .filter(|id| *id >= 0);
+    let mut metas = broker
+        .log_dirs
+        .value
+        .iter()
+        .filter_map(|dir| read_meta(dir));
+    let has_other_identity = metas.any(|meta| {
+        configured
+            .zip(meta.node_id)
+            .is_some_and(|(ours, stored)| ours != stored)
+            || broker.uses_zookeeper() == (meta.version == MetaPropertiesVersion::V1)
+    });
+    // A dynamic quorum writes version 1 of this file.
+    let quorum = broker.metadata_log_dir.as_ref().and_then(|dir| {
+        let text = read_text(&dir.value.join(METADATA_LOG_DIR).join("quorum-state")).ok()?;
+        QuorumState::parse(text.as_bytes()).ok()
+    });
+    let is_static = broker.properties.contains_key("controller.quorum.voters");
+    has_other_identity || quorum.is_some_and(|it| is_static == (it.data_version > 0))
+}

@@ -1,0 +1,217 @@
+//! What krescue does when the evidence is gone, is unclear, or is more than the configuration.
+
+use std::fs;
+
+use super::host::{Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
+
+const UNIT: &str = "/etc/systemd/system/kafka.service";
+
+#[test]
+fn the_last_broker_is_found_after_its_configuration_and_jars_are_gone() {
+    let Some(host) = Host::enter() else { return };
+    host.tarball("/app/k")
+        .log_dirs("/d")
+        .config("/app/k.properties", "/d");
+    let broker = host.start(["/app/k/libs", "/app/k.properties", "/d"], None);
+    host.krescue(ROOT, &["--read-only", "status"]).exits(0);
+    assert!(!fs::exists("/var/lib/krescue").unwrap());
+    host.krescue(ROOT, &["status"]).exits(0);
+    drop(broker);
+    fs::remove_dir_all("/app").unwrap();
+    let status = host
+        .krescue(ROOT, &["status", "--json"])
+        .exits(0)
+        .lines()
+        .remove(0);
+    assert_eq!(status["log_dirs"], serde_json::json!(log_dirs_in("/d")));
+    assert!(
+        status["version_source"]
+            .as_str()
+            .unwrap()
+            .starts_with("kafka_2.13-4.4.0.jar")
+    );
+    host.write("/var/lib/krescue/last-broker.json", "{\"config\":");
+    host.krescue(ROOT, &["status"]).exits(2);
+}
+
+#[test]
+fn two_installations_with_the_same_log_dirs_need_a_choice_or_a_newer_log() {
+    let Some(host) = Host::enter() else { return };
+    let configs = [
+        "/opt/kafka-a/config/server.properties",
+        "/opt/kafka-b/config/server.properties",
+    ];
+    host.tarball("/opt/kafka-a")
+        .tarball("/opt/kafka-b")
+        .log_dirs("/d");
+    host.config(configs[0], "/d").config(configs[1], "/d");
+    let error = host.krescue(ROOT, &["status"]).exits(2).err;
+    assert!(
+        configs
+            .iter()
+            .all(|it| error.contains(&format!("--config {it}"))),
+        "{error}"
+    );
+    host.write("/opt/kafka-b/logs/server.log", "\n");
+    assert_eq!(
+        host.krescue(ROOT, &["status", "--json"]).lines()[0]["config"],
+        configs[1]
+    );
+}
+
+#[test]
+fn a_copy_of_a_log_dir_is_not_another_log_dir() {
+    let Some(host) = Host::enter() else { return };
+    host.log_dirs("/data/live").log_dirs("/data/backup");
+    let error = host.krescue(ROOT, &["status"]).exits(2).err;
+    assert!(
+        error.contains("/data/live/data1") && error.contains("/data/backup/data1"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_broker_whose_disk_is_missing_is_not_taken_for_a_sample() {
+    let Some(host) = Host::enter() else { return };
+    let config = "/opt/kafka/config/server.properties";
+    host.tarball("/opt/kafka").config(config, "/d");
+    let error = host.krescue(ROOT, &["preflight"]).exits(2).err;
+    assert!(error.contains(&format!("--config {config}")), "{error}");
+    host.unit(
+        UNIT,
+        &format!("ExecStart=/opt/kafka/bin/kafka-server-start.sh {config}"),
+    );
+    host.log_dirs("/data/other");
+    let summary = host
+        .krescue(ROOT, &["preflight", "--json"])
+        .exits(3)
+        .summary();
+    assert_eq!(summary["verdict"], "do_not_start");
+}
+
+#[test]
+fn an_unreadable_drop_in_is_named_even_if_the_broker_is_found() {
+    let Some(host) = Host::enter() else { return };
+    let drop_in = "/etc/systemd/system/kafka.service.d/override.conf";
+    host.tarball("/app/k")
+        .log_dirs("/d")
+        .config("/c/k.properties", "/d");
+    host.unit(
+        UNIT,
+        "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties",
+    );
+    host.unit(drop_in, "LimitNOFILE=100000")
+        .mode(drop_in, 0o600);
+    for command in ["preflight", "status"] {
+        assert!(
+            host.krescue(KAFKA, &[command])
+                .exits(0)
+                .err
+                .contains(drop_in)
+        );
+        assert_eq!(host.krescue(ROOT, &[command]).exits(0).err, "");
+    }
+}
+
+#[test]
+fn a_plug_in_is_looked_for_among_the_jars_of_the_layout() {
+    let Some(host) = Host::enter() else { return };
+    let dirs = log_dirs_in("/d").join(",");
+    let settings = format!("{SETTINGS}log.dirs={dirs}\nmetric.reporters=com.example.Reporter\n");
+    host.tarball("/app/k")
+        .log_dirs("/d")
+        .write("/etc/kafka/server.properties", &settings);
+    host.unit(UNIT, "Environment=CLASSPATH=/plugins/*\nExecStart=/app/k/bin/kafka-server-start.sh /etc/kafka/server.properties");
+    assert!(
+        host.krescue(ROOT, &["preflight"])
+            .exits(3)
+            .out
+            .contains("metric.reporters")
+    );
+    host.write("/plugins/reporter.jar", "com/example/Reporter.class");
+    host.krescue(ROOT, &["preflight"]).exits(0);
+}
+
+#[test]
+fn client_properties_beside_the_configuration_are_offered() {
+    let Some(host) = Host::enter() else { return };
+    let dirs = log_dirs_in("/d").join(",");
+    let settings = format!(
+        "{}log.dirs={dirs}\n",
+        SETTINGS.replace("PLAINTEXT", "SASL_SSL")
+    );
+    host.log_dirs("/d")
+        .write("/etc/kafka/server.properties", &settings);
+    host.write(
+        "/etc/kafka/client.properties",
+        "security.protocol=SASL_SSL\n",
+    );
+    let error = host.krescue(ROOT, &["replicas"]).exits(2).err;
+    assert!(
+        error.contains("--command-config /etc/kafka/client.properties"),
+        "{error}"
+    );
+}
+
+#[test]
+fn a_container_with_a_volume_of_its_own_is_read_through_its_process() {
+    let Some(host) = Host::enter() else { return };
+    host.mount(None, "/pod")
+        .tarball("/pod/opt/kafka")
+        .log_dirs("/pod/d");
+    host.config("/pod/tmp/strimzi.properties", "/d");
+    let _broker = host.start(
+        ["/opt/kafka/libs", "/tmp/strimzi.properties", "/pod/d"],
+        Some("/pod"),
+    );
+    nix::mount::umount2("/pod", nix::mount::MntFlags::MNT_DETACH).unwrap();
+    let status = host
+        .krescue(ROOT, &["status", "--json"])
+        .exits(0)
+        .lines()
+        .remove(0);
+    assert!(
+        status["log_dirs"][0]
+            .as_str()
+            .unwrap()
+            .ends_with("/root/d/data1"),
+        "{status}"
+    );
+    assert_eq!(
+        (&status["broker"], &status["logs"]),
+        (&"running".into(), &22.into())
+    );
+}
+
+#[test]
+fn a_controller_knows_its_own_address_in_every_spelling() {
+    let Some(host) = Host::enter() else { return };
+    host.log_dirs("/d");
+    for (listener, server, is_own) in [
+        (":9093", "localhost:9093", true),
+        (":9093", "this-host:9093", true),
+        ("0.0.0.0:9093", "127.0.0.1:9093", true),
+        ("localhost:9093", "127.0.0.1:9093", true),
+        ("127.0.0.1:9093", "this-host:9093", true),
+        ("127.0.0.2:9093", "127.0.0.3:9093", false),
+        (":9093", "localhost:9094", false),
+    ] {
+        let settings = SETTINGS
+            .replace(
+                "voters=1@localhost:9093",
+                &format!("bootstrap.servers={server}"),
+            )
+            .replace("CONTROLLER://:9093", &format!("CONTROLLER://{listener}"));
+        let dirs = log_dirs_in("/d").join(",");
+        host.write(
+            "/etc/kafka/server.properties",
+            &format!("{settings}log.dirs={dirs}\n"),
+        );
+        let codes = host.krescue(ROOT, &["preflight", "--json"]).codes();
+        assert_eq!(
+            codes.contains(&"controller_away".into()),
+            !is_own,
+            "{listener} {server}"
+        );
+    }
+}

@@ -1,0 +1,119 @@
+//! Plain `krescue preflight` and `krescue status` on hosts that were set up in different ways.
+
+mod choices;
+mod host;
+mod layouts;
+mod shipped;
+
+use serde_json::{Value, json};
+
+use self::host::{Host, KAFKA, ROOT, log_dirs_in};
+
+/// What krescue must find.
+#[derive(Clone, Copy)]
+enum Finds {
+    /// The configuration at this path, its log dirs and the Kafka version.
+    Config(&'static str),
+    /// The configuration and its log dirs. The version is marked as a guess.
+    NoVersion(&'static str),
+    /// Only the log dirs.
+    LogDirs,
+    /// Nothing, but the error has this text and names `--config`.
+    Asks(&'static str),
+}
+
+/// Where a healthy broker is.
+struct Layout {
+    /// The directory of the jars and the configuration, as the broker's process names them.
+    command: [&'static str; 2],
+    /// The directory with the log dirs.
+    data: &'static str,
+    /// The root directory of the broker's container.
+    container: Option<&'static str>,
+    /// What root and the broker's user find while the broker is stopped.
+    stopped: [Finds; 2],
+    /// The same while it runs.
+    running: [Finds; 2],
+}
+
+impl Layout {
+    /// Installs the log dirs and the configuration of a broker that everyone finds.
+    fn new(host: &Host, jars: &'static str, config: &'static str, data: &'static str) -> Self {
+        host.log_dirs(data).config(config, data);
+        Self {
+            command: [jars, config],
+            data,
+            container: None,
+            stopped: [Finds::Config(config); 2],
+            running: [Finds::Config(config); 2],
+        }
+    }
+
+    fn stopped(self, stopped: [Finds; 2]) -> Self {
+        Self { stopped, ..self }
+    }
+
+    /// Checks the broker before it runs, while it runs, and after krescue has seen it run.
+    fn check(&self, host: &Host) {
+        self.check_users(host, self.stopped, false);
+        let [jars, config] = self.command;
+        let broker = host.start([jars, config, self.data], self.container);
+        self.check_users(host, self.running, true);
+        drop(broker);
+        if self.container.is_none() {
+            self.check_users(host, self.running, false);
+        }
+    }
+
+    fn check_users(&self, host: &Host, finds: [Finds; 2], is_running: bool) {
+        for (user, finds) in [ROOT, KAFKA].into_iter().zip(finds) {
+            let preflight = host.krescue(user, &["preflight", "--json"]);
+            let status = host.krescue(user, &["status", "--json"]);
+            let case = format!("user {user}, running: {is_running}\n{preflight:#?}\n{status:#?}");
+            let (config, has_version) = match finds {
+                Finds::Config(path) => (json!(path), true),
+                Finds::NoVersion(path) => (json!(path), false),
+                Finds::LogDirs => (Value::Null, false),
+                Finds::Asks(text) => {
+                    for ran in [&preflight, &status] {
+                        assert!(
+                            ran.exit == 2 && ran.err.contains(text) && ran.err.contains("--config"),
+                            "{case}"
+                        );
+                    }
+                    continue;
+                }
+            };
+            assert_eq!(status.exit, 0, "{case}");
+            for line in [&preflight.kind("run")[0], &status.lines()[0]] {
+                assert_eq!(line["config"], config, "{case}");
+                assert_eq!(line["log_dirs"], json!(log_dirs_in(self.data)), "{case}");
+                assert_eq!(
+                    line["broker"],
+                    if is_running { "running" } else { "down" },
+                    "{case}"
+                );
+                let source = line["version_source"].as_str().unwrap();
+                assert_eq!(source.contains(".jar"), has_version, "{case}");
+                assert_eq!(line["kafka_version"], "4.4.0", "{case}");
+            }
+            let findings = preflight.kind("finding");
+            let serious = findings.iter().filter(|it| it["severity"] != "routine");
+            let serious: Vec<&Value> = serious.map(|it| &it["code"]).collect();
+            if is_running {
+                assert_eq!(serious, ["lock_held"], "{case}");
+            } else {
+                let verdict = if has_version {
+                    "safe_to_start"
+                } else {
+                    "start_with_care"
+                };
+                assert_eq!(
+                    (preflight.exit, &preflight.summary()["verdict"]),
+                    (0, &json!(verdict)),
+                    "{case}"
+                );
+            }
+        }
+    }
+}
