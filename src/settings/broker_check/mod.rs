@@ -136,7 +136,7 @@ impl ConfigCheck {
         let release = Release::nearest(version);
         let mut config = Config::parse(release, &self.file, &self.overrides);
         let mistyped = config.mistyped().clone();
-        roles::check(&mut config);
+        roles::check(&mut config, version);
         listeners::check(&mut config);
         limits::check(&mut config);
         plugins::check(&mut config, &self.jar_dirs);

@@ -3,6 +3,7 @@
 use super::ConfigIssueKind;
 use super::config::Config;
 use super::value::parse_voter;
+use crate::terms::KafkaVersion;
 
 pub(super) const ROLES: &str = "process.roles";
 pub(super) const VOTERS: &str = "controller.quorum.voters";
@@ -41,10 +42,10 @@ impl Role {
     }
 }
 
-pub(super) fn check(config: &mut Config) {
+pub(super) fn check(config: &mut Config, version: KafkaVersion) {
     mode(config);
     node_id(config);
-    quorum(config);
+    quorum(config, version);
     log_dirs(config);
     features_of_mode(config);
 }
@@ -122,7 +123,7 @@ fn node_id(config: &mut Config) -> Option<()> {
     Some(())
 }
 
-fn quorum(config: &mut Config) -> Option<()> {
+fn quorum(config: &mut Config, version: KafkaVersion) -> Option<()> {
     let role = Role::of(config)?;
     if role == Role::ZooKeeperBroker && !config.is_enabled(MIGRATION) {
         return None;
@@ -151,7 +152,8 @@ fn quorum(config: &mut Config) -> Option<()> {
     let is_voter = ids.any(|(voter, _)| i64::from(voter) == id);
     let mistake = match role {
         Role::Controller | Role::Combined if !is_voter => "has the controller role, but is not",
-        Role::Broker if is_voter => "lacks the controller role, but is",
+        // The sample broker of Kafka 2.8 is a voter.
+        Role::Broker if is_voter && version.major >= 3 => "lacks the controller role, but is",
         _ => return None,
     };
     let text = format!(

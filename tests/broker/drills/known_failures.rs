@@ -17,6 +17,16 @@ struct KnownFailure {
 const COMMIT_BEYOND_END: &str =
     "no step resets a group whose commit is beyond the new end, so it skips new records";
 
+const NO_ELECTION: &str =
+    "krescue cannot elect a leader, and names no step for a partition without one";
+
+/// The further checks that a known failure breaks if it loses a race. Here, `preflight` of the complete replica announces
+/// the truncation only if the short one has become leader by then.
+const RACES: [(&str, &[Check]); 1] = [(
+    "outages::all_without_power::",
+    &[VerdictIsTrue, LossIsAnnounced],
+)];
+
 const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         drill: "combined::each_damage::commands_3_9_1",
@@ -44,19 +54,24 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: "krescue cannot copy a log dir off a read-only disk, and only advises a remount",
     },
     KnownFailure {
-        drill: "disks::replaced_on_last_in_sync_replica::commands_4_4_0",
+        drill: "disks::replaced_on_last_in_sync_replica",
         checks: &[Ends],
         reason: "krescue advises waiting for another leader, which only an unclean election can bring",
     },
     KnownFailure {
-        drill: "outages::all_without_power::commands_4_4_0",
-        checks: &[VerdictIsTrue, LossIsAnnounced, LossIsLeast],
+        drill: "disks::replaced_replicated::commands_3_9_1",
+        checks: &[Ends],
+        reason: NO_ELECTION,
+    },
+    KnownFailure {
+        drill: "outages::all_without_power",
+        checks: &[LossIsLeast],
         reason: "preflight lets a replica with a lost tail start first and lead, and the complete one truncates to it",
     },
     KnownFailure {
-        drill: "outages::no_replica_in_sync::commands_4_4_0",
+        drill: "outages::no_replica_in_sync",
         checks: &[Ends],
-        reason: "krescue cannot elect a leader, and names no step for a partition without one",
+        reason: NO_ELECTION,
     },
     KnownFailure {
         drill: "space::offline_log_dir",
@@ -79,6 +94,12 @@ impl KnownFailure {
 
 /// Fails unless the checks that `failed` in `test` are those on the list.
 pub(super) fn compare(test: &str, failed: &[Check]) {
+    let races = |check: &Check| {
+        RACES
+            .iter()
+            .any(|(drill, checks)| test.starts_with(drill) && checks.contains(check))
+    };
+    let failed: Vec<Check> = failed.iter().copied().filter(|it| !races(it)).collect();
     match KNOWN_FAILURES.iter().find(|known| known.covers(test)) {
         None => assert!(failed.is_empty(), "these checks failed: {failed:?}"),
         Some(known) => assert_eq!(

@@ -67,6 +67,7 @@ impl Host {
             "/etc/passwd",
             "root:x:0:0::/root:\nkafka:x:4242:4242::/home/kafka:\n",
         );
+        fs::create_dir_all("/var/lib").unwrap();
         host.write("/root/.profile", "").mode("/root", 0o700);
         host.write("/home/kafka/.profile", "");
         chown("/home/kafka", Some(KAFKA), Some(KAFKA)).unwrap();
@@ -218,6 +219,12 @@ pub(super) struct Running {
     child: Child,
     _locks: Vec<File>,
     _ports: [TcpListener; 2],
+}
+
+impl Running {
+    pub(super) fn id(&self) -> u32 {
+        self.child.id()
+    }
 }
 
 impl Drop for Running {

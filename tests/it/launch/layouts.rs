@@ -1,6 +1,6 @@
 //! The paths, units and scripts of packages, configuration management, cluster managers and images.
 
-use super::Finds::{Asks, Config, LogDirs, NoVersion};
+use super::Finds::{Asks, Config, Inside, LogDirs, NoVersion};
 use super::Layout;
 use super::host::{Host, JAR};
 
@@ -285,6 +285,6 @@ layout!(docker_host, |host| {
         data: DATA,
         container: Some(MERGED),
         stopped: [Config(CONFIG), Asks("no broker found")],
-        running: [Config(CONFIG), Asks("Process")],
+        running: [Config(CONFIG), Inside("/var/lib/kafka/data")],
     }
 });

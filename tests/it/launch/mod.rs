@@ -16,6 +16,8 @@ enum Finds {
     Config(&'static str),
     /// The configuration and its log dirs. The version is marked as a guess.
     NoVersion(&'static str),
+    /// The configuration, the log dirs and the version, at the paths of the container below `/proc/PID/root`.
+    Inside(&'static str),
     /// Only the log dirs.
     LogDirs,
     /// Nothing, but the error has this text and names `--config`.
@@ -55,22 +57,29 @@ impl Layout {
 
     /// Checks the broker before it runs, while it runs, and after krescue has seen it run.
     fn check(&self, host: &Host) {
-        self.check_users(host, self.stopped, false);
+        self.check_users(host, self.stopped, None);
         let [jars, config] = self.command;
         let broker = host.start([jars, config, self.data], self.container);
-        self.check_users(host, self.running, true);
+        self.check_users(host, self.running, Some(broker.id()));
         drop(broker);
         if self.container.is_none() {
-            self.check_users(host, self.running, false);
+            self.check_users(host, self.running, None);
         }
     }
 
-    fn check_users(&self, host: &Host, finds: [Finds; 2], is_running: bool) {
+    fn check_users(&self, host: &Host, finds: [Finds; 2], pid: Option<u32>) {
+        let is_running = pid.is_some();
         for (user, finds) in [ROOT, KAFKA].into_iter().zip(finds) {
             let preflight = host.krescue(user, &["preflight", "--json"]);
             let status = host.krescue(user, &["status", "--json"]);
             let case = format!("user {user}, running: {is_running}\n{preflight:#?}\n{status:#?}");
+            let mut data = self.data.to_owned();
             let (config, has_version) = match finds {
+                Finds::Inside(inside) => {
+                    let root = format!("/proc/{}/root", pid.unwrap());
+                    data = format!("{root}{inside}");
+                    (json!(format!("{root}{}", self.command[1])), true)
+                }
                 Finds::Config(path) => (json!(path), true),
                 Finds::NoVersion(path) => (json!(path), false),
                 Finds::LogDirs => (Value::Null, false),
@@ -87,7 +96,7 @@ impl Layout {
             assert_eq!(status.exit, 0, "{case}");
             for line in [&preflight.kind("run")[0], &status.lines()[0]] {
                 assert_eq!(line["config"], config, "{case}");
-                assert_eq!(line["log_dirs"], json!(log_dirs_in(self.data)), "{case}");
+                assert_eq!(line["log_dirs"], json!(log_dirs_in(&data)), "{case}");
                 assert_eq!(
                     line["broker"],
                     if is_running { "running" } else { "down" },
