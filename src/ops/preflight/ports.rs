@@ -55,6 +55,7 @@ pub(crate) fn has_role(broker: &BrokerConfig, role: &str) -> bool {
 struct Listener<'a> {
     /// The entry in `listeners`.
     text: &'a str,
+    name: &'a str,
     /// `HOST:PORT`.
     address: &'a str,
     is_controller: bool,
@@ -82,6 +83,7 @@ fn listeners_of(broker: &BrokerConfig) -> Vec<Listener<'_>> {
         };
         is_bound.then_some(Listener {
             text,
+            name,
             address,
             is_controller,
         })
@@ -243,11 +245,7 @@ impl OwnController {
             .flat_map(|list| list.split(','))
             .filter_map(|entry| {
                 let (name, address) = entry.trim().split_once("://")?;
-                let is_named = |it: &Listener<'_>| {
-                    it.text
-                        .split_once("://")
-                        .is_some_and(|it| it.0.eq_ignore_ascii_case(name))
-                };
+                let is_named = |it: &Listener<'_>| it.name.eq_ignore_ascii_case(name);
                 listeners.iter().any(is_named).then(|| address.to_owned())
             });
         Self {
