@@ -70,7 +70,8 @@ impl Dashboard {
     }
 
     pub(super) fn quit(mut self) {
-        self.terminal.type_keys("\x03");
+        // If the dashboard has not seen the end of its job yet, it asks first.
+        self.terminal.type_keys("\x03q");
         assert!(self.terminal.end());
     }
 }
