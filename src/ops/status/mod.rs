@@ -99,7 +99,11 @@ pub(crate) fn inspect(
         inspection,
         Ports::Look.if_stopped(&inspection.presence),
     );
-    let (by_rules, last_stop) = problems_and_last_stop(context, inspection, &facts);
+    let (by_rules, last_stop) = if inspection.presence.is_running() {
+        (next_startup_problems(inspection, &facts), None)
+    } else {
+        problems_and_last_stop(context, inspection, &facts)
+    };
     let found = Problems::collect(inspection, listing, by_rules);
     let decisions = OpenDecisions::of(context, inspection, listing);
     let assessed = verdict::problems(inspection, &found.assessed, decisions.as_ref());

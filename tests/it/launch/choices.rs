@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::host::{Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
+use super::host::{BROKER_LOG, Host, KAFKA, ROOT, SETTINGS, log_dirs_in};
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 
@@ -32,6 +32,30 @@ fn the_last_broker_is_found_after_its_configuration_and_jars_are_gone() {
     );
     host.write("/var/lib/krescue/last-broker.json", "{\"config\":");
     host.krescue(ROOT, &["status"]).exits(2);
+}
+
+#[test]
+fn the_log_that_the_broker_had_open_explains_its_stop() {
+    let Some(host) = Host::enter() else { return };
+    let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S");
+    let line = |text: &str| format!("[{now},000] {text}\n");
+    let begin = line(
+        "INFO Registered kafka:type=kafka.Log4jController MBean (kafka.utils.Log4jControllerRegistration$)",
+    );
+    host.tarball("/app/k")
+        .log_dirs("/d")
+        .config("/c/k.properties", "/d");
+    let broker = host.start(["/app/k/libs", "/c/k.properties", "/d"], None);
+    host.write(BROKER_LOG, &begin);
+    host.krescue(ROOT, &["status"]);
+    drop(broker);
+    let failure = line("ERROR Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)");
+    host.write(
+        BROKER_LOG,
+        &format!("{begin}{failure}java.io.IOException: keystore password was incorrect\n"),
+    );
+    let ran = host.krescue(ROOT, &["preflight"]).exits(3);
+    assert!(ran.out.contains("password was incorrect"), "{}", ran.out);
 }
 
 #[test]

@@ -18,6 +18,8 @@ use crate::support::program::{RunOutput, run_output};
 pub(super) const ROOT: u32 = 0;
 /// The broker's user.
 pub(super) const KAFKA: u32 = 4242;
+/// The file that the process of [`Host::start`] has open, in a place that nothing else names.
+pub(super) const BROKER_LOG: &str = "/anywhere/events.txt";
 pub(super) const JAR: &str = "kafka_2.13-4.4.0.jar";
 
 /// The settings of the node in [`Host::log_dirs`], except for `log.dirs`.
@@ -187,6 +189,8 @@ impl Host {
             "echo; read line",
         ]);
         command.args(["-Xmx1G", "-cp", &format!("{jars}/*"), "kafka.Kafka", config]);
+        self.write(BROKER_LOG, "");
+        command.stderr(File::options().append(true).open(BROKER_LOG).unwrap());
         let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

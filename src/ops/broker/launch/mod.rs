@@ -50,8 +50,8 @@ pub(crate) struct Launch {
     /// The directories that hold the broker's jars and plug-ins.
     pub(crate) jar_dirs: Vec<PathBuf>,
     jar: Option<(JarVersion, String)>,
-    /// The files that the broker may log to.
-    server_logs: Vec<PathBuf>,
+    /// The files that the broker may log to once it has stopped. They need not exist.
+    pub(crate) server_logs: Vec<PathBuf>,
     container: Option<ContainerFiles>,
 }
 
@@ -108,7 +108,7 @@ impl Launch {
     }
 
     /// Returns the most recently written of the files that the broker may log to.
-    pub(crate) fn server_log(&self) -> Option<&Path> {
+    pub(super) fn server_log(&self) -> Option<&Path> {
         let written = |path: &PathBuf| {
             let stat = path.metadata().ok()?;
             stat.modified().ok().filter(|_| stat.len() > 0)

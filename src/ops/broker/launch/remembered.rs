@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::container::ContainerFiles;
 use super::{Launch, in_dir};
-use crate::observe::{read_text, version_of_jar_name};
+use crate::observe::{read_text, server_log_of, version_of_jar_name};
 use crate::ops::Context;
 use crate::ops::broker::Candidate;
 use crate::settings::{BrokerConfig, Source, Sourced, may_hold_secret};
@@ -23,6 +23,7 @@ const FOUND_BY: &str = "the broker that krescue last saw running";
 pub(in crate::ops::broker) struct LastBroker {
     pub(in crate::ops::broker) config: PathBuf,
     pub(super) log_dirs: Vec<PathBuf>,
+    pid: Option<u32>,
     overrides: Vec<(String, String)>,
     cwd: Option<PathBuf>,
     jar_dirs: Vec<PathBuf>,
@@ -55,6 +56,7 @@ impl LastBroker {
         let overrides = launch.overrides.iter().cloned();
         let last = Self {
             config: launch.config.clone(),
+            pid: launch.pid,
             log_dirs: candidate.broker.log_dirs.value.clone(),
             overrides: overrides
                 .filter(|(key, value)| !may_hold_secret(key) && !may_hold_secret(value))
@@ -62,7 +64,7 @@ impl LastBroker {
             cwd: launch.cwd.clone(),
             jar_dirs: launch.jar_dirs.clone(),
             jar: launch.jar.as_ref().map(|(jar, _)| jar.jar.clone()),
-            server_log: launch.server_log().map(Path::to_owned),
+            server_log: open_log(launch, known),
             container: launch.container.clone(),
         };
         // A path through `/proc` ends with the process, and another process can get its id.
@@ -119,4 +121,29 @@ impl LastBroker {
             ..Candidate::new(FOUND_BY, BrokerConfig::of_log_dirs(log_dirs))
         }
     }
+}
+
+/// Returns the file that the running broker logs to. A broker can have 100,000 files open, so a known answer is reused.
+fn open_log(launch: &Launch, known: Option<&LastBroker>) -> Option<PathBuf> {
+    let known = known.filter(|it| it.config == launch.config);
+    let before = known.and_then(|it| it.server_log.clone());
+    if known.is_some_and(|it| it.pid == launch.pid)
+        && before.as_ref().is_some_and(|it| it.ends_with("server.log"))
+    {
+        return before;
+    }
+    let pid = launch.pid?;
+    let found = server_log_of(Path::new("/proc"), pid)
+        .ok()
+        .flatten()
+        .map(|path| {
+            match (
+                &launch.container,
+                path.strip_prefix(format!("/proc/{pid}/root")),
+            ) {
+                (Some(files), Ok(inside)) => files.on_host(inside),
+                _ => path,
+            }
+        });
+    found.filter(|it| !it.starts_with("/proc")).or(before)
 }

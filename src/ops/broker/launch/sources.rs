@@ -8,8 +8,7 @@ use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
 use super::{Launch, Standing, in_dir};
 use crate::observe::{
-    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, log_file_of, open_under,
-    unit_starts,
+    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, unit_starts,
 };
 use crate::ops::broker::Candidate;
 use crate::ops::broker::candidate::real_path;
@@ -163,9 +162,10 @@ impl Launches {
             }
         };
         let on_host = |path: PathBuf| {
-            let inside = path.strip_prefix(dir.join("root")).unwrap_or(&path);
-            let mapped = container.as_ref().map(|it| it.on_host(inside));
-            mapped.unwrap_or(path)
+            container
+                .as_ref()
+                .map(|it| it.on_host(&path))
+                .unwrap_or(path)
         };
         let place = format!("class path of process {pid}");
         let jar_dirs: Vec<PathBuf> = process.jar_dirs(proc).into_iter().map(on_host).collect();
@@ -176,7 +176,6 @@ impl Launches {
             pid: Some(pid),
             unit: process.unit.clone(),
             jar: process.version.clone().map(|jar| (jar, place.clone())),
-            server_logs: Vec::from_iter(log_file_of(proc, pid).ok().flatten().map(on_host)),
             container,
             ..Launch::of_config(format!("process {pid}"), &config, process.cwd.clone())
         };

@@ -183,7 +183,7 @@ fn wait_for_log(
 ) -> Result<(Broker, Result<LogSource, NoLog>), OpError> {
     let mut broker = Broker::find(context)?;
     let mut log = broker.try_open_log();
-    let mut failures = FailureWatch::start(&broker.inspection.candidate);
+    let mut failures = FailureWatch::start(&broker.inspection);
     if log.is_none() {
         if let Some(stop) = broker.last_stop(context) {
             listener(Update::LastStop(&stop))?;
@@ -198,7 +198,7 @@ fn wait_for_log(
         broker.refresh();
         log = broker.try_open_log();
         if broker.inspection.presence.is_down()
-            && let Some(file) = failures.poll(&broker.inspection.candidate)
+            && let Some(file) = failures.poll(&broker.inspection)
         {
             log = Some(LogSource::file(&file).map_err(|error| NoLog::Unreadable { file, error }));
         }

@@ -2,8 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::observe::find_units;
-use crate::ops::broker::Candidate;
+use crate::ops::broker::Inspection;
 
 /// The names of the server log in Kafka's log4j configuration, and in those of some distributions.
 const NAMES: [&str; 2] = ["server.log", "kafka.log"];
@@ -15,19 +14,14 @@ const PACKAGE_DIRS: [&str; 2] = ["/var/log/kafka", "/var/log/confluent/kafka"];
 const PACKAGE_ROOTS: [&str; 3] = ["/etc", "/opt", "/usr"];
 
 /// Returns the possible server logs of a broker. They need not exist.
-pub(super) fn server_logs(candidate: &Candidate) -> Vec<PathBuf> {
-    let of_unit = candidate.unit.as_ref().and_then(|name| {
-        let mut units = find_units(Path::new("/")).into_iter();
-        units.find(|unit| unit.name == *name)?.server_log
-    });
-    let mut dirs = Vec::from_iter(
-        of_unit
-            .as_deref()
-            .and_then(Path::parent)
-            .map(Path::to_owned),
-    );
-    let mut files = Vec::from_iter(of_unit);
-    let config = candidate.broker.path.as_deref();
+pub(super) fn server_logs(inspection: &Inspection) -> Vec<PathBuf> {
+    let mut files = inspection.launch.server_logs.clone();
+    if inspection.launch.is_in_container() {
+        return files;
+    }
+    let dirs = files.iter().filter_map(|file| file.parent());
+    let mut dirs: Vec<PathBuf> = dirs.map(Path::to_owned).collect();
+    let config = inspection.candidate.broker.path.as_deref();
     let config = config.and_then(|it| std::path::absolute(it).ok());
     if let Some(config_dir) = config.as_deref().and_then(Path::parent) {
         dirs.push(config_dir.join("logs"));

@@ -11,8 +11,8 @@ use crate::engine::jobs_dir;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, LastRun, RunEnd, paths_in};
+use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
-use crate::ops::broker::{Candidate, Inspection};
 use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
@@ -32,13 +32,14 @@ pub(crate) fn problems_and_last_stop(
     facts: &StartupFacts,
 ) -> (Vec<Problem>, Option<LastStop>) {
     let mut problems = startup_problems(inspection, facts);
-    let candidate = &inspection.candidate;
-    // Neither a demo nor bare log dirs have a server log.
-    let has_log = context.whose == DataOrigin::Broker && candidate.broker.path.is_some();
+    // Neither a demo nor log dirs that krescue never saw in use have a server log.
+    let is_known =
+        inspection.candidate.broker.path.is_some() || !inspection.launch.server_logs.is_empty();
+    let has_log = context.whose == DataOrigin::Broker && is_known;
     if !has_log || !inspection.presence.is_down() {
         return (problems, None);
     }
-    let stop = match last_run(candidate) {
+    let stop = match last_run(inspection) {
         Ok(Some((mut run, source))) => {
             let written_at = written_by_kafka(context, facts, &run);
             if run.end == RunEnd::Silent && run.failed_startups == 0 {
@@ -69,8 +70,8 @@ pub(super) struct FailureWatch {
 }
 
 impl FailureWatch {
-    pub(super) fn start(candidate: &Candidate) -> Self {
-        let logs = server_logs(candidate).into_iter();
+    pub(super) fn start(inspection: &Inspection) -> Self {
+        let logs = server_logs(inspection).into_iter();
         Self {
             logs: logs
                 .map(|file| (file.clone(), modified_at(&file)))
@@ -79,26 +80,32 @@ impl FailureWatch {
     }
 
     /// Returns the log in which a startup has failed since the last poll.
-    pub(super) fn poll(&mut self, candidate: &Candidate) -> Option<PathBuf> {
+    pub(super) fn poll(&mut self, inspection: &Inspection) -> Option<PathBuf> {
         let before = self.logs.iter().map(|(_, at)| *at).max()?;
         for (file, at) in &mut self.logs {
             *at = modified_at(file);
         }
         self.logs.iter().find(|(_, at)| *at > before)?;
-        let (run, source) = last_run(candidate).ok()??;
+        let (run, source) = last_run(inspection).ok()??;
         let has_failed = matches!(run.end, RunEnd::Error(_)) && Some(run.written_at) > before;
         Some(PathBuf::from(source)).filter(|file| has_failed && file.is_file())
     }
 }
 
 /// Returns the last run in the newest log of this broker, and the name of that log.
-fn last_run(candidate: &Candidate) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
-    let ours = candidate.real_log_dirs();
+fn last_run(
+    inspection: &Inspection,
+) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+    let candidate = &inspection.candidate;
+    let ours = candidate.broker.log_dirs.value.iter();
+    let ours: Vec<PathBuf> = ours
+        .map(|dir| real_path(&inspection.launch.as_seen_by_broker(dir)))
+        .collect();
     let is_ours = |run: &LastRun| {
         let mut named = run.log_dirs.iter().map(|dir| real_path(Path::new(dir)));
         run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
     };
-    let mut files = server_logs(candidate);
+    let mut files = server_logs(inspection);
     files.sort_by_cached_key(|file| {
         let delay = OUTPUT_DELAY_MS * i64::from(file.ends_with(files::OUTPUT));
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
