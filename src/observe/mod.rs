@@ -48,8 +48,8 @@ pub(crate) use start_command::{StartCommand, jar_dirs_in};
 pub use supervisor::{Cgroup, KernelKill, Supervision, UnitLimits, supervision_of};
 pub use time_span::seconds_of;
 pub use unit::{BrokerUnit, USUAL_CONFIGS, find_units, usual_configs};
-pub(crate) use unit_hold::UnitCommands;
 pub(crate) use unit::{read_text, unit_starts};
+pub(crate) use unit_hold::UnitCommands;
 pub use unit_setting::{UnitSetting, unit_setting};
 
 #[doc(hidden)]

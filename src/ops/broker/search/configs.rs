@@ -142,11 +142,19 @@ fn contradicts_log_dirs(broker: &BrokerConfig) -> bool {
             .is_some_and(|(ours, stored)| ours != stored)
             || broker.uses_zookeeper() == (meta.version == MetaPropertiesVersion::V1)
     });
-    // A dynamic quorum writes version 1 of this file.
-    let quorum = broker.metadata_log_dir.as_ref().and_then(|dir| {
-        let text = read_text(&dir.value.join(METADATA_LOG_DIR).join("quorum-state")).ok()?;
-        QuorumState::parse(text.as_bytes()).ok()
-    });
+    let is_dynamic = broker
+        .metadata_log_dir
+        .as_ref()
+        .and_then(|dir| is_dynamic_quorum(&dir.value.join(METADATA_LOG_DIR)));
     let is_static = broker.properties.contains_key("controller.quorum.voters");
-    has_other_identity || quorum.is_some_and(|it| is_static == (it.data_version > 0))
+    has_other_identity || is_dynamic == Some(is_static)
+}
+
+/// A dynamic quorum writes version 1 of `quorum-state`. Before its first startup, it has only the snapshot of its voters.
+fn is_dynamic_quorum(metadata_log: &Path) -> Option<bool> {
+    let Ok(state) = read_text(&metadata_log.join("quorum-state")) else {
+        let first_snapshot = metadata_log.join("00000000000000000000-0000000000.checkpoint");
+        return first_snapshot.exists().then_some(true);
+    };
+    Some(QuorumState::parse(state.as_bytes()).ok()?.data_version > 0)
 }
