@@ -81,7 +81,7 @@ pub fn lines(state: &State) -> Vec<String> {
         {
             lines.push("# Dump the selected file".to_owned());
             let path = path.display().to_string();
-            lines.push(format!("krescue dump {}", shell::quote(&path)));
+            lines.push(format!("krescue dump {}", shell::quote_path(&path)));
             let kind = crate::app::state::Detail::items(world, row);
             if matches!(kind.get(detail.cursor), Some(DetailItem::Segment(_))) {
                 let path = shell::quote(&path);

@@ -303,7 +303,9 @@ mod tests {
 
         #[test]
         fn seconds_and_milliseconds_give_the_same_time(seconds in 1_000_000_000..9_999_999_999_i64) {
-            for text in [format!("{seconds}"), format!("{seconds}000")] {
+            // Digits that start like a year can be a date, and then need an `@`.
+            let at = if (2000..2100).contains(&(seconds / 1_000_000)) { "@" } else { "" };
+            for text in [format!("{at}{seconds}"), format!("{at}{seconds}000")] {
                 proptest::prop_assert_eq!(parse_time(&text), Ok(Timestamp(seconds * 1000)));
             }
         }

@@ -144,7 +144,8 @@ impl ExportSelection {
         partition: &TopicPartition,
         replicas: Vec<Replica>,
     ) -> Result<Replica, OpError> {
-        let command = |replica: &Replica| format!("krescue export {}", shell::quote(&replica.dir));
+        let command =
+            |replica: &Replica| format!("krescue export {}", shell::quote_path(&replica.dir));
         let (mut best, mut others): (Vec<_>, Vec<_>) =
             replicas.into_iter().partition(|it| it.is_current);
         if best.is_empty() {
@@ -229,7 +230,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
             .code(ErrorCode::PartitionNotFound)
             .hint(format!(
                 "To search below it, run: krescue export TOPIC --from {}",
-                shell::quote(dir)
+                shell::quote_path(dir)
             )));
     }
     // `absolute` keeps the name of a symbolic link, but cannot resolve `..`.
@@ -249,7 +250,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
                 dir.display()
             ))
             .code(ErrorCode::PartitionNotFound)
-            .hint(format!("Run: krescue export {}", shell::quote(&dir))));
+            .hint(format!("Run: krescue export {}", shell::quote_path(&dir))));
         }
         (None, _) => target.and_then(as_partition).ok_or_else(|| {
             OpError::usage(format!(
@@ -258,7 +259,7 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
             ))
             .hint(format!(
                 "Run: krescue export TOPIC-N --from {}",
-                shell::quote(&dir)
+                shell::quote_path(&dir)
             ))
         })?,
     };

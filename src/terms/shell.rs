@@ -5,6 +5,7 @@
 use std::ffi::OsStr;
 use std::fmt::{Display, Write};
 use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 
 use super::printable::is_unprintable;
 
@@ -39,6 +40,16 @@ pub(crate) fn quote(word: impl AsRef<OsStr>) -> String {
 /// Like [`quote`], for a value such as a partition or a flow.
 pub(crate) fn quote_display(word: &(impl Display + ?Sized)) -> String {
     quote(word.to_string())
+}
+
+/// Like [`quote`], for a path. One that looks like an option starts with `./`.
+pub(crate) fn quote_path(path: impl AsRef<Path>) -> String {
+    let path = path.as_ref();
+    if path.as_os_str().as_bytes().starts_with(b"-") {
+        quote(Path::new(".").join(path))
+    } else {
+        quote(path)
+    }
 }
 
 /// Quotes each word and joins the words with blanks.
@@ -110,6 +121,12 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn a_path_never_looks_like_an_option() {
+        assert_eq!(quote_path("-copy/t-0"), "./-copy/t-0");
+        assert_eq!(quote_path("/data/-t-0"), "/data/-t-0");
+    }
 
     #[test]
     fn ordinary_words_stay_unquoted() {

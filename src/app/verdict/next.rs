@@ -57,6 +57,10 @@ pub(super) fn advised(state: &State) -> Option<Next> {
 }
 
 pub(super) fn start_command(state: &State) -> String {
+    // The check knows whether the unit is held, and how to release it.
+    if let Some(StepKind::Start(Some(command))) = state.shown().logs.advice().map(|it| &it.step) {
+        return format!("start the broker: {command}");
+    }
     let broker = state.shown().broker.as_ref();
     match broker.and_then(|broker| broker.supervisor.as_ref()) {
         Some(unit) => format!(

@@ -9,16 +9,7 @@ use crate::present::text::{duration, percent};
 
 /// Gives `text` a capital and a final period. A name such as `krescue` or `orders-1` keeps its spelling.
 pub(crate) fn sentence(text: &str) -> String {
-    let first_word = text.split([' ', ':', ',']).next().unwrap_or_default();
-    let is_word = first_word.chars().all(|c| c.is_ascii_lowercase()) && first_word != "krescue";
-    let mut sentence = text.trim_end().to_owned();
-    if let Some(first) = sentence.get_mut(..1).filter(|_| is_word) {
-        first.make_ascii_uppercase();
-    }
-    if !sentence.is_empty() && !sentence.ends_with('.') {
-        sentence.push('.');
-    }
-    sentence
+    crate::present::text::sentence(text.trim_end())
 }
 
 /// Returns the first sentence of `text`.

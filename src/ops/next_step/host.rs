@@ -323,16 +323,19 @@ impl Advisor<'_> {
                     failure.finding.next
                 )
             } else {
-                remedy_then_start(failure, self.inspection.candidate.unit.as_deref())
+                remedy_then_start(failure, self.start_command().as_deref())
             };
             return NextStep::outside(Some(&code_name(failure.finding.code)), text).into();
         }
         if found.has_unread_batches() {
             return self.check_batches();
         }
-        let unit = self.inspection.candidate.unit.as_deref();
-        let kind = StepKind::Start(unit.map(|unit| UnitCommands::of(unit).start));
+        let kind = StepKind::Start(self.start_command());
         NextStep { kind, code: None }.into()
+    }
+
+    fn start_command(&self) -> Option<String> {
+        Some(UnitCommands::of(self.inspection.candidate.unit.as_ref()?).start)
     }
 
     fn check_batches(&self) -> Proposal {

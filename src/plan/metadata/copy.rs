@@ -60,7 +60,7 @@ impl LogCopy {
         let refused = |kind: RefusalKind, text: String| {
             Err(kind.because(text).hint("Take the copy from the node with the newest intact log. To compare the nodes: krescue metadata quorum --facts FILE...").hint(format!(
                 "If there is none, add the rest from the partition dirs: krescue metadata rebuild --from {}",
-                shell::quote(&self.path)
+                shell::quote_path(&self.path)
             )))
         };
         if !self.inspection.is_complete() || self.records.image.feature(METADATA_VERSION).is_none()
@@ -135,7 +135,7 @@ impl LogCopy {
                 ))
                 .hint(format!(
                     "To use it with retention turned off: krescue metadata rebuild --from {}",
-                    shell::quote(&self.path)
+                    shell::quote_path(&self.path)
                 )))
         })
     }

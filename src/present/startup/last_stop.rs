@@ -10,7 +10,7 @@ use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, LastRun, RunEnd};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::text::{bytes, date_time, sentence};
-use crate::terms::{Timestamp, shell};
+use crate::terms::Timestamp;
 
 /// The rule that reports a failure whose cause may remain.
 pub(crate) const LAST_STOP: &str = "last_stop";
@@ -250,11 +250,8 @@ fn next(run: &LastRun, source: &str) -> String {
 
 /// Returns the step for a failure whose cause may remain: its remedy, and then the start. Only a startup shows whether the
 /// remedy worked.
-pub(crate) fn remedy_then_start(problem: &Problem, unit: Option<&str>) -> String {
-    let command = unit.map_or_else(
-        || ".".to_owned(),
-        |unit| format!(": systemctl start {}", shell::quote(unit)),
-    );
+pub(crate) fn remedy_then_start(problem: &Problem, start: Option<&str>) -> String {
+    let command = start.map_or_else(|| ".".to_owned(), |start| format!(": {start}"));
     format!(
         "{} When that is done, start the broker{command}",
         problem.finding.next

@@ -56,6 +56,20 @@ fn the_log_that_the_broker_had_open_explains_its_stop() {
     );
     let ran = host.krescue(ROOT, &["preflight"]).exits(3);
     assert!(ran.out.contains("password was incorrect"), "{}", ran.out);
+    host.unit(
+        UNIT,
+        "ExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties",
+    );
+    host.link("/run/systemd/system/kafka.service", "/dev/null");
+    let summary = host
+        .krescue(ROOT, &["preflight", "--json"])
+        .exits(3)
+        .summary();
+    let start = "systemctl unmask --runtime kafka.service && systemctl start kafka.service";
+    assert!(
+        summary["next_text"].as_str().unwrap().ends_with(start),
+        "{summary}"
+    );
 }
 
 #[test]
