@@ -12,7 +12,7 @@ pub(super) fn masked((key, value): (String, String)) -> (String, String) {
         "user.info",
     ];
     let (name, text) = (key.to_ascii_lowercase(), value.to_ascii_lowercase());
-    // A JAAS entry that has lost a backslash goes on under another key.
+    // A JAAS entry that has lost a backslash continues under another key.
     let is_named = |word: &&str| name.contains(word) || text.contains(&format!("{word}="));
     let is_key = name.ends_with("key") || name.contains("keystore.key");
     if is_key || text.starts_with('"') && text.ends_with(';') || SECRET.iter().any(is_named) {
