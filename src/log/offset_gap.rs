@@ -1,4 +1,4 @@
-//! Segments that are missing from the middle of a log. Kafka does not notice them, and consumers silently skip their
+//! Segments that are missing from a log. Kafka does not notice them, and consumers silently skip their
 //! records.
 
 use serde::{Deserialize, Serialize};
@@ -11,7 +11,7 @@ use super::{Finding, FindingCode, Severity};
 /// A range of offsets between two segments that neither contains.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OffsetGap {
-    /// The base offset of the segment before the gap.
+    /// The base offset of the segment before the gap. It equals `from` if the gap is at the start of the log.
     pub after: Offset,
     /// The first offset that is missing.
     pub from: Offset,
@@ -82,6 +82,15 @@ impl OffsetGap {
 
     /// Returns the finding's message.
     pub fn message(self) -> String {
+        if self.after == self.from {
+            return format!(
+                "Offsets {} to {} are in no segment. {:020}.log is missing, but an index of it is not, so Kafka did not \
+                 delete it. Consumers start after the gap.",
+                self.from,
+                self.to.plus(-1),
+                self.from.0
+            );
+        }
         format!(
             "Offsets {} to {} are in no segment. A segment is missing after {:020}.log, or the \
              partition was once compacted. Kafka loads it anyway, and consumers skip the gap \

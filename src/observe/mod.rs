@@ -40,6 +40,7 @@ pub use metrics::{
     AgentKind, BootMetrics, MetricsAgent, MetricsAnswer, MetricsPoll, SegmentsLeft,
     agents_of_process,
 };
+pub(crate) use process::log_dirs_in_use;
 pub use process::{
     BrokerProcess, BrokerSearch, ProcessConfig, find_brokers, is_broker, open_under,
 };

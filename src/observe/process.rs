@@ -184,6 +184,18 @@ fn broker(proc: &Path, dir: &Path, pid: u32, line: &[u8]) -> Option<BrokerProces
     })
 }
 
+/// Returns the log dirs whose lock file process `pid` has open, as the process sees them.
+pub(crate) fn log_dirs_in_use(proc: &Path, pid: u32) -> Vec<PathBuf> {
+    let descriptors = fs::read_dir(proc.join(format!("{pid}/fd")))
+        .into_iter()
+        .flatten();
+    let files = descriptors.filter_map(|it| fs::read_link(it.ok()?.path()).ok());
+    let locks = files.filter(|it| it.ends_with(".lock"));
+    locks
+        .filter_map(|it| Some(it.parent()?.to_owned()))
+        .collect()
+}
+
 /// Returns the path by which `path` of another mount namespace can be opened, through the process's `root`.
 pub fn open_under(root: &Path, path: &Path) -> PathBuf {
     root.join(path.strip_prefix("/").unwrap_or(path))

@@ -57,18 +57,22 @@ impl StartCommand {
             .map(absolute)
             .or(home.map(|home| home.join("logs")));
         let (mut named, mut overrides) = (None, Vec::new());
-        let mut arguments = rest.iter().skip(1);
+        let is_redirection =
+            |word: &str| word.trim_start_matches(['1', '2']).starts_with(['>', '<']);
+        let mut arguments = rest.iter().skip(1).take_while(|it| !is_redirection(it));
+        // An unknown argument may override the log dirs.
+        let is_known = !arguments.clone().any(|it| it.contains(UNKNOWN));
         while let Some(word) = arguments.next() {
             if word == "--override" {
                 let pair = arguments.next().and_then(|it| it.split_once('='));
                 overrides.extend(pair.map(|(key, value)| (key.to_owned(), value.to_owned())));
-            } else if !word.starts_with(['-', '>', '<']) {
+            } else if !word.starts_with('-') {
                 named = named.or(Some(word));
             }
         }
         Some(Self {
             file: file.to_owned(),
-            config: (named.filter(|it| !it.contains(UNKNOWN))).map(|it| absolute(it)),
+            config: named.filter(|_| is_known).map(|it| absolute(it)),
             overrides,
             cwd: cwd.map(Path::to_owned),
             class_path: class_path.cloned(),

@@ -16,6 +16,7 @@ pub(crate) use self::stopped::start_reason;
 pub(crate) use self::wording::{gist, place, sentence};
 use super::state::{State, Subject, World};
 use crate::plan::StopState;
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
 use crate::present::start_verdict::StartVerdict;
 use crate::present::text::{age, plural};
@@ -231,7 +232,16 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let (text, urgency) = match world.presence()? {
         Presence::Down => {
             let stops = || world.logs.dirs.iter().map(|dir| dir.stop);
-            if stops().any(|stop| stop == Some(StopState::Unclean)) {
+            let is_unclean = stops().any(|stop| stop == Some(StopState::Unclean));
+            // Log dirs that were only formatted look like those of a crash.
+            if is_unclean
+                && world
+                    .logs
+                    .rows()
+                    .all(|row| row.dir_name == METADATA_LOG_DIR)
+            {
+                ("STOPPED", Urgency::Work)
+            } else if is_unclean {
                 ("STOPPED (crashed)", Urgency::Danger)
             } else if stops().next().is_some() && stops().all(|stop| stop.is_some()) {
                 ("STOPPED (clean)", Urgency::Work)

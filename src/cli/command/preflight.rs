@@ -88,6 +88,14 @@ fn start(
         write_last_stop(run.out, check.last_stop.as_ref())?;
         write_findings(run.out, &result.problems, Occasion::Startup, layout())?;
         write_account(run.out, &result.loss)?;
+        let settings = &run.context.settings;
+        if settings.config.is_none()
+            && settings.log_dirs.is_none()
+            && !crate::cli::output::verbose()
+        {
+            let found = &check.broker().candidate;
+            writeln!(run.out, "\nChecked: {}", printable(&found.label()))?;
+        }
         write_provenance(run.out, &line)?;
     }
     if wants_plan(args) {

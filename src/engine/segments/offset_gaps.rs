@@ -1,4 +1,4 @@
-//! Detects segments that are missing from the middle of a log, without a full scan.
+//! Detects segments that are missing from a log, without a full scan.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -7,7 +7,7 @@ use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{Listed, ReadRateLimiter, Storage};
 use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, HeaderTimes, OffsetGap, TimeWalk, gap_suspects};
-use crate::terms::Position;
+use crate::terms::{Offset, Position};
 
 /// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size, or
 /// that files of a missing segment follow. Do not use this on a compacted log or while a broker writes to it. Once
@@ -41,6 +41,38 @@ fn with_orphans(listed: &[Listed], groups: &[Files]) -> impl Iterator<Item = usi
     })
 }
 
+/// Returns the gap before the first segment, if an index with entries is all that is left of an earlier one. When Kafka
+/// deletes a segment, it renames the indexes with it, and an interrupted deletion leaves a renamed file.
+fn gap_at_start(listed: &[Listed], groups: &[Files]) -> Option<OffsetGap> {
+    let to = groups.first()?.base_offset;
+    let orphans = listed
+        .iter()
+        .filter_map(|entry| match PartitionFile::parse(&entry.name) {
+            PartitionFile::Segment { offset, kind }
+                if offset < to && kind.is_index() && entry.stat.len > 0 =>
+            {
+                Some(offset)
+            }
+            _ => None,
+        });
+    let is_being_replaced = |offset: &Offset| {
+        let name = format!("{:020}.", offset.0);
+        let mut files = listed.iter().filter(|it| it.name.starts_with(&name));
+        files.any(|it| {
+            !matches!(
+                PartitionFile::parse(&it.name),
+                PartitionFile::Segment { .. }
+            )
+        })
+    };
+    let from = orphans.filter(|it| !is_being_replaced(it)).min()?;
+    Some(OffsetGap {
+        after: from,
+        from,
+        to,
+    })
+}
+
 /// The maximum number of bytes walked at the end of a closed segment. The default index interval is 4 KiB, and
 /// startup scans a segment without an index anyway.
 const MAX_WALK_BYTES: u64 = 16 << 20;
@@ -64,6 +96,7 @@ impl LogRead<'_> {
             Gaps::All => (0..closed).collect(),
         };
         let mut search = GapSearch::default();
+        search.gaps.extend(gap_at_start(listed, groups));
         for number in numbers {
             let (Some(group), Some(next)) = (groups.get(number), groups.get(number + 1)) else {
                 continue;

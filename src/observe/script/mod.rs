@@ -1,6 +1,7 @@
 //! Reads a wrapper script or an init script, without running it, to find the commands that start a broker.
 //!
-//! Every line counts, whichever branch or function it is in. The caller checks each result against the log dirs.
+//! Conditions are not evaluated. The script is read once for each value that a branch gives a variable, and the caller
+//! checks each result against the log dirs.
 
 mod syntax;
 
@@ -15,6 +16,8 @@ use super::unit::read_text;
 
 /// The most files and nested command lines that are read for one script.
 const MAX_READS: usize = 32;
+/// The most assignments in branches that are tried apart.
+const MAX_BRANCHES: usize = 64;
 /// The words that may come before a command or an assignment.
 const PREFIXES: [&str; 12] = [
     "{", "if", "then", "else", "do", "export", "local", "readonly", "declare", "env", "exec",
@@ -34,6 +37,15 @@ pub(crate) struct Script {
     /// A variable that has a value, and that the last test compared with the empty string. Its next assignment is a default.
     tested: Option<String>,
     reads: usize,
+    /// The number of `if` and `case` around the current line.
+    depth: usize,
+    /// The variable of each assignment in a branch, in order.
+    branches: Vec<String>,
+    /// The index in `branches` from which on the assignments to its variable are left out.
+    left_out: Option<usize>,
+    /// The first file that names Kafka's start script or main class.
+    naming: Option<PathBuf>,
+    has_start_script: bool,
     /// The commands that start a broker, one for each configuration.
     pub(crate) found: Vec<StartCommand>,
     /// The files that exist but cannot be read.
@@ -43,32 +55,86 @@ pub(crate) struct Script {
 impl Script {
     /// Reads an init script, or another file that has a command line. `root` is `/`, except in tests.
     pub(crate) fn read(root: &Path, file: &Path) -> Self {
-        let mut script = Self {
-            root: root.to_owned(),
-            ..Self::default()
-        };
-        script.set("0", &file.display().to_string());
-        if let Some(text) = script.text_of(file) {
-            script.run(file, &text);
-        }
-        script
+        Self::explore(root, |script| {
+            script.set("0", &file.display().to_string());
+            if let Some(text) = script.text_of(file) {
+                // In a user's unit, `%h` is the home directory.
+                let home = file
+                    .ancestors()
+                    .nth(4)
+                    .unwrap_or(file)
+                    .display()
+                    .to_string();
+                script.run(file, &text.replace("%h/", &format!("{home}/")));
+            }
+        })
     }
 
     /// Reads the scripts that the command `words` in `file` runs.
     pub(super) fn of_command(
         root: &Path,
         (file, words): (&Path, &[String]),
-        variables: BTreeMap<String, String>,
-        cwd: Option<PathBuf>,
+        variables: &BTreeMap<String, String>,
+        cwd: Option<&Path>,
     ) -> Self {
-        let mut script = Self {
-            root: root.to_owned(),
-            variables,
-            cwd,
-            ..Self::default()
+        Self::explore(root, |script| {
+            script.variables.clone_from(variables);
+            script.cwd = cwd.map(Path::to_owned);
+            script.follow(file, words);
+        })
+    }
+
+    /// Calls `read` with every assignment, and again without each one that is in a branch.
+    fn explore(root: &Path, read: impl Fn(&mut Self)) -> Self {
+        let pass = |left_out| {
+            let mut script = Self {
+                root: root.to_owned(),
+                left_out,
+                ..Self::default()
+            };
+            read(&mut script);
+            script
         };
-        script.follow(file, words);
-        script
+        let mut all = pass(None);
+        let Some(file) = all.naming.take() else {
+            return all;
+        };
+        let exists = |it: &StartCommand| {
+            it.config
+                .as_ref()
+                .is_some_and(|it| open_under(root, it).is_file())
+        };
+        for branch in 0..all.branches.len().min(MAX_BRANCHES) {
+            for command in pass(Some(branch)).found.into_iter().filter(exists) {
+                all.add(command);
+            }
+        }
+        if all.found.iter().any(exists) {
+            all.found.retain(|it| it.config.is_none() || exists(it));
+        } else if all.found.is_empty() && all.has_start_script {
+            all.found.push(StartCommand {
+                file,
+                ..StartCommand::default()
+            });
+        }
+        all
+    }
+
+    fn add(&mut self, command: StartCommand) {
+        let is_same = |it: &StartCommand| {
+            (&it.config, &it.overrides) == (&command.config, &command.overrides)
+        };
+        if !self.found.iter().any(is_same) {
+            self.found.push(command);
+        }
+    }
+
+    /// Checks whether this pass makes an assignment to `name` that is in a branch.
+    fn takes_branch(&mut self, name: &str) -> bool {
+        self.branches.push(name.to_owned());
+        self.left_out
+            .and_then(|it| self.branches.get(it))
+            .is_none_or(|it| it != name)
     }
 
     fn set(&mut self, name: &str, value: &str) {
@@ -93,14 +159,35 @@ impl Script {
 
     fn run(&mut self, file: &Path, text: &str) {
         self.reads += 1;
-        if self.reads <= MAX_READS {
-            for words in text.replace("\\\n", " ").lines().flat_map(commands) {
-                self.command(file, &words);
+        if self.reads > MAX_READS {
+            return;
+        }
+        // The `if` around a call asks whether the file exists, which reading it has shown.
+        let outer = std::mem::take(&mut self.depth);
+        for line in text.replace("\\\n", " ").lines() {
+            let has_condition = line.contains("&&") || line.contains("||");
+            for (at, words) in commands(line).iter().enumerate() {
+                match words
+                    .iter()
+                    .map(String::as_str)
+                    .find(|it| !matches!(*it, "then" | "else"))
+                {
+                    Some("if" | "case") => self.depth += 1,
+                    Some("fi" | "esac") => self.depth = self.depth.saturating_sub(1),
+                    _ => {}
+                }
+                // Other tools than the broker are started by `kafka-run-class.sh` too.
+                self.has_start_script |= words.iter().any(|it| it.contains("kafka-server-start"));
+                if self.has_start_script || words.iter().any(|it| it.contains("kafka.Kafka")) {
+                    self.naming.get_or_insert_with(|| file.to_owned());
+                }
+                self.command(file, words, self.depth > 0 || has_condition && at > 0);
             }
         }
+        self.depth = outer;
     }
 
-    fn command(&mut self, file: &Path, written: &[String]) {
+    fn command(&mut self, file: &Path, written: &[String], is_in_branch: bool) {
         let mut written = written.iter().peekable();
         let mut assigned = Vec::new();
         while let Some(word) =
@@ -108,6 +195,7 @@ impl Script {
         {
             if let Some((name, value)) = assignment(word)
                 && self.tested.take_if(|it| it == name).is_none()
+                && (!is_in_branch || self.takes_branch(name))
             {
                 let value = expand(value, &mut self.variables);
                 self.set(name, &value);
@@ -126,11 +214,11 @@ impl Script {
         }
         // supervisord has `command=PROGRAM ARGUMENTS`, and OpenRC has `command=PROGRAM` and `command_args=ARGUMENTS`.
         match (assigned.pop(), self.variables.get("command")) {
-            (Some(("command", program)), _) => words.insert(0, program),
+            (Some(("command" | "ExecStart", program)), _) => words.insert(0, program),
             (Some(("command_args", arguments)), Some(program)) => {
                 return self.run(file, &format!("{program} {arguments}"));
             }
-            (Some(("directory", dir)), _) => self.cwd = Some(dir.into()),
+            (Some(("directory" | "WorkingDirectory", dir)), _) => self.cwd = Some(dir.into()),
             _ => {}
         }
         match (words.first().map(String::as_str), words.get(1)) {
@@ -176,8 +264,9 @@ impl Script {
                 Some(config) => is_file(config),
                 None => words.iter().any(|it| it.contains(UNKNOWN)),
             };
-            if is_start && !self.found.iter().any(|it| it.config == command.config) {
-                self.found.push(command);
+            if is_start {
+                self.naming.get_or_insert_with(|| file.to_owned());
+                self.add(command);
             }
             return;
         }
@@ -238,6 +327,8 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         std::fs::create_dir(root.path().join("k")).unwrap();
         std::fs::write(root.path().join("k/start.sh"), text).unwrap();
+        std::fs::write(root.path().join("a.properties"), "").unwrap();
+        std::fs::write(root.path().join("b.properties"), "").unwrap();
         std::fs::write(root.path().join("k/env"), "FROM_ENV=/e.properties\n").unwrap();
         let found = Script::read(root.path(), Path::new("/k/start.sh")).found;
         let config = |it: StartCommand| it.config.unwrap_or_default().display().to_string();
@@ -286,6 +377,46 @@ mod tests {
             ("START /$(hostname).properties", ""),
         ] {
             assert_eq!(configs(&text.replace("START", START)), [config], "{text}");
+        }
+    }
+
+    #[test]
+    fn every_branch_gives_a_command_and_an_unknown_argument_gives_none() {
+        let both = ["/b.properties", "/a.properties"];
+        for (text, found) in [
+            (
+                "if x; then\nC=/a.properties\nelse\nC=/b.properties\nfi\nSTART $C",
+                &both[..],
+            ),
+            (
+                "C=/a.properties\n[ -f $C ] || C=/b.properties\nSTART $C",
+                &both,
+            ),
+            (
+                "case $R in\na) C=/a.properties;;\nb) C=/b.properties;;\nesac\nSTART $C",
+                &both,
+            ),
+            (
+                "C=/a.properties\nx && C=/missing.properties\nSTART $C",
+                &["/a.properties"],
+            ),
+            (
+                "C=/a.properties\nC=/b.properties\nSTART $C > /log.$(date)",
+                &["/b.properties"],
+            ),
+            ("START /${0##*/}.properties", &["/start.sh.properties"]),
+            ("START /a.properties \"${ARGS[@]}\"", &[""]),
+            (
+                "START /a.properties --override log.dirs=$(ls -d /data*)",
+                &[""],
+            ),
+            ("START $UNSET", &[""]),
+        ] {
+            assert_eq!(
+                configs(&text.replace("START", "/k/kafka-server-start.sh")),
+                found,
+                "{text}"
+            );
         }
     }
 

@@ -157,17 +157,19 @@ impl Expansion<'_> {
             }
             None | Some(("-" | "=" | "?", _)) => value,
             Some(("%", "/*")) => dir_name(&value),
+            Some(("#", "#*/")) => base_name(&value),
             Some(_) => UNKNOWN.into(),
         }
     }
 
-    /// Returns what `command` would print, if it is one of those by which scripts find their own directory.
+    /// Returns what `command` would print, if it is one of those by which scripts find their own name.
     fn output_of(&mut self, command: &str) -> String {
         let commands = commands(command);
         let first = commands.first().into_iter().flatten();
         let mut words = first.filter(|it| !it.starts_with('-') && !it.contains('>'));
         match (words.next().map(String::as_str), words.next()) {
             (Some("dirname"), Some(path)) => dir_name(&self.word(path)),
+            (Some("basename"), Some(path)) => base_name(&self.word(path)),
             (Some("cd" | "readlink" | "realpath"), Some(path)) => self.word(path),
             _ => UNKNOWN.into(),
         }
@@ -177,4 +179,8 @@ impl Expansion<'_> {
 fn dir_name(path: &str) -> String {
     let parent = Path::new(path).parent().filter(|_| !path.contains(UNKNOWN));
     parent.map_or_else(|| UNKNOWN.into(), |dir| dir.display().to_string())
+}
+
+fn base_name(path: &str) -> String {
+    path.rsplit('/').next().unwrap_or(path).to_owned()
 }

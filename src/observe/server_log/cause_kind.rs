@@ -14,7 +14,7 @@ pub(crate) enum CauseKind {
     Port,
     /// Another process held the lock of a log dir.
     Lock,
-    /// A volume was full or read-only.
+    /// A volume was full.
     Volume,
     /// The broker's user could not access a file.
     Access,
@@ -34,7 +34,8 @@ const KINDS: [(&str, CauseKind); 32] = [
     ("OutOfMemoryError", CauseKind::Heap),
     ("Input/output error", CauseKind::Other),
     ("No space left on device", CauseKind::Volume),
-    ("Read-only file system", CauseKind::Volume),
+    // The broker's unit or container can have a read-only view of a volume that krescue can write.
+    ("Read-only file system", CauseKind::Other),
     ("keystore", CauseKind::Config),
     ("ConfigException", CauseKind::Config),
     ("requirement failed", CauseKind::Config),

@@ -4,8 +4,10 @@ use super::cause::{cause, java_line, jvm_failure, nested_cause};
 use super::event::{BootEvent, capped};
 
 /// Parts of the lines with which a shell, an image's entry point or the `java` launcher gives up.
-const LAUNCH_ERRORS: [&str; 13] = [
+const LAUNCH_ERRORS: [&str; 15] = [
     "Error: ",
+    "Error opening zip file",
+    ": unbound variable",
     "Error occurred during initialization of VM",
     "Could not reserve enough space",
     "Unrecognized VM option",

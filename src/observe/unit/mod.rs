@@ -55,6 +55,10 @@ pub(crate) struct UnitStart {
     pub(crate) commands: Vec<StartCommand>,
     /// The unit's files, environment files and scripts that exist but cannot be read.
     pub(crate) unreadable: Vec<(PathBuf, io::Error)>,
+    /// The files of `StandardOutput=` and `StandardError=`.
+    pub(crate) output_files: Vec<PathBuf>,
+    /// The words of `BindPaths=`.
+    pub(crate) bind_paths: Vec<String>,
     /// Whether the unit is disabled and exactly as a package installed it.
     pub(crate) is_untouched: bool,
 }
@@ -105,6 +109,25 @@ fn unit(root: &Path, name: String) -> Option<UnitStart> {
         return None;
     }
     let is_untouched = files.is_packaged(root) && !files::is_enabled(root, &name);
+    let values = |keys: &'static [&str]| {
+        let found = files
+            .assignments
+            .iter()
+            .filter(move |it| keys.contains(&it.key.as_str()));
+        found.map(|it| it.value.as_str())
+    };
+    let outputs = values(&["StandardOutput", "StandardError"]).filter_map(|it| it.split_once(':'));
+    let output_files = outputs
+        .map(|(_, path)| PathBuf::from(path))
+        .filter(|it| it.is_absolute())
+        .collect();
+    let mut bind_paths = Vec::new();
+    for value in values(&["BindPaths"]) {
+        if value.is_empty() {
+            bind_paths.clear();
+        }
+        bind_paths.extend(words::split_words(value));
+    }
     let mut service = Service::of(root, files);
     let mut commands = Vec::new();
     let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
@@ -120,7 +143,8 @@ fn unit(root: &Path, name: String) -> Option<UnitStart> {
             cwd.as_deref(),
         ));
         if commands.is_empty() {
-            let script = Script::of_command(root, (&exec_start.file, &words), variables, cwd);
+            let script =
+                Script::of_command(root, (&exec_start.file, &words), &variables, cwd.as_deref());
             commands = script.found;
             is_hidden = !script.unreadable.is_empty();
             service.unreadable.extend(script.unreadable);
@@ -135,6 +159,8 @@ fn unit(root: &Path, name: String) -> Option<UnitStart> {
         name,
         commands,
         unreadable: service.unreadable,
+        output_files,
+        bind_paths,
         is_untouched,
     })
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::launch::{Launch, Launches};
 use super::old_listeners::derive_listeners;
 use super::{
-    Candidate, Identity, Presence, TopicSettings, VersionChoice, choose_version,
+    Candidate, Identity, Presence, TopicSettings, VersionBasis, VersionChoice, choose_version,
     cluster_topic_settings, find_candidates, only_candidate, presence_of, topic_settings,
 };
 use crate::engine::{
@@ -17,6 +17,7 @@ use crate::ops::cluster::connection::client_properties_beside;
 use crate::ops::cluster::running::{ClusterEvidence, LocalBroker};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::Holders;
+use crate::plan::version_source::guessed;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::{SettingsError, check_log_dirs};
 use crate::terms::{KafkaVersion, Timestamp, TopicPartition, shell};
@@ -109,10 +110,15 @@ impl Inspection {
         let presence = presence_of(&candidate, &guarded);
         let may_read = presence.is_down() || beside == ReadWhileRunning::ReadBatches;
         let topics = topic_settings(&context.settings, &candidate, &checked.usable, may_read)?;
-        let version = choose_version(&context.settings, &candidate, topics.metadata_version);
+        let launch = Launches::of_candidate(context, &candidate);
+        let mut version = choose_version(&context.settings, &candidate, topics.metadata_version);
+        if let (VersionBasis::Assumed, Some(last)) = (version.basis, &launch.last_jar) {
+            version.version = last.version;
+            version.source = guessed(&format!("the broker last ran with {}", last.jar));
+        }
         derive_listeners(&mut candidate.broker.properties, version.version);
         Ok(Self {
-            launch: Launches::of_candidate(context, &candidate),
+            launch,
             candidate,
             identity: Identity::read(&checked.usable),
             log_dirs: checked.usable,

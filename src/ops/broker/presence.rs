@@ -156,6 +156,11 @@ fn process_of(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<u32> {
     let running = Launches::of_processes(Path::new("/")).found.into_iter();
     running
         .filter_map(|launch| launch.candidate(BrokerConfig::read_leniently_in).ok())
-        .find(|theirs| !theirs.real_log_dirs().is_disjoint(&ours))?
+        .find(|theirs| {
+            // After an edit of `log.dirs`, the running broker has none of the dirs that its configuration names.
+            let has_same_config = candidate.has_configured_log_dirs()
+                && theirs.broker.log_dirs.value == candidate.broker.log_dirs.value;
+            has_same_config || !theirs.real_log_dirs().is_disjoint(&ours)
+        })?
         .pid
 }

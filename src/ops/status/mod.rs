@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use self::decisions::OpenDecisions;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
 use crate::log::Severity;
+use crate::observe::server_log::BootPhase;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::inspection::{broken_dir, has_problems};
 use crate::ops::broker::{Inspection, Presence};
@@ -133,7 +134,11 @@ pub(crate) fn inspect(
     let seen = probe_startup(inspection, listing);
     let (state, progress) = if let StartupProbe::Starting(report) = &seen {
         let progress = startup::status::sentence(report, &jiff::tz::TimeZone::system());
-        let text = format!("The broker is starting: {progress}.");
+        let text = if report.phase == BootPhase::Starting && report.refused == 0 {
+            "The broker is starting, and has not begun to load its partitions.".to_owned()
+        } else {
+            format!("The broker is starting: {progress}.")
+        };
         (text, Some(status_boot(report)))
     } else {
         let text = state_text(&inspection.presence.summary(), listing, &unreadable);

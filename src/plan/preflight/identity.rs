@@ -91,8 +91,9 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
                 format_command(facts)
             ),
             (None, _) => format!(
-                "No other log dir has the ids. Take cluster.id from another broker's \
-                 meta.properties and node.id from server.properties, then run: {}",
+                "No other log dir has the ids. Take cluster.id from another broker's meta.properties, or from \
+                 this broker's server.log. Move this file out of the log dir, because Kafka's tool skips a dir \
+                 that has one. Then run: {}",
                 format_command(facts)
             ),
         };

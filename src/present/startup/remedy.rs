@@ -20,7 +20,7 @@ const JVM_OPTIONS: &str =
     "correct the JVM's options in KAFKA_HEAP_OPTS, KAFKA_OPTS or KAFKA_JVM_PERFORMANCE_OPTS";
 
 /// Parts of the exceptions that end a startup, each with its remedy. The first match is used.
-const REMEDIES: [(&str, &str); 57] = [
+const REMEDIES: [(&str, &str); 63] = [
     (
         "krescue-is-repairing",
         "a repair of the metadata log has not finished. Run krescue metadata check, which shows how to resume or undo it",
@@ -86,6 +86,30 @@ const REMEDIES: [(&str, &str); 57] = [
     (
         "Failed to acquire lock",
         "another process uses that log dir. Run krescue preflight to find it. Deleting .lock does not help",
+    ),
+    (
+        "Port already in use",
+        "the port of JMX is taken. Find the process with ss -ltnp, or change JMX_PORT",
+    ),
+    (
+        "Cannot assign requested address",
+        "this host does not have that address. Correct listeners, and put the public address into advertised.listeners",
+    ),
+    (
+        "UnsupportedClassVersionError",
+        "this Java is too old for Kafka or a plug-in. Set JAVA_HOME to a newer one: brokers of Kafka 4 need Java 17",
+    ),
+    (
+        "Error opening zip file",
+        "restore that jar, or remove its -javaagent option from KAFKA_OPTS",
+    ),
+    (
+        " writable] FAILED",
+        "the container's user cannot write that directory. Give it to that user with chown (in Kubernetes, an fsGroup)",
+    ),
+    (
+        ": unbound variable",
+        "the start script needs a variable that is not set. Check the container's environment against the image's manual",
     ),
     (
         "Address already in use",

@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
+use crate::format::file_name::DirName;
 use crate::log::Severity;
 use crate::plan::preflight::Problem;
-use crate::plan::{RecoveryPlan, StopState};
+use crate::plan::{PartitionPlan, RecoveryPlan, StopState};
 use crate::present::facts::Presence;
 use crate::present::findings::problem_text;
 use crate::present::start_verdict::failure_text;
@@ -37,6 +38,11 @@ pub(crate) fn state_text(
 fn stopped_text(listing: &RecoveryPlan) -> String {
     if listing.log_dirs.is_empty() {
         return "The broker is stopped, and none of its log dirs can be used.".to_owned();
+    }
+    // Log dirs that were only formatted look like those of a crash.
+    let is_metadata = |log: &PartitionPlan| DirName::parse(&log.dir_name).is_cluster_metadata();
+    if listing.partitions().all(is_metadata) {
+        return "The broker is stopped, and has no partitions.".to_owned();
     }
     let mut dirs = listing.log_dirs.iter();
     let shutdown = if dirs.any(|dir| dir.stop == StopState::Unclean) {

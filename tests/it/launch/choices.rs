@@ -24,11 +24,9 @@ fn the_last_broker_is_found_after_its_configuration_and_jars_are_gone() {
         .lines()
         .remove(0);
     assert_eq!(status["log_dirs"], serde_json::json!(log_dirs_in("/d")));
-    assert!(
-        status["version_source"]
-            .as_str()
-            .unwrap()
-            .starts_with("kafka_2.13-4.4.0.jar")
+    assert_eq!(
+        status["version_source"],
+        "the broker last ran with kafka_2.13-4.4.0.jar, not detected"
     );
     host.write("/var/lib/krescue/last-broker.json", "{\"config\":");
     host.krescue(ROOT, &["status"]).exits(2);
@@ -252,4 +250,108 @@ fn a_controller_knows_its_own_address_in_every_spelling() {
             "{listener} {server}"
         );
     }
+}
+
+#[test]
+fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
+    let signs: [(u32, fn(&Host)); 5] = [
+        (ROOT, |host| {
+            _ = host.config("/etc/kafka/server.properties", "/unmounted")
+        }),
+        (ROOT, |host| _ = host.log_dirs("/data/kafka")),
+        (ROOT, |host| {
+            _ = host.unit(
+                UNIT,
+                "ExecStart=/opt/kafka/bin/kafka-server-start.sh /run/generated.properties",
+            )
+        }),
+        (KAFKA, |host| _ = host.unit(UNIT, "").mode(UNIT, 0o600)),
+        (ROOT, |host| {
+            host.log_dirs("/d")
+                .config("/c/k.properties", "/d")
+                .unit(UNIT, "ExecStart=/c/run");
+            host.write("/c/run", "#!/bin/sh\nC=/c/k.properties\n[ -f $C ] || C=/opt/kafka/config/server.properties\n/opt/kafka/bin/kafka-server-start.sh $C\n");
+        }),
+    ];
+    let Some(host) = Host::enter() else { return };
+    let sample = "/opt/kafka/config/server.properties";
+    host.tarball("/opt/kafka")
+        .log_dirs("/tmp/trial")
+        .config(sample, "/tmp/trial");
+    for (user, sign) in signs {
+        assert!(
+            host.krescue(user, &["preflight"])
+                .exits(0)
+                .out
+                .contains(sample)
+        );
+        sign(&host);
+        let error = host.krescue(user, &["preflight"]).exits(2).err;
+        assert!(error.contains(&format!("--config {sample}")), "{error}");
+        for dir in ["/etc/kafka", "/etc/systemd", "/data"]
+            .iter()
+            .filter(|it| fs::exists(it).unwrap())
+        {
+            fs::remove_dir_all(dir).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_broker_is_running_after_its_log_dirs_were_changed_in_the_configuration() {
+    let Some(host) = Host::enter() else { return };
+    host.tarball("/app/k")
+        .log_dirs("/d")
+        .config("/c/k.properties", "/d");
+    let _broker = host.start(["/app/k/libs", "/c/k.properties", "/d"], None);
+    host.config("/c/k.properties", "/new");
+    let ran = host.krescue(ROOT, &["status", "--json"]).exits(3);
+    assert_eq!(ran.lines()[0]["broker"], "running");
+    let text = host.krescue(ROOT, &["preflight"]).out;
+    assert!(text.contains("--log-dirs /d/data1"), "{text}");
+}
+
+#[test]
+fn a_failure_in_the_output_of_the_unit_counts_and_is_not_gone_without_a_change() {
+    let Some(host) = Host::enter() else { return };
+    host.tarball("/app/k")
+        .log_dirs("/d")
+        .config("/c/k.properties", "/d");
+    host.unit(UNIT, "Environment=JMX_PORT=9093\nStandardError=append:/c/err\nExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties");
+    host.krescue(ROOT, &["preflight"]).exits(0);
+    for error in [
+        "Error opening zip file or JAR manifest missing : /agent.jar",
+        "java.nio.file.FileSystemException: /d/data1/.lock: Read-only file system",
+        "org.apache.kafka.common.KafkaException: Socket server failed to bind to 0.0.0.0:9093: Address already in use.",
+    ] {
+        host.write("/c/err", &format!("{error}\n"));
+        let summary = host
+            .krescue(ROOT, &["preflight", "--json"])
+            .exits(3)
+            .summary();
+        assert_eq!(summary["verdict"], "start_with_care", "{summary}");
+    }
+}
+
+#[test]
+fn a_missing_first_segment_is_a_loss_if_its_index_is_left() {
+    let Some(host) = Host::enter() else { return };
+    host.tarball("/opt/kafka")
+        .log_dirs("/d")
+        .config("/etc/kafka/server.properties", "/d");
+    let segment = "/d/data3/plain-0/00000000000000000000.log";
+    let lost = || {
+        let summary = host.krescue(ROOT, &["preflight", "--json"]).summary();
+        let entries = summary["loss_account"]["entries"]
+            .as_array()
+            .unwrap()
+            .iter();
+        let lost = entries.filter(|it| it["cause"] == "already_lost");
+        lost.map(|it| (it["partition"].clone(), it["first_offset"].clone()))
+            .collect::<Vec<_>>()
+    };
+    fs::rename(segment, format!("{segment}.deleted")).unwrap();
+    assert_eq!(lost(), []);
+    fs::remove_file(format!("{segment}.deleted")).unwrap();
+    assert_eq!(lost(), [("plain-0".into(), 0.into())]);
 }

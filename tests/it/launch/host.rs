@@ -162,6 +162,11 @@ impl Host {
         [jars, config, data]: [&str; 3],
         container: Option<&str>,
     ) -> Running {
+        let locks = log_dirs_in(data).iter().map(|dir| lock(dir)).collect();
+        let script = match container {
+            Some(_) => "echo; read line".to_owned(),
+            None => format!("exec 3< {data}/data1/.lock; echo; read line"),
+        };
         let mut command = Command::new("/unshare");
         if let Some(root) = container {
             for file in ["java", "lib", "lib64"]
@@ -180,13 +185,7 @@ impl Host {
             command.args(["--mount", "--root", root]);
         }
         command.args([
-            "--setuid",
-            "4242",
-            "--setgid",
-            "4242",
-            "/java",
-            "-c",
-            "echo; read line",
+            "--setuid", "4242", "--setgid", "4242", "/java", "-c", &script,
         ]);
         command.args(["-Xmx1G", "-cp", &format!("{jars}/*"), "kafka.Kafka", config]);
         self.write(BROKER_LOG, "");
@@ -199,7 +198,7 @@ impl Host {
         std::io::Read::read_exact(child.stdout.as_mut().unwrap(), &mut [0]).unwrap();
         Running {
             child,
-            _locks: log_dirs_in(data).iter().map(|dir| lock(dir)).collect(),
+            _locks: locks,
             _ports: [9092, 9093].map(|port| TcpListener::bind(("0.0.0.0", port)).unwrap()),
         }
     }

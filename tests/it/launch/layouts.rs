@@ -153,6 +153,32 @@ layout!(puppet_init_script, |host| {
     Layout::new(host, "/app/k/libs", "/c/k.properties", "/d")
 });
 
+layout!(crontab, |host| {
+    let line = "@reboot /app/k/bin/kafka-server-start.sh -daemon /c/k.properties\n";
+    host.tarball("/app/k")
+        .write("/var/spool/cron/crontabs/kafka", line);
+    Layout::new(host, "/app/k/libs", "/c/k.properties", "/d")
+});
+
+layout!(unit_of_a_user, |host| {
+    let unit = "/home/kafka/.config/systemd/user/broker.service";
+    host.tarball("/home/kafka/k").unit(
+        unit,
+        "ExecStart=%h/k/bin/kafka-server-start.sh %h/k.properties",
+    );
+    Layout::new(host, "/home/kafka/k/libs", "/home/kafka/k.properties", "/d")
+});
+
+layout!(unit_with_a_mount_of_its_own, |host| {
+    host.tarball("/app/k").unit(
+        UNIT,
+        "BindPaths=/d:/inside\nExecStart=/app/k/bin/kafka-server-start.sh /c/k.properties",
+    );
+    let layout = Layout::new(host, "/app/k/libs", "/c/k.properties", "/d");
+    host.config("/c/k.properties", "/inside");
+    layout
+});
+
 layout!(supervisord, |host| {
     let program =
         "[program:kafka]\ndirectory=/app/k\ncommand=bin/kafka-server-start.sh /c/k.properties\n";

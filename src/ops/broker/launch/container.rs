@@ -41,6 +41,20 @@ impl ContainerFiles {
         }
     }
 
+    /// Parses the `SOURCE:DESTINATION[:OPTIONS]` words of a unit's `BindPaths=`. Returns `None` if no path changes.
+    pub(super) fn of_bind_paths(words: &[String]) -> Option<Self> {
+        let mounts = words.iter().filter_map(|word| {
+            let mut parts = word.trim_start_matches('-').split(':');
+            let source = parts.next()?;
+            Some((parts.next()?.into(), source.into()))
+        });
+        let mounts: Vec<_> = mounts.collect();
+        (!mounts.is_empty()).then(|| Self {
+            mounts,
+            layers: vec![PathBuf::from("/")],
+        })
+    }
+
     /// Returns this host's path of a path in the container. Symbolic links are resolved inside the container.
     pub(super) fn on_host(&self, path: &Path) -> PathBuf {
         let parts = |path: &Path| -> Vec<OsString> {

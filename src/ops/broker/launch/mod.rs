@@ -50,9 +50,13 @@ pub(crate) struct Launch {
     /// The directories that hold the broker's jars and plug-ins.
     pub(crate) jar_dirs: Vec<PathBuf>,
     jar: Option<(JarVersion, String)>,
+    /// The jar that the broker last ran with, if its jars are gone.
+    pub(super) last_jar: Option<JarVersion>,
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
     container: Option<ContainerFiles>,
+    /// The directories that the unit mounts for the broker alone (`BindPaths=`).
+    binds: Option<ContainerFiles>,
 }
 
 impl std::fmt::Debug for Launch {
@@ -82,7 +86,7 @@ impl Launch {
         let mut broker = read(&self.config, &self.overrides, cwd, &|name| {
             self.variables.get(name).cloned()
         })?;
-        if let Some(files) = &self.container {
+        if let Some(files) = self.own_files() {
             let metadata_dir = broker.metadata_log_dir.iter_mut().map(|it| &mut it.value);
             for dir in broker.log_dirs.value.iter_mut().chain(metadata_dir) {
                 *dir = files.on_host(dir);
@@ -96,14 +100,27 @@ impl Launch {
         })
     }
 
+    fn own_files(&self) -> Option<&ContainerFiles> {
+        self.container.as_ref().or(self.binds.as_ref())
+    }
+
     /// Checks whether the broker runs in a container, where this host's ports and names do not apply.
     pub(crate) fn is_in_container(&self) -> bool {
         self.container.is_some()
     }
 
+    /// Checks whether `number` is in the value of one of the broker's variables.
+    pub(crate) fn has_in_environment(&self, number: &str) -> bool {
+        let mut numbers = self
+            .variables
+            .values()
+            .flat_map(|it| it.split(|c: char| !c.is_ascii_digit()));
+        numbers.any(|it| it == number)
+    }
+
     /// Returns the path by which the broker knows a directory of this host.
     pub(crate) fn as_seen_by_broker(&self, path: &Path) -> PathBuf {
-        let inside = self.container.as_ref().and_then(|it| it.inside(path));
+        let inside = self.own_files().and_then(|it| it.inside(path));
         inside.unwrap_or_else(|| path.to_owned())
     }
 
@@ -143,6 +160,8 @@ impl Launch {
             self.jar.clone_from(&other.jar);
             self.jar_dirs.extend_from_slice(&other.jar_dirs);
         }
+        self.last_jar = self.last_jar.take().or_else(|| other.last_jar.clone());
+        self.binds = self.binds.take().or_else(|| other.binds.clone());
         self.server_logs.extend_from_slice(&other.server_logs);
     }
 }

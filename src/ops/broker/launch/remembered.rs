@@ -98,7 +98,7 @@ impl LastBroker {
         written
     }
 
-    /// Returns the launch. The version is that of the jars as they are now, or else the one that ran.
+    /// Returns the launch. Only the jars as they are now prove its version: an upgrade removes the old ones.
     pub(in crate::ops::broker) fn launch(&self) -> Launch {
         let mut launch = Launch {
             overrides: self.overrides.clone(),
@@ -107,8 +107,7 @@ impl LastBroker {
             ..Launch::of_config(FOUND_BY.to_owned(), &self.config, self.cwd.clone())
         };
         launch.add_jars(self.jar_dirs.iter().cloned(), in_dir);
-        let ran = self.jar.as_deref().and_then(version_of_jar_name);
-        launch.jar = (launch.jar.take()).or(ran.map(|jar| (jar, format!("of {FOUND_BY}"))));
+        launch.last_jar = self.jar.as_deref().and_then(version_of_jar_name);
         launch
     }
 

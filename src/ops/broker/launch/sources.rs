@@ -1,5 +1,6 @@
 //! Collects the launches of this host from processes, units, init scripts and stopped containers.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -8,7 +9,8 @@ use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
 use super::{Launch, Standing, in_dir};
 use crate::observe::{
-    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, unit_starts,
+    BrokerProcess, ProcessConfig, Script, StartCommand, find_brokers, open_under, read_text,
+    unit_starts,
 };
 use crate::ops::broker::Candidate;
 use crate::ops::broker::candidate::real_path;
@@ -23,6 +25,18 @@ const SERVICE_SCRIPTS: [&str; 7] = [
     "/etc/service/*kafka*/run",
     "/etc/supervisor/conf.d/*kafka*",
     "/etc/supervisord.d/*kafka*",
+];
+
+/// The files in which an administrator may have added a broker's command to others.
+const SHARED_SCRIPTS: [&str; 8] = [
+    "/etc/rc.local",
+    "/etc/rc.d/rc.local",
+    "/etc/crontab",
+    "/etc/cron.d/*",
+    "/var/spool/cron/*",
+    "/var/spool/cron/crontabs/*",
+    "/home/*/.config/systemd/user/*.service",
+    "/root/.config/systemd/user/*.service",
 ];
 
 /// Every launch that this host shows, running brokers first.
@@ -201,6 +215,8 @@ impl Launches {
                 self.found.extend(launch.map(|launch| Launch {
                     standing,
                     unit: Some(name.clone()),
+                    server_logs: [launch.server_logs.as_slice(), &unit.output_files].concat(),
+                    binds: ContainerFiles::of_bind_paths(&unit.bind_paths),
                     ..launch
                 }));
             }
@@ -208,25 +224,27 @@ impl Launches {
     }
 
     fn add_scripts(&mut self) {
-        let mut seen = Vec::new();
+        let mut files = Vec::new();
         for pattern in SERVICE_SCRIPTS {
-            for file in expand(&self.root, pattern, &mut self.notes) {
-                if seen.contains(&real_path(&file)) {
-                    continue;
-                }
-                seen.push(real_path(&file));
-                let name = file.display().to_string();
-                let script = Script::read(Path::new("/"), &file);
-                self.note_gaps(&name, &script.found, &script.unreadable);
-                let standing = match (script.found.len(), script.unreadable.len()) {
-                    (1, 0) => Standing::Packaged,
-                    _ => Standing::Possible,
-                };
-                for command in script.found {
-                    let launch = self.launch_of(format!("script {name}"), command, in_dir);
-                    self.found
-                        .extend(launch.map(|launch| Launch { standing, ..launch }));
-                }
+            files.extend(expand(&self.root, pattern, &mut self.notes));
+        }
+        let shared = SHARED_SCRIPTS
+            .iter()
+            .flat_map(|it| expand(&self.root, it, &mut Vec::new()));
+        files.extend(shared.filter(|it| read_text(it).is_ok_and(|text| text.contains("kafka"))));
+        let mut seen = BTreeSet::new();
+        for file in files.into_iter().filter(|it| seen.insert(real_path(it))) {
+            let name = file.display().to_string();
+            let script = Script::read(Path::new("/"), &file);
+            self.note_gaps(&name, &script.found, &script.unreadable);
+            let standing = match (script.found.len(), script.unreadable.len()) {
+                (1, 0) => Standing::Packaged,
+                _ => Standing::Possible,
+            };
+            for command in script.found {
+                let launch = self.launch_of(format!("script {name}"), command, in_dir);
+                self.found
+                    .extend(launch.map(|launch| Launch { standing, ..launch }));
             }
         }
     }
@@ -250,7 +268,8 @@ impl Launches {
             .find(|it| it.config.is_none() && unreadable.is_empty());
         self.notes.extend(unnamed.map(|command| {
             format!(
-                "The command of {service} in {} does not show which configuration file it uses. Pass --config.",
+                "The command of {service} in {} does not show which configuration it uses. Pass --config, and \
+                 --log-dirs if the command overrides them.",
                 command.file.display()
             )
         }));

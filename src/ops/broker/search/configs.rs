@@ -14,7 +14,6 @@ use crate::ops::broker::identity::read_meta;
 use crate::ops::broker::launch::{Launches, ReadConfig, usual_configs};
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::BrokerConfig;
-use crate::terms::shell;
 
 /// A broker's configuration has at least one of these keys.
 const BROKER_KEYS: [&str; 5] = [
@@ -24,8 +23,6 @@ const BROKER_KEYS: [&str; 5] = [
     "broker.id",
     "node.id",
 ];
-/// The most configurations with unused log dirs that an error names.
-const MAX_UNUSED: usize = 3;
 
 /// The evidence that a configuration is the one in use, strongest first. Less is better.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -42,12 +39,12 @@ struct Rank {
 }
 
 /// Adds the brokers whose configuration is in a usual place, or is the one that last ran. Of the configurations that share a
-/// log dir, only those with the best evidence count. Returns a sentence for the first few whose log dirs are unused.
+/// log dir, only those with the best evidence count. Returns the main configurations whose log dirs are unused.
 pub(super) fn add_configured(
     found: &mut SearchResult,
     launches: &Launches,
     read: ReadConfig,
-) -> Vec<String> {
+) -> Vec<Candidate> {
     let last = launches
         .last
         .as_ref()
@@ -94,7 +91,7 @@ pub(super) fn add_configured(
         if candidate.was_used() || !rank.is_not_last_run {
             ranked.push((rank, candidate));
         } else if place.is_some() || !rank.has_other_name {
-            unused.push(unused_note(&path, &candidate));
+            unused.push(candidate);
         }
     }
     if ranked.len() > 1 {
@@ -109,19 +106,7 @@ pub(super) fn add_configured(
             found.candidates.push(candidate.clone());
         }
     }
-    unused.truncate(MAX_UNUSED);
     unused
-}
-
-fn unused_note(path: &Path, candidate: &Candidate) -> String {
-    let dirs = candidate.broker.log_dirs.value.iter();
-    let dirs: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
-    format!(
-        "{} names {}, which no broker has used. If that is this broker and its disk is new or not mounted, pass --config {}",
-        path.display(),
-        dirs.join(","),
-        shell::quote(path)
-    )
 }
 
 /// Checks whether the log dirs belong to another node id, another metadata mode or another kind of quorum.

@@ -11,6 +11,9 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::settings::{BrokerConfig, SettingsError, Sourced};
 use crate::terms::shell;
 
+/// The most configurations with unused log dirs that an error names.
+const MAX_OFFERS: usize = 3;
+
 /// The result of a search for brokers.
 #[derive(Debug, Default)]
 pub struct SearchResult {
@@ -148,24 +151,75 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     if !found.candidates.is_empty() {
         return found;
     }
+    let has_gaps = !found.notes.is_empty();
     let unused = configs::add_configured(&mut found, launches, read);
-    // Without its configuration a broker is only partly checked. That is no substitute for reading a file as root.
-    if found.candidates.is_empty() && found.notes.is_empty() {
+    if found.candidates.iter().any(|it| !is_temporary(it)) {
+        return found;
+    }
+    // Log dirs alone, or those in `/tmp`, may be a copy or what a trial left. They are no substitute for a broker that is
+    // there but cannot be inspected.
+    if has_gaps || found.candidates.is_empty() && !found.notes.is_empty() {
+        found
+            .notes
+            .extend(found.candidates.drain(..).filter_map(|it| offer(&it)));
+    } else {
         let last = launches.last.as_ref().map(LastBroker::by_log_dirs);
-        found.candidates = match last.filter(Candidate::was_used) {
+        let others = match last.filter(Candidate::was_used) {
             Some(last) => vec![last],
             None => volumes::by_log_dirs(&launches.root, &mut found.notes),
         };
+        for other in others {
+            found.add(other);
+        }
     }
-    if found.candidates.is_empty() {
-        for candidate in packaged {
+    let is_empty = found.candidates.is_empty();
+    for candidate in packaged {
+        if is_empty || !is_sample(&candidate) {
             found.add(candidate);
         }
     }
     if found.candidates.is_empty() {
-        found.notes.extend(unused);
+        found
+            .notes
+            .extend(unused.iter().filter_map(offer).take(MAX_OFFERS));
+    } else if !is_empty {
+        for candidate in unused.into_iter().filter(|it| !is_sample(it)) {
+            found.add(candidate);
+        }
     }
     found
+}
+
+fn is_temporary(candidate: &Candidate) -> bool {
+    candidate
+        .broker
+        .log_dirs
+        .value
+        .iter()
+        .all(|dir| dir.starts_with("/tmp"))
+}
+
+/// Checks whether the log dirs are those of a sample of Apache Kafka or of a package.
+fn is_sample(candidate: &Candidate) -> bool {
+    is_temporary(candidate) || candidate.broker.log_dirs.value == [Path::new("/var/lib/kafka")]
+}
+
+/// Returns a sentence about a configuration that the search has not chosen.
+fn offer(candidate: &Candidate) -> Option<String> {
+    let path = candidate.broker.path.as_ref()?;
+    let dirs = candidate.broker.log_dirs.value.iter();
+    let dirs: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
+    let doubt = if candidate.was_used() {
+        "which a trial may have left"
+    } else {
+        "which is new, not mounted or never used"
+    };
+    Some(format!(
+        "{} names {}, {doubt}. If that is this broker, pass --config {}",
+        path.display(),
+        dirs.join(","),
+        shell::quote(path)
+    ))
 }
 
 fn absolute(path: &Path) -> PathBuf {

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::observe::log_dirs_in_use;
+use crate::ops::broker::candidate::real_path;
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::preflight::ports::has_role;
 use crate::ops::{ErrorCode, OpError};
@@ -43,6 +45,7 @@ pub(crate) fn check_config(
     replace_problems_of_mounts(inspection, problems);
     protect_nested_log_dirs(problems);
     problems.extend(kraft_files_in_zookeeper_mode(inspection, facts));
+    problems.extend(other_log_dirs_in_use(inspection));
     // With --log-dirs the operator may have left a log dir out on purpose.
     if inspection.candidate.has_configured_log_dirs()
         && (has_role(&inspection.candidate.broker, "broker") || inspection.topics.is_zookeeper)
@@ -52,6 +55,43 @@ pub(crate) fn check_config(
     // Kafka reads its configuration first, so these come first among equals.
     problems.splice(..0, setting_problems(inspection));
     problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+}
+
+/// Reports a broker that holds none of the log dirs in its configuration, because that was edited after it started.
+fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> {
+    let Presence::Running {
+        pid: Some(pid),
+        locked,
+        ..
+    } = &inspection.presence
+    else {
+        return None;
+    };
+    let broker = &inspection.candidate.broker;
+    if !locked.is_empty() || !inspection.candidate.has_configured_log_dirs() {
+        return None;
+    }
+    let configured = broker
+        .log_dirs
+        .value
+        .iter()
+        .chain(broker.metadata_log_dir.iter().map(|it| &it.value));
+    let configured: Vec<PathBuf> = configured
+        .map(|it| real_path(&inspection.launch.as_seen_by_broker(it)))
+        .collect();
+    let used = log_dirs_in_use(Path::new("/proc"), *pid)
+        .into_iter()
+        .filter(|it| !configured.contains(it));
+    let used = used
+        .map(|it| it.display().to_string())
+        .collect::<Vec<_>>()
+        .join(",");
+    (!used.is_empty()).then(|| {
+        let text = format!("The running broker uses {used}. Its configuration names other log dirs, which apply from its next startup.");
+        let next = format!("To inspect the log dirs in use, pass --log-dirs {}", shell::quote(&used));
+        let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
+        Problem { rule: RULE, ..problem.severity(Severity::Warning).next(next) }
+    })
 }
 
 fn setting_problems(inspection: &Inspection) -> Vec<Problem> {

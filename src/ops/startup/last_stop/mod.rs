@@ -13,6 +13,7 @@ use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, LastRun, RunEnd, paths_in};
 use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
+use crate::ops::broker::launch::Launch;
 use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
@@ -46,7 +47,7 @@ pub(crate) fn problems_and_last_stop(
                 // An idle broker logs nothing for hours.
                 run.at = run.at.max(written_at.unwrap_or(run.at));
             }
-            let now = cause_now(&run, written_at, facts, &problems);
+            let now = cause_now(&run, written_at, (facts, &inspection.launch), &problems);
             LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
         }
         Ok(None) => LastStop::without_log(),
@@ -142,7 +143,7 @@ fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> O
 fn cause_now(
     run: &LastRun,
     written_at: Option<Timestamp>,
-    facts: &StartupFacts,
+    (facts, launch): (&StartupFacts, &Launch),
     problems: &[Problem],
 ) -> CauseNow {
     let is_killed_while_up = run.end == RunEnd::Silent && run.failed_startups == 0;
@@ -161,7 +162,7 @@ fn cause_now(
         return CauseNow::Blocked;
     }
     if let Some(cause) = cause {
-        return error_now(cause, run.written_at, facts, problems);
+        return error_now(cause, run.written_at, (facts, launch), problems);
     }
     // After an offline recovery, the startup no longer does the work in which it was killed.
     let is_recovered = |dir: &LogDirFacts| {
@@ -183,7 +184,7 @@ fn cause_now(
 fn error_now(
     cause: &str,
     since: Timestamp,
-    facts: &StartupFacts,
+    (facts, launch): (&StartupFacts, &Launch),
     problems: &[Problem],
 ) -> CauseNow {
     let is_changed = |path: &Path| changed_at(path) > Some(since);
@@ -212,7 +213,9 @@ fn error_now(
                 .split([':', ' ', '.'])
                 .any(|word| Some(word) == number);
             let is_moved = facts.config.file.as_deref().is_some_and(is_changed);
-            port.refused.is_none() && (is_named || is_moved)
+            // With JMX or an agent on a listener's port, the broker is in its own way.
+            let is_own = number.is_some_and(|it| launch.has_in_environment(it));
+            port.refused.is_none() && !is_own && (is_named || is_moved)
         }),
         CauseKind::Lock => true,
         CauseKind::Volume => {
