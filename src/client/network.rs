@@ -49,8 +49,8 @@ pub(crate) fn connect_blocking(
     Err(last_error)
 }
 
-/// Returns the socket addresses of `HOST:PORT`, or none if the name cannot be resolved.
-pub(crate) fn resolve(address: &str) -> Vec<SocketAddr> {
+/// Returns the socket addresses of a host and a port, or none if the name cannot be resolved.
+pub(crate) fn resolve(address: impl ToSocketAddrs) -> Vec<SocketAddr> {
     let found = check_enabled().and_then(|()| address.to_socket_addrs());
     found.map(Iterator::collect).unwrap_or_default()
 }

@@ -8,13 +8,14 @@
 )]
 
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
-use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, SocketAddr};
 use std::ptr::{null, null_mut};
 
 use libloading::Library;
 use nix::libc;
 
 use super::gssapi::{library, not_loaded};
+use crate::client::network;
 
 /// A context or a profile of the library.
 type Handle = *mut c_void;
@@ -36,9 +37,8 @@ pub(super) fn service_principal(service: &str, host: &str) -> Result<String, Str
 /// Returns the name that a reverse lookup gives for the address of `host`, if that name leads back to the address.
 fn registered_name(host: &str) -> Option<String> {
     // Java prefers IPv4.
-    let address = (host, 0)
-        .to_socket_addrs()
-        .ok()?
+    let address = network::resolve((host, 0))
+        .into_iter()
         .min_by_key(SocketAddr::is_ipv6)?;
     let text = CString::new(address.ip().to_string()).ok()?;
     let (mut found, mut name) = (null_mut(), [0_u8; libc::NI_MAXHOST as usize]);
@@ -64,8 +64,8 @@ fn registered_name(host: &str) -> Option<String> {
         .ok()
         .filter(|_| status == 0)?;
     let name = name.to_str().ok()?;
-    let mut addresses = (name, 0).to_socket_addrs().ok()?;
-    addresses
+    network::resolve((name, 0))
+        .iter()
         .any(|it| it.ip() == address.ip())
         .then(|| name.to_ascii_lowercase())
 }

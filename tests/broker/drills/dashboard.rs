@@ -78,7 +78,9 @@ impl Dashboard {
 
 /// Returns the verdict and the `Next:` line, once the checks have ended.
 fn banner(screen: &str) -> Option<(&'static str, String)> {
-    let top: Vec<_> = screen.lines().take(8).map(str::trim).collect();
+    let top: Vec<_> = (screen.lines().map(str::trim))
+        .take_while(|line| !line.contains("1 Overview"))
+        .collect();
     let is_shown = |label: &str| top.iter().any(|line| line.starts_with(label));
     let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
     let next = top.iter().find(|line| line.starts_with("Next:"))?;

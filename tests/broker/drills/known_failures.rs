@@ -78,11 +78,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         checks: &[LossIsLeast],
         reason: "the step for a full volume deletes records, although the other log dir has room for a move",
     },
-    KnownFailure {
-        drill: "space::offline_log_dir_replicated::commands_4_4_0",
-        checks: &[LossIsLeast],
-        reason: "the step for a full volume deletes records, although the other log dir has room for a move",
-    },
 ];
 
 impl KnownFailure {
