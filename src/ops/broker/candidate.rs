@@ -66,8 +66,15 @@ impl Candidate {
         );
         match &self.broker.path {
             Some(path) => format!("{node}, {}", path.display()),
-            None => join(&self.broker.log_dirs.value),
+            None => self.log_dirs_text(),
         }
+    }
+
+    /// Returns the log dirs as a comma-separated list.
+    pub(crate) fn log_dirs_text(&self) -> String {
+        let dirs = self.broker.log_dirs.value.iter();
+        let names: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
+        names.join(",")
     }
 
     /// Returns the log dirs with symbolic links resolved.
@@ -96,13 +103,4 @@ pub(crate) fn real_path(path: &Path) -> PathBuf {
         return path.to_owned();
     }
     path.canonicalize().unwrap_or_else(|_| path.to_owned())
-}
-
-/// Returns the paths as a comma-separated list.
-fn join(paths: &[PathBuf]) -> String {
-    let names: Vec<String> = paths
-        .iter()
-        .map(|path| path.display().to_string())
-        .collect();
-    names.join(",")
 }

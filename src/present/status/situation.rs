@@ -42,7 +42,7 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
     // Log dirs that were only formatted look like those of a crash.
     let is_metadata = |log: &PartitionPlan| DirName::parse(&log.dir_name).is_cluster_metadata();
     if listing.partitions().all(is_metadata) {
-        return "The broker is stopped, and has no partitions.".to_owned();
+        return "The broker is stopped, and has no partitions of topics.".to_owned();
     }
     let mut dirs = listing.log_dirs.iter();
     let shutdown = if dirs.any(|dir| dir.stop == StopState::Unclean) {

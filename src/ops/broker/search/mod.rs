@@ -3,6 +3,7 @@
 mod configs;
 mod volumes;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::Candidate;
@@ -112,9 +113,25 @@ pub fn only_candidate(found: SearchResult) -> Result<Candidate, OpError> {
                     Some(path) => format!("--config {}", shell::quote(path)),
                     None => format!("--log-dirs {}", shell::quote(candidate.label())),
                 };
-                error.hint(format!("{choice}  ({})", candidate.found_by))
+                error.hint(format!(
+                    "{choice}  ({}{})",
+                    candidate.found_by,
+                    evidence(candidate)
+                ))
             }))
         }
+    }
+}
+
+/// Returns what tells a candidate with a configuration from the others, after a semicolon.
+fn evidence(candidate: &Candidate) -> String {
+    match (&candidate.broker.path, candidate.was_used()) {
+        (None, _) => String::new(),
+        (_, true) => format!("; log dirs: {}", candidate.log_dirs_text()),
+        (_, false) => format!(
+            "; log dirs: {}, new or not mounted",
+            candidate.log_dirs_text()
+        ),
     }
 }
 
@@ -168,9 +185,16 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
             Some(last) => vec![last],
             None => volumes::by_log_dirs(&launches.root, &mut found.notes),
         };
-        for other in others {
-            found.add(other);
-        }
+        let known: BTreeSet<PathBuf> = found
+            .candidates
+            .iter()
+            .flat_map(Candidate::real_log_dirs)
+            .collect();
+        found.candidates.extend(
+            others
+                .into_iter()
+                .filter(|it| it.real_log_dirs().is_disjoint(&known)),
+        );
     }
     let is_empty = found.candidates.is_empty();
     for candidate in packaged {
@@ -207,8 +231,6 @@ fn is_sample(candidate: &Candidate) -> bool {
 /// Returns a sentence about a configuration that the search has not chosen.
 fn offer(candidate: &Candidate) -> Option<String> {
     let path = candidate.broker.path.as_ref()?;
-    let dirs = candidate.broker.log_dirs.value.iter();
-    let dirs: Vec<String> = dirs.map(|dir| dir.display().to_string()).collect();
     let doubt = if candidate.was_used() {
         "which a trial may have left"
     } else {
@@ -217,7 +239,7 @@ fn offer(candidate: &Candidate) -> Option<String> {
     Some(format!(
         "{} names {}, {doubt}. If that is this broker, pass --config {}",
         path.display(),
-        dirs.join(","),
+        candidate.log_dirs_text(),
         shell::quote(path)
     ))
 }
