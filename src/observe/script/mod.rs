@@ -45,7 +45,8 @@ pub(crate) struct Script {
     left_out: Option<usize>,
     /// The first file that names Kafka's start script or main class.
     naming: Option<PathBuf>,
-    has_start_script: bool,
+    /// Whether a file names the start script, which only a broker uses.
+    is_for_broker: bool,
     /// The commands that start a broker, one for each configuration.
     pub(crate) found: Vec<StartCommand>,
     /// The files that exist but cannot be read.
@@ -111,7 +112,7 @@ impl Script {
         }
         if all.found.iter().any(exists) {
             all.found.retain(|it| it.config.is_none() || exists(it));
-        } else if all.found.is_empty() && all.has_start_script {
+        } else if all.found.is_empty() && all.is_for_broker {
             all.found.push(StartCommand {
                 file,
                 ..StartCommand::default()
@@ -177,8 +178,8 @@ impl Script {
                     _ => {}
                 }
                 // Other tools than the broker are started by `kafka-run-class.sh` too.
-                self.has_start_script |= words.iter().any(|it| it.contains("kafka-server-start"));
-                if self.has_start_script || words.iter().any(|it| it.contains("kafka.Kafka")) {
+                self.is_for_broker |= words.iter().any(|it| it.contains("kafka-server-start"));
+                if self.is_for_broker || words.iter().any(|it| it.contains("kafka.Kafka")) {
                     self.naming.get_or_insert_with(|| file.to_owned());
                 }
                 self.command(file, words, self.depth > 0 || has_condition && at > 0);

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 use self::decisions::OpenDecisions;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
 use crate::log::Severity;
+use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::inspection::{broken_dir, has_problems};
@@ -133,13 +134,7 @@ pub(crate) fn inspect(
     let unreadable = inspection.unreadable_dirs(&facts);
     let seen = probe_startup(inspection, listing);
     let (state, progress) = if let StartupProbe::Starting(report) = &seen {
-        let progress = startup::status::sentence(report, &jiff::tz::TimeZone::system());
-        let text = if report.phase == BootPhase::Starting && report.refused == 0 {
-            "The broker is starting, and has not begun to load its partitions.".to_owned()
-        } else {
-            format!("The broker is starting: {progress}.")
-        };
-        (text, Some(status_boot(report)))
+        (starting_text(report), Some(status_boot(report)))
     } else {
         let text = state_text(&inspection.presence.summary(), listing, &unreadable);
         (text, None)
@@ -196,6 +191,14 @@ pub(crate) fn inspect(
         exit,
         last_stop,
     }
+}
+
+fn starting_text(report: &BootReport) -> String {
+    if report.phase == BootPhase::Starting && report.refused == 0 {
+        return "The broker is starting, and has not begun to load its partitions.".to_owned();
+    }
+    let progress = startup::status::sentence(report, &jiff::tz::TimeZone::system());
+    format!("The broker is starting: {progress}.")
 }
 
 /// The problems of a host, from its two sources.

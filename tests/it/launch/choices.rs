@@ -254,23 +254,24 @@ fn a_controller_knows_its_own_address_in_every_spelling() {
 
 #[test]
 fn what_a_trial_left_in_tmp_is_never_chosen_over_another_sign_of_a_broker() {
-    let signs: [(u32, fn(&Host)); 5] = [
+    type Sign = fn(&Host) -> &Host;
+    let signs: [(u32, Sign); 5] = [
         (ROOT, |host| {
-            _ = host.config("/etc/kafka/server.properties", "/unmounted")
+            host.config("/etc/kafka/server.properties", "/unmounted")
         }),
-        (ROOT, |host| _ = host.log_dirs("/data/kafka")),
+        (ROOT, |host| host.log_dirs("/data/kafka")),
         (ROOT, |host| {
-            _ = host.unit(
+            host.unit(
                 UNIT,
                 "ExecStart=/opt/kafka/bin/kafka-server-start.sh /run/generated.properties",
             )
         }),
-        (KAFKA, |host| _ = host.unit(UNIT, "").mode(UNIT, 0o600)),
+        (KAFKA, |host| host.unit(UNIT, "").mode(UNIT, 0o600)),
         (ROOT, |host| {
             host.log_dirs("/d")
                 .config("/c/k.properties", "/d")
                 .unit(UNIT, "ExecStart=/c/run");
-            host.write("/c/run", "#!/bin/sh\nC=/c/k.properties\n[ -f $C ] || C=/opt/kafka/config/server.properties\n/opt/kafka/bin/kafka-server-start.sh $C\n");
+            host.write("/c/run", "#!/bin/sh\nC=/c/k.properties\n[ -f $C ] || C=/opt/kafka/config/server.properties\n/opt/kafka/bin/kafka-server-start.sh $C\n")
         }),
     ];
     let Some(host) = Host::enter() else { return };

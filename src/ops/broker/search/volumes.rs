@@ -57,19 +57,19 @@ pub(super) fn by_log_dirs(root: &Path, notes: &mut Vec<String>) -> Vec<Candidate
             .filter(|point| is_data_volume(root, point)),
     );
     let mut seen = BTreeSet::new();
-    let mut nodes: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
+    let mut by_identity: BTreeMap<_, Vec<PathBuf>> = BTreeMap::new();
     for dir in starts.iter().flat_map(|start| log_dirs_below(start, notes)) {
         if let (Some(meta), Ok(found)) = (read_meta(&dir), dir.metadata())
             && meta.node_id.is_some()
             && seen.insert((found.dev(), found.ino()))
         {
-            nodes
+            by_identity
                 .entry((meta.cluster_id, meta.node_id))
                 .or_default()
                 .push(dir);
         }
     }
-    let brokers = nodes.into_values().flat_map(|dirs| {
+    let brokers = by_identity.into_values().flat_map(|dirs| {
         if have_a_partition_twice(&dirs) {
             dirs.into_iter().map(|dir| vec![dir]).collect()
         } else {
