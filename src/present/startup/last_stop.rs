@@ -37,10 +37,6 @@ pub(crate) enum CauseNow {
 
 /// The last stop or failed startup of a broker. The field names are a contract of the JSON output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[cfg_attr(
-    not(feature = "tui"),
-    expect(unreachable_pub, reason = "the dashboard's events carry it")
-)]
 #[expect(clippy::struct_excessive_bools, reason = "independent of each other")]
 pub struct LastStop {
     /// The time in RFC 3339.
