@@ -70,8 +70,17 @@ impl Dashboard {
     }
 
     pub(super) fn quit(mut self) {
-        // If the dashboard has not seen the end of its job yet, it asks first.
-        self.terminal.type_keys("\x03q");
+        const ASKS: &str = "The work has finished.";
+        // While its job or the check after it is running, the dashboard asks first.
+        self.terminal.type_keys("\x03");
+        let is_ready = |screen: &str| screen.contains(ASKS) || !screen.contains("krescue  broker");
+        if self
+            .terminal
+            .wait_for("end of the work", is_ready)
+            .contains(ASKS)
+        {
+            self.terminal.type_keys("q");
+        }
         assert!(self.terminal.end());
     }
 }

@@ -17,15 +17,16 @@ struct KnownFailure {
 const COMMIT_BEYOND_END: &str =
     "no step resets a group whose commit is beyond the new end, so it skips new records";
 
-const NO_ELECTION: &str =
-    "krescue cannot elect a leader, and names no step for a partition without one";
-
-/// The further checks that a known failure breaks if it loses a race. Here, `preflight` of the complete replica announces
-/// the truncation only if the short one has become leader by then.
-const RACES: [(&str, &[Check]); 1] = [(
-    "outages::all_without_power::",
-    &[VerdictIsTrue, LossIsAnnounced],
-)];
+/// The checks that a drill fails only in some runs, because they depend on a race in Kafka.
+const RACES: [(&str, &[Check]); 2] = [
+    // `preflight` of the complete replica announces the truncation only if the short one has become leader by then.
+    (
+        "outages::all_without_power::",
+        &[VerdictIsTrue, LossIsAnnounced],
+    ),
+    // Kafka 3.9 can leave a sole replica on the new disk without a leader, and krescue names no step for that.
+    ("disks::replaced_replicated::commands_3_9_1", &[Ends]),
+];
 
 const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
@@ -59,11 +60,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: "krescue advises waiting for another leader, which only an unclean election can bring",
     },
     KnownFailure {
-        drill: "disks::replaced_replicated::commands_3_9_1",
-        checks: &[Ends],
-        reason: NO_ELECTION,
-    },
-    KnownFailure {
         drill: "outages::all_without_power",
         checks: &[LossIsLeast],
         reason: "preflight lets a replica with a lost tail start first and lead, and the complete one truncates to it",
@@ -71,7 +67,7 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
     KnownFailure {
         drill: "outages::no_replica_in_sync",
         checks: &[Ends],
-        reason: NO_ELECTION,
+        reason: "krescue cannot elect a leader, and names no step for a partition without one",
     },
     KnownFailure {
         drill: "space::offline_log_dir",
