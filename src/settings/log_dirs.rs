@@ -126,11 +126,15 @@ fn check_one(dir: &Path, log_dirs: &Sourced<Vec<PathBuf>>) -> Result<PathBuf, Se
             origin: origin(),
         });
     }
-    // The link `/proc/PID/root` reads as `/`, although it leads into a container.
-    if dir.starts_with("/proc") && dir.iter().nth(3).is_some_and(|it| it == "root") {
-        return Ok(dir.to_owned());
+    canonical_path(dir).map_err(unreadable)
+}
+
+/// Resolves symbolic links. A path into a container is returned unchanged, because the link `/proc/PID/root` reads as `/`.
+pub(crate) fn canonical_path(path: &Path) -> io::Result<PathBuf> {
+    if path.starts_with("/proc") && path.iter().nth(3).is_some_and(|it| it == "root") {
+        return Ok(path.to_owned());
     }
-    dir.canonicalize().map_err(unreadable)
+    path.canonicalize()
 }
 
 /// Returns the log dirs below `dir`, if `dir` itself has neither `meta.properties` nor a partition.

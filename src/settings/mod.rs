@@ -28,6 +28,7 @@ pub(crate) use client::resolve_client_properties;
 pub use client::{BrokerListener, broker_listeners, read_client_properties};
 pub use error::SettingsError;
 pub(crate) use jvm::jvm_properties;
+pub(crate) use log_dirs::canonical_path;
 pub use log_dirs::{CheckedLogDirs, check_log_dirs};
 pub use properties::read_mm2_properties;
 use properties::{decode_properties, read_properties};

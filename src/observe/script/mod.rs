@@ -34,7 +34,7 @@ pub(crate) struct Script {
     root: PathBuf,
     variables: BTreeMap<String, String>,
     cwd: Option<PathBuf>,
-    /// A variable that has a value, and that the last test compared with the empty string. Its next assignment is a default.
+    /// The variable that the last test found not to be empty. Its next assignment only sets a default, and is skipped.
     tested: Option<String>,
     reads: usize,
     /// The number of `if` and `case` around the current line.

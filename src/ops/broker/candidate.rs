@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::observe::JarVersion;
-use crate::settings::BrokerConfig;
+use crate::settings::{BrokerConfig, canonical_path};
 
 /// A broker's configuration and how it was found.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,11 +96,7 @@ pub(crate) fn real_paths(paths: &[PathBuf]) -> BTreeSet<PathBuf> {
     paths.iter().map(|path| real_path(path)).collect()
 }
 
-/// Resolves symbolic links. A path that does not exist is returned unchanged, and so is one into a container: the link
-/// `/proc/PID/root` reads as `/`.
+/// Resolves symbolic links. A path that does not exist is returned unchanged.
 pub(crate) fn real_path(path: &Path) -> PathBuf {
-    if path.starts_with("/proc") && path.iter().nth(3).is_some_and(|it| it == "root") {
-        return path.to_owned();
-    }
-    path.canonicalize().unwrap_or_else(|_| path.to_owned())
+    canonical_path(path).unwrap_or_else(|_| path.to_owned())
 }

@@ -286,7 +286,8 @@ fn local_listener(
     ))
 }
 
-/// Returns a file beside the broker's `config` that has a client's settings for `protocol`, or else for any secured listener.
+/// Returns a file in the directory of `config` with a client's settings for `protocol`, or for any secured protocol if that
+/// is `None`.
 ///
 /// krescue only offers it: the file decides as whom krescue logs in.
 pub(crate) fn client_properties_beside(config: &Path, protocol: Option<&str>) -> Option<PathBuf> {

@@ -213,7 +213,7 @@ fn error_now(
                 .split([':', ' ', '.'])
                 .any(|word| Some(word) == number);
             let is_moved = facts.config.file.as_deref().is_some_and(is_changed);
-            // With JMX or an agent on a listener's port, the broker is in its own way.
+            // With JMX or an agent on a listener's port, the broker itself takes the port first.
             let is_own = number.is_some_and(|it| launch.has_in_environment(it));
             port.refused.is_none() && !is_own && (is_named || is_moved)
         }),
