@@ -4,8 +4,8 @@ use std::ffi::OsString;
 use std::io::{self, Write};
 
 use super::args::{
-    AddedCommand, Args, Command, GlobalArgs, Invocation, MetadataArgs, MetadataCommand,
-    QuarantineCommand, ReferenceCommand, StatusArgs, WatchArgs,
+    AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, Invocation, MetadataArgs,
+    MetadataCommand, QuarantineCommand, ReferenceCommand, StatusArgs, WatchArgs,
 };
 use super::command;
 use super::command::DumpDepth;
@@ -129,7 +129,7 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
             let unreported = warn_of_hidden_settings(&invocation.args);
             let exit = match invocation.added {
                 Some(added) => dispatch_added(added, &invocation.args.global, out),
-                None => dispatch(invocation.args, out),
+                None => dispatch(invocation.args, &invocation.cleanup, out),
             };
             exit.inspect_err(|_| unreported.iter().for_each(warn))?
         }
@@ -248,7 +248,7 @@ fn dispatch_added(
     command::accept_loss(&Context::read(global, flags)?, &args, out)
 }
 
-fn dispatch(args: Args, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let global = &args.global;
     let context = |flags| Context::read(global, flags);
     let plain = || context(Flags::default());
@@ -307,9 +307,11 @@ fn dispatch(args: Args, out: &mut dyn Write) -> Result<Exit, OpError> {
         Some(Command::Export(args)) => command::export(&args, global),
         Some(Command::RescuePod(args)) => command::rescue_pod(&args, global, out),
         Some(Command::Status(args)) => command::status(&plain()?, &args, out),
-        Some(Command::Cleanup(args)) => {
-            command::cleanup(&with_quarantine(args.quarantine.clone())?, &args, out)
-        }
+        Some(Command::Cleanup(args)) => command::cleanup(
+            &with_quarantine(args.quarantine.clone())?,
+            (&args, choices),
+            out,
+        ),
         Some(Command::Volumes(args)) => command::volumes(&plain()?, &args, out),
         Some(Command::Replicas(args)) => command::replicas(&plain()?, &args, out),
         Some(Command::Watch(args)) => watch(&args, global, out),

@@ -11,9 +11,10 @@ use super::request::is_beside_broker;
 use super::volumes::send_update;
 use crate::app::Event;
 use crate::app::state::volumes::VolumeUpdate;
-use crate::ops::broker::Inspection;
-use crate::ops::cleanup::{CleanupInspection, shortfall_text};
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::cleanup::CleanupInspection;
 use crate::ops::{Context, OpError};
+use crate::plan::cleanup::Choices;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 
 /// Finds what can be deleted from the volume of a log dir, in a thread.
@@ -36,7 +37,7 @@ pub(super) fn offer(
 /// Sends what can be deleted first, and the other ways to free space when they are found.
 fn send_offer(
     context: &Context,
-    inspection: &Inspection,
+    opened: &Inspection,
     dir: &Path,
     target: u64,
     messages: &UnboundedSender<Message>,
@@ -46,24 +47,32 @@ fn send_offer(
         on: Some(dir.to_owned()),
         copies: Copies::Kept,
     };
-    let cleanup = CleanupInspection::read(
+    // The list must be that of the command line, which reads the metadata log and asks the cluster.
+    let mut inspection = Inspection::of(
+        context,
+        opened.candidate.clone(),
+        ReadWhileRunning::StructureOnly,
+    )?;
+    inspection.read_metadata(context)?;
+    inspection.ask_cluster(context);
+    let inspection = &inspection;
+    let beside_broker = is_beside_broker(inspection, &request);
+    let mut cleanup = CleanupInspection::read(
         context,
         inspection,
-        &request,
-        is_beside_broker(inspection, &request),
+        (&request, &Choices::default()),
+        beside_broker,
     )?;
+    cleanup.read_groups_for_proposal(context, inspection);
     let made = cleanup.preview()?;
     let mut offer = cleanup.offer(context, inspection, &made, dir);
     offer.at = now();
-    // The form reports the shortfall itself, for the amount that is typed.
-    let shortfall = shortfall_text(&made);
-    offer.notes.retain(|note| Some(note) != shortfall.as_ref());
     let candidates = Arc::new(cleanup.candidates(inspection, &made, dir));
     send_update(messages, VolumeUpdate::Candidates(candidates));
     let _ = messages.send(Message::Event(Event::FreeOffer(Ok(Arc::new(
         offer.clone(),
     )))));
-    cleanup.add_alternatives(context, inspection, &made, &mut offer);
+    cleanup.add_alternatives(context, inspection, &mut offer);
     send_update(messages, VolumeUpdate::Alternatives(Box::new(offer)));
     Ok(())
 }

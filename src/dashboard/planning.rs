@@ -10,14 +10,14 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::{Offered, error_text, refused};
 use super::clock::now;
 use super::inspect::Message;
-use super::request::{arguments, partition_of, request_of, unless_default};
+use super::request::{arguments, cleanup_request, partition_of, request_of, unless_default};
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
 use crate::app::{Event, Level};
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
 use crate::ops::broker::{Inspection, ReadWhileRunning};
-use crate::ops::cleanup::{CleanupInspection, StartupSpace};
+use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::PreparedPlan;
 use crate::ops::offline::gate::{self, Refusal};
@@ -90,6 +90,9 @@ impl Worker {
         match (&self.asked, &self.step) {
             (Asked::Plan(wanted), _) => request_of(&self.context, inspection, wanted),
             (Asked::Form(FormRequest::AcceptLoss), _) => Ok(Request::AcceptLoss),
+            (Asked::Form(FormRequest::Cleanup(it)), _) => {
+                Ok(cleanup_request(inspection, &it.request, &it.rows))
+            }
             (Asked::Form(FormRequest::Step(_)), Some(step)) => Ok(step.clone()),
             (Asked::Form(FormRequest::Recovery { .. } | FormRequest::Repairs { .. }), _) => {
                 Ok(Request::Recover(self.recovery()))
@@ -158,7 +161,7 @@ impl Worker {
         });
         self.reply(FormReply::PlanFacts(Arc::new(PlanFacts {
             gate,
-            arguments: Some(arguments(context, &inspection, request, &plan)),
+            arguments: Some(arguments(context, &inspection, &request)),
             ..PlanFacts::of_loss(&hash, prepared.loss)
         })));
         let plan = Arc::new(plan);
@@ -313,8 +316,8 @@ impl Observer for Progress<'_> {
         let is_by_retention = matches!(&self.0.asked, Asked::Plan(PlanRequest { scope: Scope::Cleanup(it), .. })
             if matches!(it.ask, CleanupAsk::PastRetention(_) | CleanupAsk::Shorten(_)));
         let warnings = read.warnings.iter().filter(|_| is_by_retention).cloned();
-        let volumes = StartupSpace::measure(&made.made.plan, read.dirs());
-        let too_full = volumes.iter().filter_map(|it| it.warning_for_plan(""));
+        let too_full = read.missing_after(made);
+        let too_full = too_full.filter_map(|it| still_missing("After this cleanup", it, ""));
         for text in warnings.chain(too_full.map(|it| it.text)) {
             let level = Level::Warn;
             self.0.emit(Event::Notice { level, text });

@@ -10,9 +10,9 @@ use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::{Context, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::{HandOver, OnLoss, RecoveryPlan};
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
-use crate::present::confirm::PlanSummary;
+use crate::plan::cleanup::{Choices, RowName};
+use crate::plan::{HandOver, OnLoss};
+use crate::present::cleanup::request::CleanupRequest;
 use crate::settings::{Source, Sourced};
 use crate::terms::TopicPartition;
 
@@ -36,10 +36,7 @@ pub(super) fn request_of(
             return Ok(Request::Metadata(action, Sources::default()));
         }
         Scope::Cleanup(request) => {
-            return Ok(Request::Cleanup {
-                beside_broker: is_beside_broker(inspection, request),
-                request: request.clone(),
-            });
+            return Ok(cleanup_request(inspection, request, &[]));
         }
         Scope::All => Vec::new(),
         Scope::Logs(logs) => {
@@ -70,6 +67,23 @@ pub(super) fn request_of(
     }))
 }
 
+/// Returns the request for a cleanup with the `rows` that were selected in the form. A move needs a stopped broker.
+pub(super) fn cleanup_request(
+    inspection: &Inspection,
+    request: &CleanupRequest,
+    rows: &[RowName],
+) -> Request {
+    let has_move = rows.iter().any(|row| matches!(row, RowName::Move(_)));
+    Request::Cleanup {
+        beside_broker: !has_move && is_beside_broker(inspection, request),
+        request: request.clone(),
+        choices: Choices {
+            rows: rows.to_vec(),
+            ..Choices::default()
+        },
+    }
+}
+
 /// Checks whether a running broker has taken offline all the log dirs that a cleanup changes.
 pub(super) fn is_beside_broker(inspection: &Inspection, request: &CleanupRequest) -> bool {
     inspection.presence.is_running()
@@ -86,19 +100,12 @@ pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {
     DirName::parse(&dir.name).partition().cloned()
 }
 
-/// Returns the arguments of the command that applies `plan`. They select the open broker, even on a host with several.
+/// Returns the arguments of the command that makes the plan of `request`. They select the open broker, even on a host with several.
 pub(super) fn arguments(
     context: &Context,
     inspection: &Inspection,
-    mut request: Request,
-    plan: &RecoveryPlan,
+    request: &Request,
 ) -> Vec<String> {
-    // The command line cannot mark single items, but it accepts the hash of their plan.
-    if let Request::Cleanup { request, .. } = &mut request
-        && matches!(request.ask, CleanupAsk::Marked(_))
-    {
-        request.ask = CleanupAsk::Free(PlanSummary::of(plan).freed_bytes);
-    }
     let mut context = context.clone();
     if let Some(path) = inspection.candidate.broker.path.clone() {
         context.settings.config = Some(Sourced::new(path, Source::Flag { name: "--config" }));

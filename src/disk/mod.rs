@@ -38,6 +38,7 @@ pub use ownership::{Inheritance, Ownership};
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use rate_limit::ReadRateLimiter;
 pub use reclaimable::reclaimable_files;
+pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};
 pub use session::{changes_forbidden, forbid_changes};
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};

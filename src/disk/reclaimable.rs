@@ -1,100 +1,102 @@
-//! Finds heap dumps, core files and rotated application logs, which can be deleted without losing Kafka data.
+//! Finds the files on a volume that are not Kafka's: heap dumps, core files, rotated logs and other large files.
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use crate::format::file_name::META_PROPERTIES;
+use crate::format::other_file::OtherFileKind;
+use crate::terms::Timestamp;
+
 /// Limits on the depth of the search and on the number of entries visited.
 const MAX_DEPTH: usize = 4;
 const MAX_NAMES: usize = 50_000;
-/// The smallest file that is reported, in bytes, and the maximum number of files.
-const MIN_BYTES: u64 = 1 << 20;
+/// The smallest file that is worth reporting, in bytes.
+pub(crate) const MIN_RECLAIMABLE_BYTES: u64 = 1 << 20;
 const MAX_FILES: usize = 10;
+/// ZooKeeper keeps its snapshots and transaction logs in a directory of this name.
+const ZOOKEEPER_DATA: &str = "version-2";
+
+/// A regular file with one link, outside all partition directories.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OtherFile {
+    pub(crate) dir: PathBuf,
+    pub(crate) name: String,
+    pub(crate) kind: OtherFileKind,
+    pub(crate) allocated: u64,
+    pub(crate) modified: Timestamp,
+}
 
 /// Returns heap dumps, core files and rotated or compressed logs on the volume mounted at `mount`, outside the
 /// partition directories of `log_dir`. Each comes with its allocated bytes, largest first.
 pub fn reclaimable_files(mount: &Path, log_dir: &Path) -> Vec<(PathBuf, u64)> {
+    let files = other_files(mount, &[log_dir.to_owned()], &[]).into_iter();
+    files
+        .filter(|it| it.kind != OtherFileKind::Unknown && it.allocated >= MIN_RECLAIMABLE_BYTES)
+        .map(|it| (it.dir.join(it.name), it.allocated))
+        .take(MAX_FILES)
+        .collect()
+}
+
+/// Returns the files on the volume mounted at `mount`, largest first. Only rotated logs are returned at any size.
+///
+/// The search does not go below `log_dirs` or the log dir of any other broker, and does not enter `excluded`.
+pub(crate) fn other_files(
+    mount: &Path,
+    log_dirs: &[PathBuf],
+    excluded: &[PathBuf],
+) -> Vec<OtherFile> {
     let Ok(device) = std::fs::metadata(mount).map(|metadata| metadata.dev()) else {
         return Vec::new();
     };
     let mut found = Vec::new();
-    let mut dirs = vec![(mount.to_owned(), 0)];
+    let mut dirs = std::collections::VecDeque::from([(mount.to_owned(), 0)]);
     let mut names = 0;
-    while let Some((dir, depth)) = dirs.pop() {
-        for entry in std::fs::read_dir(&dir).into_iter().flatten().flatten() {
-            names += 1;
-            if names > MAX_NAMES {
-                break;
+    while let Some((dir, depth)) = dirs.pop_front() {
+        let is_log_dir = log_dirs.contains(&dir) || dir.join(META_PROPERTIES).exists();
+        let entries = std::fs::read_dir(&dir).into_iter().flatten().flatten();
+        for entry in entries.take(MAX_NAMES.saturating_sub(names)) {
+            // A log dir has thousands of partitions, and none of them is entered.
+            if is_log_dir && entry.file_type().is_ok_and(|it| it.is_dir()) {
+                continue;
             }
-            let Ok(metadata) = entry.metadata() else {
+            names += 1;
+            let (Ok(metadata), Ok(name)) = (entry.metadata(), entry.file_name().into_string())
+            else {
                 continue;
             };
-            let path = entry.path();
             if metadata.dev() != device {
                 continue;
             }
-            // Files in partition directories are Kafka's, or are reported separately.
-            if metadata.is_dir() && depth < MAX_DEPTH && !dir.starts_with(log_dir) {
-                dirs.push((path, depth + 1));
-            } else if metadata.is_file() && is_reclaimable(&entry.file_name().to_string_lossy()) {
-                let allocated = metadata.blocks().saturating_mul(512);
-                found.push((path, allocated));
+            if metadata.is_dir() {
+                if depth < MAX_DEPTH && name != ZOOKEEPER_DATA && !excluded.contains(&entry.path())
+                {
+                    dirs.push_back((entry.path(), depth + 1));
+                }
+                continue;
+            }
+            let (kind, allocated) = (
+                OtherFileKind::of(&name),
+                metadata.blocks().saturating_mul(512),
+            );
+            let counts = allocated >= MIN_RECLAIMABLE_BYTES || kind == OtherFileKind::OldLogs;
+            if counts && metadata.is_file() && metadata.nlink() == 1 {
+                found.push(OtherFile {
+                    dir: dir.clone(),
+                    name,
+                    kind,
+                    allocated,
+                    modified: Timestamp(metadata.mtime().saturating_mul(1000)),
+                });
             }
         }
     }
-    found.retain(|(_, allocated)| *allocated >= MIN_BYTES);
-    found.sort_by(|a, b| b.1.cmp(&a.1).then_with(|| a.0.cmp(&b.0)));
-    found.truncate(MAX_FILES);
+    found.sort_by(|a, b| (b.allocated, &a.dir, &a.name).cmp(&(a.allocated, &b.dir, &b.name)));
     found
-}
-
-fn is_reclaimable(name: &str) -> bool {
-    let is_rotated = || {
-        let (_, rest) = name.rsplit_once(".log")?;
-        let rest = rest.strip_suffix(".gz").unwrap_or(rest);
-        let is_number = |text: &str| {
-            text.bytes()
-                .all(|byte| byte.is_ascii_digit() || byte == b'-')
-        };
-        let rest = rest.strip_prefix('.')?;
-        Some(!rest.is_empty() && is_number(rest))
-    };
-    let has = |ending: &str| name.ends_with(ending);
-    has(".hprof")
-        || has(".log.gz")
-        || name.starts_with("hs_err_pid")
-        || name == "core"
-        || name
-            .strip_prefix("core.")
-            .is_some_and(|pid| pid.bytes().all(|byte| byte.is_ascii_digit()))
-        || is_rotated() == Some(true)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn dumps_and_rotated_logs_are_reclaimable_and_segments_are_not() {
-        for name in [
-            "java_pid7.hprof",
-            "server.log.2026-11-29-13",
-            "server.log.1",
-            "kafkaServer-gc.log.0",
-            "controller.log.3.gz",
-            "core.812",
-        ] {
-            assert!(is_reclaimable(name), "{name}");
-        }
-        for name in [
-            "00000000000000000000.log",
-            "00000000000000000000.log.deleted",
-            "server.log",
-            "core.rs",
-            "notes.txt",
-        ] {
-            assert!(!is_reclaimable(name), "{name}");
-        }
-    }
 
     #[test]
     fn the_largest_comes_first_and_the_log_dir_is_left_out() {

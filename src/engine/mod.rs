@@ -66,7 +66,9 @@ pub use planning::salvage::spec::SalvageSpec;
 pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError};
 pub use planning::undo_plan::plan_undo;
 pub(crate) use planning::{
-    cleanup_job::make_cleanup_with_uploads, relocation_job::make_relocations,
+    cleanup_job::{CleanupFiles, PartitionOnDisk, moves_a_log_start},
+    cleanup_ways::add_moves,
+    relocation_job::make_relocations,
 };
 pub(crate) use planning::{plan_job::start_plan_reusing, reuse::EarlierScan};
 pub(crate) use read::dir_facts::read_accepted_losses;

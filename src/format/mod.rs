@@ -37,6 +37,7 @@ pub mod metadata_record;
 pub mod mirror_record;
 pub mod offset_checkpoint;
 pub mod offset_index;
+pub(crate) mod other_file;
 pub mod partition_metadata;
 pub mod plain;
 pub mod producer_snapshot;

@@ -94,7 +94,9 @@ impl Policy {
                 // what it has copied.
                 let rule = self.quarantine.as_ref()?;
                 let other = request.plan.quarantine.as_ref() != Some(&rule.value);
-                let keeps = request.plan.undoes.is_none() && request.plan.act != PlanKind::Move;
+                let only_moves = request.plan.act == PlanKind::Move
+                    || request.plan.has_move() && !request.plan.deletes_kept_data();
+                let keeps = request.plan.undoes.is_none() && !only_moves;
                 (other && keeps).then(|| only("quarantine", rule))
             })
     }

@@ -275,7 +275,7 @@ impl RecoveryPlan {
         let mut moves = self
             .partitions()
             .filter(|log| matches!(log.verdict, Verdict::Move(_)));
-        moves.nth(1).is_some()
+        self.act == PlanKind::Move && moves.nth(1).is_some()
     }
 
     /// Returns whether the result depends on the Kafka version, so that applying the plan requires a known one.
@@ -309,6 +309,7 @@ impl RecoveryPlan {
             Verdict::Truncate(cut) if cut.lost_bytes > 0 || cut.asked.uses_checkpoint() => {
                 Some(Class::C)
             }
+            Verdict::Delete(_) if plan.purged_plan().is_some() => Some(Class::B),
             Verdict::Delete(deletion) => Some(deletion.cost.class()),
             Verdict::Salvage(salvage) if salvage.lost_records() > 0 => Some(Class::C),
             Verdict::Salvage(salvage) => {

@@ -55,7 +55,9 @@ pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
             let partition = log.topic_partition.as_ref()?.to_string();
             Some(format!("salvage {}", shell::quote(partition)))
         }
-        Verdict::Move(relocation) => Some(move_words(&log.dir_name, &relocation.to)),
+        Verdict::Move(relocation) if plan.act == PlanKind::Move => {
+            Some(move_words(&log.dir_name, &relocation.to))
+        }
         _ => None,
     });
     let fixed = match plan.act {

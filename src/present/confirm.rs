@@ -5,6 +5,7 @@ use crate::plan::{Class, LiveAction, LivePlan, PlanKind, RecoveryPlan, StepActio
 use crate::plan::preflight::METADATA_LOG_DIR;
 
 use super::admin;
+use super::command_line::short_hash;
 use crate::plan::loss::{Cause, Count, LossAccount, RecordState};
 use crate::present::text;
 
@@ -271,7 +272,7 @@ fn object(names: &[&str]) -> String {
 fn changed_partitions(plan: &RecoveryPlan) -> Vec<&str> {
     plan.partitions()
         .filter(|log| log.verdict.is_applied() && !log.steps.is_empty())
-        .map(|log| log.dir_name.as_str())
+        .map(|log| log.purged_plan().map_or(log.dir_name.as_str(), short_hash))
         .collect()
 }
 

@@ -6,16 +6,18 @@ use std::sync::Arc;
 use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
+use crate::app::state::forms::CleanupSelection;
 use crate::app::state::free_space::{AfterRead, CANCEL, FreeFocus};
 use crate::app::state::{
     Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of,
 };
 use crate::app::volume_pane;
+use crate::plan::cleanup::Way;
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::cleanup::request::Copies;
 
-use super::{acts, keys, notify, volumes};
+use super::{acts, forms, keys, notify, volumes};
 
 /// Without an amount, the other ways to free space are worked out for one part in this many of the volume.
 const DEFAULT_SHARE: u64 = 10;
@@ -113,6 +115,7 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Vec<Effect>) {
     dialog.stage = FreeStage::Looking;
     dialog.fields.candidates = None;
     dialog.lines.clear();
+    dialog.fields.ways.clear();
     dialog.error = None;
     effects.push(Effect::OfferFree { dir, target });
 }
@@ -175,6 +178,9 @@ fn select(state: &mut State) {
     if let Some(facts) = &state.world.volumes {
         dialog.prefer(|line| state.view.volumes.covers(&facts.report, line));
     }
+    if dialog.fields.focus == FreeFocus::Lines {
+        dialog.focus_row(0);
+    }
 }
 
 /// Handles a key of the form.
@@ -212,7 +218,12 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
             dialog.error = None;
         }
         (Action::Choose('t'), _) => set_focus(dialog, FreeFocus::Amount),
-        (Action::Choose(' '), FreeFocus::Lines) => dialog.toggle(),
+        (Action::Choose(' '), FreeFocus::Lines) => {
+            let position = dialog.focused_row().unwrap_or(0);
+            dialog.toggle();
+            dialog.focus_row(position + 1);
+        }
+        (Action::Choose(' '), FreeFocus::Way(at)) => dialog.toggle_way(at),
         (Action::Choose('+' | 'l'), FreeFocus::Lines) => dialog.mark_by(1),
         (Action::Choose('-' | 'h'), FreeFocus::Lines) => dialog.mark_by(-1),
         (Action::Choose('j'), _) => move_cursor(dialog, 1),
@@ -248,43 +259,44 @@ fn note_count(dialog: &FreeDialog) -> usize {
 /// Moves the focus through the fields, the lines as a whole and the notes, and wraps around.
 fn next_section(dialog: &mut FreeDialog, step: isize) {
     let mut sections = FIELDS.to_vec();
-    sections.extend((!dialog.lines.is_empty()).then_some(FreeFocus::Lines));
+    sections.extend((dialog.row_count() > 0).then_some(FreeFocus::Lines));
     sections.extend((note_count(dialog) > 0).then_some(FreeFocus::Note(0)));
-    let current = sections.iter().position(|it| *it == dialog.fields.focus);
+    let focus = match dialog.fields.focus {
+        FreeFocus::Way(_) => FreeFocus::Lines,
+        focus => focus,
+    };
+    let current = sections.iter().position(|it| *it == focus);
     let next = current.unwrap_or(sections.len() - 1).cast_signed() + step;
     let next = next
         .rem_euclid(sections.len().cast_signed())
         .cast_unsigned();
-    set_focus(dialog, sections.get(next).copied().unwrap_or_default());
+    match sections.get(next).copied().unwrap_or_default() {
+        FreeFocus::Lines => dialog.focus_row(0),
+        focus => set_focus(dialog, focus),
+    }
 }
 
-/// Moves the focus by `rows` through the fields, each line and each note.
+/// Moves the focus by `rows` through the fields, each row of the list and each note.
 fn move_focus(dialog: &mut FreeDialog, rows: isize) {
-    let first_note = FIELDS.len() + dialog.lines.len();
+    let first_note = FIELDS.len() + dialog.row_count();
     let current = match dialog.fields.focus {
-        FreeFocus::Lines => FIELDS.len() + dialog.cursor,
+        FreeFocus::Lines | FreeFocus::Way(_) => FIELDS.len() + dialog.focused_row().unwrap_or(0),
         FreeFocus::Note(index) => first_note + index,
         field => FIELDS.iter().position(|it| *it == field).unwrap_or(0),
     };
     let last = first_note + note_count(dialog) - 1;
     let next = current.saturating_add_signed(rows).min(last);
-    let focus = match (FIELDS.get(next), next.checked_sub(first_note)) {
-        (Some(field), _) => *field,
-        (None, Some(index)) => FreeFocus::Note(index),
-        (None, None) => {
-            dialog.cursor = next - FIELDS.len();
-            FreeFocus::Lines
-        }
-    };
-    set_focus(dialog, focus);
+    match (FIELDS.get(next), next.checked_sub(first_note)) {
+        (Some(field), _) => set_focus(dialog, *field),
+        (None, Some(index)) => set_focus(dialog, FreeFocus::Note(index)),
+        (None, None) => dialog.focus_row(next - FIELDS.len()),
+    }
 }
 
-/// Moves the cursor within the lines.
+/// Moves the focus within the list.
 fn move_cursor(dialog: &mut FreeDialog, rows: isize) {
-    if let Some(last) = dialog.lines.len().checked_sub(1) {
-        dialog.cursor = dialog.cursor.saturating_add_signed(rows).min(last);
-        dialog.fields.focus = FreeFocus::Lines;
-    }
+    let position = dialog.focused_row().unwrap_or(0);
+    dialog.focus_row(position.saturating_add_signed(rows));
 }
 
 /// Switches to the next or previous file system.
@@ -332,18 +344,23 @@ fn submit(state: &mut State, effects: &mut Vec<Effect>) {
         return;
     };
     if dialog.class().is_none() {
-        let text = if dialog.lines.is_empty() {
+        let text = if dialog.row_count() == 0 {
             "There is nothing on this volume that krescue can delete."
         } else {
             "Nothing is selected. Type an amount, or move to a line and press Space to select it."
         };
         dialog.error = Some(text.to_owned());
-    } else if dialog.backup_frees_nothing() {
+    } else if dialog.backup_obstacle().is_some() {
         dialog.fields.focus = FreeFocus::Backup;
     } else {
         // If the target cannot be reached, the plan is for what is marked.
-        dialog.is_changed |= dialog.freed() < offered;
+        dialog.is_changed |= dialog.gain() < offered;
         let request = dialog.request();
-        acts::clean_up(state, request, effects);
+        let rows: Vec<_> = dialog.marked_ways().map(Way::name).collect();
+        if rows.is_empty() {
+            acts::clean_up(state, request, effects);
+        } else {
+            forms::plan_cleanup(state, CleanupSelection { request, rows }, effects);
+        }
     }
 }

@@ -137,7 +137,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     let full = full_volume(state);
     let (is_full, is_urgent, is_outage) = (full.is_some(), urgent.is_some(), outage.is_some());
     let problems = [
-        full.or_else(|| failed_volume(world)),
+        full.or_else(|| failed_volume(state)),
         outage,
         urgent.filter(|_| !is_full),
         lag.filter(|_| !is_outage),
@@ -195,7 +195,8 @@ fn full_volume(state: &State) -> Option<HostVerdict> {
     Some(HostVerdict::new(Label::DiskFull, reason, next))
 }
 
-fn failed_volume(world: &World) -> Option<HostVerdict> {
+fn failed_volume(state: &State) -> Option<HostVerdict> {
+    let world = state.shown();
     let rows = world.volumes.as_ref()?.report.rows.iter();
     let failed =
         rows.filter(|row| row.state > DirState::Cordoned && row.state != DirState::Unknown);
@@ -205,7 +206,9 @@ fn failed_volume(world: &World) -> Option<HostVerdict> {
         dir_label(world, &worst.facts.dir),
         worst.state.label().to_lowercase()
     );
-    let verdict = HostVerdict::new(Label::Degraded, reason, press('4', "to see the cause."));
+    let next = advised(state).filter(|_| worst.state == DirState::Offline);
+    let next = next.unwrap_or_else(|| press('4', "to see the cause."));
+    let verdict = HostVerdict::new(Label::Degraded, reason, next);
     Some(verdict.with_urgency(Urgency::Danger))
 }
 

@@ -1,11 +1,13 @@
 //! Arguments of `cleanup`.
 
 use std::path::PathBuf;
+use std::str::FromStr as _;
 
-use clap::Args as ClapArgs;
+use clap::{ArgGroup, Args as ClapArgs, Command};
 
 use super::Answers;
 use crate::cli::value::parse_topic_or_partition;
+use crate::plan::cleanup::{Also, Choices, RowName};
 use crate::plan::retention::WhatIf;
 use crate::present::cleanup::command_arguments;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Shorten};
@@ -20,7 +22,7 @@ use crate::terms::shell;
 )]
 #[group(required = true, multiple = false)]
 pub struct CleanupWhat {
-    /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, then the oldest segments
+    /// Free at least this much (50GiB, 10%) on the volume of --on: stale files first, valid records last
     #[arg(long, value_name = "SIZE", value_parser = parse_size, requires = "on")]
     pub free: Option<u64>,
     /// Delete stale files that Kafka would delete itself: -delete dirs, .deleted and .cleaned files, orphan indexes
@@ -62,6 +64,64 @@ pub struct CleanupArgs {
     /// Keep what is deleted in this dir on another volume, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
     pub quarantine: Option<Quarantine>,
+}
+
+/// The options of `cleanup` that [`CleanupArgs`] does not have, because it is public API and cannot grow.
+#[derive(Debug, Default, ClapArgs)]
+pub(in crate::cli) struct CleanupChoiceArgs {
+    /// With --free, use these ways too before any valid record: backups, moves, replicas
+    #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_kind, requires = "free")]
+    also: Vec<Also>,
+    /// With --free, delete no valid record, even if that frees less
+    #[arg(long, requires = "free")]
+    lossless: bool,
+    /// Select this row of the list that --free prints; can be repeated
+    #[arg(
+        long,
+        value_name = "ROW",
+        value_parser = RowName::from_str,
+        requires = "on",
+        conflicts_with_all = ["leftovers", "past_retention", "strays"]
+    )]
+    select: Vec<RowName>,
+}
+
+fn parse_kind(text: &str) -> Result<Also, String> {
+    let found = Also::ALL.into_iter().find(|it| it.name() == text);
+    found.ok_or_else(|| "expected backups, moves or replicas".to_owned())
+}
+
+impl CleanupChoiceArgs {
+    /// Adds the options to the command. `--select` is enough to say what is deleted.
+    pub(in crate::cli) fn add_to(command: Command) -> Command {
+        let about = command.get_about().cloned().unwrap_or_default();
+        let goals = ["free", "leftovers", "past_retention", "strays", "select"];
+        Self::augment_args(command)
+            .about(about)
+            .mut_group("CleanupWhat", |group| group.required(false))
+            .group(
+                ArgGroup::new("goal")
+                    .args(goals)
+                    .multiple(true)
+                    .required(true),
+            )
+    }
+
+    pub(in crate::cli) fn request(&self, args: &CleanupArgs) -> CleanupRequest {
+        let mut request = args.request();
+        if !self.select.is_empty() && args.what.free.is_none() {
+            request.ask = CleanupAsk::Marked(Vec::new());
+        }
+        request
+    }
+
+    pub(in crate::cli) fn choices(&self) -> Choices {
+        Choices {
+            also: self.also.iter().copied().collect(),
+            is_lossless: self.lossless,
+            rows: self.select.clone(),
+        }
+    }
 }
 
 impl CleanupArgs {

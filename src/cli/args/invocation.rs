@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Subcommand as _};
 
-use super::{AddedCommand, Args, Command, OutputArgs, ReferenceCommand};
+use super::{AddedCommand, Args, CleanupChoiceArgs, Command, OutputArgs, ReferenceCommand};
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
@@ -21,6 +21,8 @@ pub(in crate::cli) struct Invocation {
     pub(in crate::cli) reference: Option<ReferenceCommand>,
     /// Set instead of `args.command` for a command that was added after the release.
     pub(in crate::cli) added: Option<AddedCommand>,
+    /// The options that `cleanup` has gained since the release.
+    pub(in crate::cli) cleanup: CleanupChoiceArgs,
     /// The command's name, or an empty string if none was given.
     pub(in crate::cli) name: String,
     /// The partitions that were named by the path of their dir.
@@ -44,7 +46,12 @@ impl Invocation {
         let added = AddedCommand::has_subcommand(&name)
             .then(|| AddedCommand::from_arg_matches(&matches))
             .transpose()?;
+        let cleanup = matches.subcommand_matches("cleanup");
+        let cleanup = cleanup
+            .map(CleanupChoiceArgs::from_arg_matches)
+            .transpose()?;
         Ok(Self {
+            cleanup: cleanup.unwrap_or_default(),
             added,
             args: Args::from_arg_matches(&matches)?,
             output: OutputArgs::from_arg_matches(&matches)?,

@@ -44,6 +44,7 @@ pub(super) use accept_loss::{AcceptLossArgs, AddedCommand};
 pub use answers::{Answers, HandOverArg};
 pub use audit::AuditArgs;
 pub use balance::BalanceArgs;
+pub(super) use cleanup::CleanupChoiceArgs;
 pub use cleanup::{CleanupArgs, CleanupWhat};
 pub use completions::CompletionsArgs;
 pub use demo::{DemoArgs, Scenario};

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use super::plan_run::PlanRun;
-use crate::cli::args::CleanupArgs;
+use crate::cli::args::{CleanupArgs, CleanupChoiceArgs};
 use crate::cli::output;
 use crate::cli::report::cleanup::write_json;
 use crate::cli::report::cleanup_text::CleanupText;
@@ -12,22 +12,31 @@ use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::CleanupDraft;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
-use crate::ops::cleanup::{CleanupInspection, StartupSpace, depends_on_given_time, dirs_of_volume};
+use crate::ops::cleanup::{
+    CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs,
+    still_missing,
+};
+use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
+use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
+use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::RecoveryPlan;
-use crate::plan::cleanup::StaleProof;
+use crate::plan::cleanup::{Choices, RowName, StaleProof, Way};
+use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
+use crate::present::next_step::NextStep;
 use crate::present::text::bytes;
+use crate::terms::shell;
 
 pub(in crate::cli) fn cleanup(
     context: &Context,
-    args: &CleanupArgs,
+    (args, more): (&CleanupArgs, &CleanupChoiceArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let request = Request::Cleanup {
-        request: args.request(),
+        request: more.request(args),
+        choices: more.choices(),
         beside_broker: args.beside_broker,
     };
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
@@ -44,15 +53,47 @@ pub(super) fn report(
         return Ok(());
     };
     // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
-    if made.chosen.choices.is_empty() && cleanup.has_unknown_retention {
+    if cleanup.selection.is_empty() && cleanup.has_unknown_retention {
         run.unfixed_problems = 1;
     }
     write_offer(run, inspection, &request, cleanup, made)?;
+    run.better_step = better_step(run.context, inspection, &request, cleanup);
+    if let Some(text) = run.better_step.as_ref().and_then(NextStep::text) {
+        let command = run.better_step.as_ref().and_then(NextStep::command);
+        let text = format!("Another way loses less. {text}");
+        run.note(&output::lines(
+            ["", &text].into_iter().chain(command.as_deref()),
+        ))?;
+    }
     if depends_on_given_time(run.context, made) {
         let text = "This is a preview for the time of --now. Remove --now to apply a cleanup.";
         run.note(&output::lines(["", text]))?;
     }
     Ok(())
+}
+
+/// Returns the step that frees the requested amount with less loss than the plan, which takes only what its flags allow.
+fn better_step(
+    context: &Context,
+    inspection: &Inspection,
+    request: &CleanupRequest,
+    cleanup: &CleanupInspection,
+) -> Option<NextStep> {
+    let (&CleanupAsk::Free(target), Some(dir)) = (&request.ask, cleanup.dirs().first()) else {
+        return None;
+    };
+    if !cleanup.selection.deletes_records() {
+        return None;
+    }
+    let best = cleanup.list().propose(target, 0, &Choices::all(true));
+    let has_chosen_files = cleanup.selection.marked().any(|it| it.also().is_none());
+    let is_better = !best.choices.also.is_subset(&cleanup.selection.also())
+        || !best.files.is_empty() && !has_chosen_files;
+    is_better.then(|| {
+        let best =
+            Advisor::new(context, inspection, None, &mut Unobserved).least_loss(dir, target, 0);
+        best.shown
+    })
 }
 
 fn write_offer(
@@ -65,14 +106,27 @@ fn write_offer(
     let first = cleanup.dirs().first().map(PathBuf::as_path);
     let dir = request.on.as_deref().or(first).unwrap_or(Path::new(""));
     let mut offer = cleanup.offer(run.context, inspection, made, dir);
-    cleanup.add_alternatives(run.context, inspection, made, &mut offer);
+    cleanup.add_alternatives(run.context, inspection, &mut offer);
+    offer.notes.extend(shortfall_text(made));
     let options = planning_options(run.context);
-    let volumes = StartupSpace::measure(&made.made.plan, cleanup.dirs());
-    let too_full = volumes.iter().filter_map(|volume| {
-        let finding = volume.warning_for_plan(&options)?;
-        Some((volume.dir.as_path(), finding))
+    let too_full = cleanup.missing_after(made).filter_map(|(need, missing)| {
+        let finding = still_missing("After this cleanup", (need, missing), &options)?;
+        Some((need.dirs.first()?.as_path(), finding))
     });
     let too_full: Vec<_> = too_full.collect();
+    let is_listed = matches!(request.ask, CleanupAsk::Free(_) | CleanupAsk::Marked(_));
+    if run.json && is_listed {
+        offer.ways.extend(cleanup.single_moves(made, offer.target));
+        offer
+            .costless
+            .extend(cleanup.selection.ways.iter().filter_map(file_finding));
+    }
+    let list = List {
+        lines: &offer.lines,
+        ways: &cleanup.selection.ways,
+        candidates: Some(cleanup.list()),
+        now: run.context.now,
+    };
     // The findings about the topics' settings are printed with the plan.
     let findings = cleanup.findings.iter();
     let findings = findings.filter(|(_, finding)| !inspection.topics.findings.contains(finding));
@@ -83,6 +137,7 @@ fn write_offer(
             ask: &request.ask,
             made,
             offer: &offer,
+            list,
             findings: &findings,
             options: &options,
         };
@@ -106,30 +161,51 @@ fn write_offer(
     for finding in &offer.costless {
         json.finding(Some(&offer.dir), None, finding)?;
     }
-    write_json(
-        &mut json,
-        &offer,
-        matches!(request.ask, CleanupAsk::Free(_)),
-    )?;
+    write_json(&mut json, &offer, is_listed.then_some(&list))?;
     for (dir, finding) in &too_full {
         json.finding(Some(dir), None, finding)?;
     }
     Ok(())
 }
 
-/// Measures the volumes again after `plan` was applied, and says how much space startup still lacks.
+/// Returns the finding that names a dump or a file of an unknown kind, with the command that deletes it.
+fn file_finding(way: &Way) -> Option<Finding> {
+    let RowName::File(path) = way.name() else {
+        return None;
+    };
+    let text = format!(
+        "{} is used by {path}, which is not Kafka's",
+        bytes(way.freed)
+    );
+    let finding = Finding::new(FindingCode::Volume, Severity::Routine, text);
+    Some(finding.next(format!("rm {}", shell::quote(&path))))
+}
+
+/// Measures the volumes again after a cleanup was applied, and says how much space the broker still lacks.
 pub(super) fn warn_if_still_full(
     run: &mut PlanRun<'_>,
-    plan: &RecoveryPlan,
     inspection: &Inspection,
 ) -> Result<(), OpError> {
     let Request::Cleanup { request, .. } = &run.request else {
         return Ok(());
     };
-    let volumes = StartupSpace::measure(plan, &dirs_of_volume(inspection, request.on.as_deref())?);
+    let on = dirs_of_volume(inspection, request.on.as_deref())?;
+    let needs = space_needs(
+        inspection,
+        &startup_facts(run.context, inspection, Ports::Leave),
+    );
     let options = planning_options(run.context);
-    for finding in volumes.iter().filter_map(|it| it.warning_now(&options)) {
-        run.note(&format!("{} {}", finding.text, finding.next))?;
+    for need in needs
+        .iter()
+        .filter(|it| it.dirs.iter().any(|dir| on.contains(dir)))
+    {
+        if let Some(it) = still_missing(
+            "Do not start the broker yet:",
+            (need, need.missing()),
+            &options,
+        ) {
+            run.note(&format!("{} {}", it.text, it.next))?;
+        }
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::io::Write;
 use super::plan_run::PlanRun;
 use crate::cli::admin_run::run_request;
 use crate::cli::args::MoveArgs;
-use crate::ops::admin::move_route::{inspect_local_broker, no_listener_refusal};
+use crate::ops::admin::move_route::{inspect_local_broker, no_listener_refusal, offline_refusal};
 use crate::ops::broker::Presence;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
@@ -30,6 +30,9 @@ pub(in crate::cli) fn move_replica(
                 to: args.to.clone().unwrap_or_default(),
             };
             return PlanRun::new(context, request, (&args.answers, args.json), out).run();
+        }
+        Some(broker) if let Some(refusal) = offline_refusal(&broker, &args.partition) => {
+            return Err(refusal);
         }
         broker => broker.map(|broker| broker.presence),
     };

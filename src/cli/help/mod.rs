@@ -8,7 +8,7 @@ mod overview;
 use clap::builder::{StyledStr, Styles};
 use clap::{Arg, ArgAction, Args as _, Command, CommandFactory as _, Subcommand as _};
 
-use super::args::{AddedCommand, Args, OutputArgs, ReferenceCommand};
+use super::args::{AddedCommand, Args, CleanupChoiceArgs, OutputArgs, ReferenceCommand};
 
 const PAGES: &str = include_str!("pages.txt");
 const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
@@ -28,7 +28,10 @@ pub(super) fn documented() -> Command {
     let about = root.get_about().cloned().unwrap_or_default();
     let root =
         ReferenceCommand::augment_subcommands(AddedCommand::augment_subcommands(root)).about(about);
-    with_pages(root, "")
+    with_pages(
+        root.mut_subcommand("cleanup", CleanupChoiceArgs::add_to),
+        "",
+    )
 }
 
 /// Returns the parser. It lists the global options only at the top level, so that the help of a command stays short.

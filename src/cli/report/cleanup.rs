@@ -7,21 +7,30 @@ use serde::Serialize;
 use super::line::path;
 use super::{JsonReport, Line};
 use crate::log::UsageKind;
-use crate::plan::cleanup::DeletionCost;
+use crate::plan::cleanup::{DeletionCost, Way, WayAction};
 use crate::plan::{Class, GroupBelow};
 use crate::present::cleanup;
+use crate::present::cleanup::list::{List, Row};
 use crate::present::cleanup::offer::{FreeLine, FreeOffer};
+use crate::terms::Timestamp;
 
-/// Writes the warnings of an offer and what the next startup needs. With `is_ranked`, the candidates and the other ways
+/// Writes the warnings of an offer and what the next startup needs. With a `list`, its rows and the other ways
 /// to free space come first.
 pub(crate) fn write_json(
     report: &mut JsonReport<'_>,
     offer: &FreeOffer,
-    is_ranked: bool,
+    list: Option<&List<'_>>,
 ) -> io::Result<()> {
-    if is_ranked {
-        for line in freeable_lines(offer) {
-            report.line(&Line::Freeable(Box::new(line)))?;
+    if let Some(list) = list {
+        let mut total = 0_u64;
+        for row in list.rows() {
+            report.line(&match row {
+                Row::Line(at, line) => {
+                    total = total.saturating_add(line.freed());
+                    Line::Freeable(Box::new(freeable_line(list, (at, line), total)))
+                }
+                Row::Way(_, way) => Line::FreeableOther(other_line(list, row, way)),
+            })?;
         }
         for line in alternative_lines(offer) {
             report.line(&Line::Way(line))?;
@@ -44,6 +53,8 @@ pub(crate) fn write_json(
 pub(crate) struct FreeableLine<'a> {
     /// The rank, from 1 for the safest.
     pub(crate) rank: u64,
+    order: u8,
+    row: String,
     pub(crate) dir: String,
     pub(crate) dir_name: &'a str,
     /// `leftover`, `past_retention` or `oldest_records`.
@@ -100,43 +111,77 @@ pub(crate) struct WarningLine<'a> {
     pub(crate) text: &'a str,
 }
 
-/// Returns the ranked lines of an offer.
-fn freeable_lines(offer: &FreeOffer) -> Vec<FreeableLine<'_>> {
-    let mut total = 0_u64;
-    let lines = offer.lines.iter().zip(1_u64..);
-    lines
-        .map(|(line, rank)| {
-            let shown = shown(line);
-            total = total.saturating_add(line.freed());
-            let (cost, leftover) = match line.cost {
-                DeletionCost::Leftover(kind) => ("leftover", Some(kind)),
-                DeletionCost::Uploaded => ("uploaded", None),
-                DeletionCost::Stray => ("stray", None),
-                DeletionCost::PastRetention => ("past_retention", None),
-                DeletionCost::Records => ("oldest_records", None),
-            };
-            let is_segments = line.log_start.is_some();
-            FreeableLine {
-                rank,
-                dir: path(&line.log_dir),
-                dir_name: &line.dir_name,
-                cost,
-                leftover,
-                class: line.cost.class(),
-                chosen: line.marked > 0,
-                allocated: shown.freed(),
-                total,
-                segments: is_segments.then_some(shown.marked as u64),
-                segments_of: is_segments.then_some(line.pieces.len() as u64),
-                log_start_offset: shown.next_start().map(|offset| offset.0),
-                lost_bytes: shown.lost(),
-                loses: cleanup::loses(&shown),
-                elsewhere: line.elsewhere.as_deref(),
-                groups: shown.groups_below(),
-                at_boot: cleanup::startup_effect(&shown),
-            }
-        })
-        .collect()
+/// A row that is neither stale files nor old segments.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct OtherLine {
+    order: u8,
+    row: String,
+    what: &'static str,
+    chosen: bool,
+    allocated: u64,
+    gain: u64,
+    loses: String,
+    modified: Option<String>,
+    to: Option<String>,
+}
+
+fn other_line(list: &List<'_>, row: Row<'_>, way: &Way) -> OtherLine {
+    let (what, modified, to) = match &way.action {
+        WayAction::Backup { at, .. } => ("backup", Some(*at), None),
+        WayAction::Files { modified, .. } => ("other_files", Some(*modified), None),
+        WayAction::Move { to, .. } => ("move", None, Some(path(to))),
+        WayAction::Replica { .. } => ("replica", None, None),
+    };
+    let loses = list.details(row).into_iter().next();
+    OtherLine {
+        order: row.order(),
+        row: way.name().to_string(),
+        what,
+        chosen: way.is_marked,
+        allocated: way.freed,
+        gain: way.gain(),
+        loses: loses.map(|(_, text)| text).unwrap_or_default(),
+        modified: modified.map(Timestamp::rfc3339),
+        to,
+    }
+}
+
+/// Returns a line of the offer. `total` is what the plan has freed up to it.
+fn freeable_line<'a>(
+    list: &List<'_>,
+    (at, line): (usize, &'a FreeLine),
+    total: u64,
+) -> FreeableLine<'a> {
+    let shown = shown(line);
+    let (cost, leftover) = match line.cost {
+        DeletionCost::Leftover(kind) => ("leftover", Some(kind)),
+        DeletionCost::Uploaded => ("uploaded", None),
+        DeletionCost::Stray => ("stray", None),
+        DeletionCost::PastRetention => ("past_retention", None),
+        DeletionCost::Records => ("oldest_records", None),
+    };
+    let (row, is_segments) = (Row::Line(at, line), line.log_start.is_some());
+    FreeableLine {
+        rank: at as u64 + 1,
+        order: row.order(),
+        row: list.name(row).to_string(),
+        dir: path(&line.log_dir),
+        dir_name: &line.dir_name,
+        cost,
+        leftover,
+        class: line.cost.class(),
+        chosen: line.marked > 0,
+        allocated: shown.freed(),
+        total,
+        segments: is_segments.then_some(shown.marked as u64),
+        segments_of: is_segments.then_some(line.pieces.len() as u64),
+        log_start_offset: shown.next_start().map(|offset| offset.0),
+        lost_bytes: shown.lost(),
+        loses: cleanup::loses(&shown),
+        elsewhere: line.elsewhere.as_deref(),
+        groups: shown.groups_below(),
+        at_boot: cleanup::startup_effect(&shown),
+    }
 }
 
 /// Returns the other ways of an offer.
@@ -154,7 +199,7 @@ fn alternative_lines(offer: &FreeOffer) -> Vec<AlternativeLine> {
 }
 
 /// Returns the part of a line that the plan selects, or the whole line if it selects none.
-pub(super) fn shown(line: &FreeLine) -> FreeLine {
+fn shown(line: &FreeLine) -> FreeLine {
     if line.marked > 0 {
         line.clone()
     } else {

@@ -2,20 +2,25 @@
 
 use std::io::{self, Write};
 
-use super::cleanup::shown;
 use super::{Report as _, TextReport};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::engine::CleanupDraft;
 use crate::log::Finding;
 use crate::plan::Class;
 use crate::plan::cleanup::DeletionCost;
+use crate::present::cleanup::list::List;
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::CleanupAsk;
-use crate::present::cleanup::summary::{CleanupSummary, DeletionGroup, empty_headline, headline};
+use crate::present::cleanup::summary::{
+    CleanupSummary, DeletionGroup, empty_headline, headline, record_class,
+};
 use crate::present::cleanup::{self, short_dir};
 use crate::present::confirm::class_word;
 use crate::present::text::{bytes, finding_sentence, sentence};
+use crate::terms::shell;
 
+/// How many rows of one kind are listed without `--verbose`.
+const MAX_ROWS: usize = 5;
 /// How many partitions of a group are named without `--verbose`.
 const MAX_NAMES: usize = 4;
 
@@ -24,6 +29,7 @@ pub(crate) struct CleanupText<'a> {
     pub(crate) ask: &'a CleanupAsk,
     pub(crate) made: &'a CleanupDraft,
     pub(crate) offer: &'a FreeOffer,
+    pub(crate) list: List<'a>,
     pub(crate) findings: &'a [&'a Finding],
     /// The global options that printed commands need, each after a space.
     pub(crate) options: &'a str,
@@ -35,7 +41,7 @@ impl CleanupText<'_> {
         let (made, offer) = (self.made, self.offer);
         let summary = CleanupSummary::of(&made.chosen, &made.leftovers, &made.logs);
         let has_warnings = !self.findings.is_empty() || !offer.notes.is_empty();
-        if made.chosen.choices.is_empty() {
+        if made.chosen.choices.is_empty() && !self.list.ways.iter().any(|it| it.is_marked) {
             let is_about_segments = !matches!(self.ask, CleanupAsk::Leftovers | CleanupAsk::Strays);
             let has_exceptions = (is_about_segments && has_warnings) || !offer.kept.is_empty();
             output::paragraph(
@@ -44,15 +50,15 @@ impl CleanupText<'_> {
                 output::heading(empty_headline(self.ask, has_exceptions)),
             )?;
         } else {
-            let class = made.made.plan.class();
-            let answer = headline(made.chosen.freed, class);
-            output::paragraph(out, 0, risk_style(class.unwrap_or(Class::A)).paint(answer))?;
+            let class = record_class(&made.chosen, &made.leftovers);
+            let answer = headline(made.chosen.freed, Some(class));
+            output::paragraph(out, 0, risk_style(class).paint(answer))?;
         }
-        write_groups(out, "Will be deleted", &summary.selected)?;
-        if let CleanupAsk::Free(_) = self.ask {
-            write_groups(out, "A larger --free would also delete", &summary.remaining)?;
-            write_segment_details(out, offer)?;
+        if let CleanupAsk::Free(_) | CleanupAsk::Marked(_) = self.ask {
+            write_list(out, &self.list)?;
             self.write_alternatives(out)?;
+        } else {
+            write_groups(out, "Will be deleted", &summary.selected)?;
         }
         write_kept(out, offer)?;
         if has_warnings {
@@ -128,33 +134,60 @@ fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>]) 
     Ok(())
 }
 
-/// With `--verbose`, writes for each partition what deleting its segments loses, and who else has or needs them.
-fn write_segment_details(out: &mut dyn Write, offer: &FreeOffer) -> io::Result<()> {
-    let lines = offer.lines.iter().filter(|line| line.log_start.is_some());
-    for line in lines.filter(|_| output::verbose()) {
-        let state = if line.marked > 0 {
-            "in this plan"
-        } else {
-            "not in this plan"
-        };
-        let line = shown(line);
-        let (name, size) = (output::heading(&line.dir_name), bytes(line.freed()));
-        writeln!(out, "\n{name}: {size}, {state}")?;
-        let mut table = Table::without_headings(&[Align::Left; 2]).indented(2);
-        for (label, text) in [
-            ("Loses", Some(cleanup::loses(&line))),
-            ("Afterwards", Some(cleanup::startup_effect(&line))),
-            ("Other replicas", line.elsewhere.clone()),
-            ("Consumer groups", cleanup::groups(&line)),
-        ] {
-            table.row(vec![
-                label.to_owned(),
-                text.unwrap_or_else(|| "unknown".to_owned()),
-            ]);
-        }
-        table.write(out)?;
+/// Writes everything that frees space, least loss first. `--verbose` adds the hidden rows and the details of each one.
+fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
+    let rows = list.rows();
+    if rows.is_empty() {
+        return Ok(());
     }
-    Ok(())
+    let title =
+        "What can be freed, least loss first ([x] is in this plan, and --select ROW adds a row)";
+    writeln!(out)?;
+    output::paragraph(out, 0, output::heading(title))?;
+    let (left, right) = (Align::Left, Align::Right);
+    let columns = [
+        ("", left),
+        ("FREES", right),
+        ("RISK", left),
+        ("WHAT", left),
+        ("ROW", left),
+    ];
+    let mut table = Table::new(&columns);
+    for group in rows.chunk_by(|a, b| a.order() == b.order()) {
+        let (mut group, limit) = (
+            group.to_vec(),
+            if output::verbose() {
+                usize::MAX
+            } else {
+                MAX_ROWS
+            },
+        );
+        group.sort_by_key(|row| !row.is_marked());
+        for row in group.iter().take(limit) {
+            let (risk, class) = row.risk();
+            let name = shell::quote(list.name(*row).to_string());
+            table.row(vec![
+                if row.is_marked() { "[x]" } else { "[ ]" }.to_owned(),
+                bytes(row.freed()),
+                risk_style(class).paint(risk).to_string(),
+                row.what(),
+                list.remark(*row)
+                    .map_or(name.clone(), |it| format!("{name} ({it})")),
+            ]);
+            for (label, text) in list.details(*row).into_iter().filter(|_| output::verbose()) {
+                table.under(format!("     {label}: {text}"));
+            }
+        }
+        if let Some(hidden @ [_, ..]) = group.get(limit..) {
+            table.under(format!(
+                "     and {} more with {}, {} of them in this plan (--verbose lists them)",
+                hidden.len(),
+                bytes(hidden.iter().map(|row| row.freed()).sum()),
+                hidden.iter().filter(|row| row.is_marked()).count()
+            ));
+        }
+    }
+    table.write(out)
 }
 
 /// Writes the stale dirs that are not deleted, grouped by the reason.

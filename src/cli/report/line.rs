@@ -40,6 +40,8 @@ pub(crate) enum Line<'a> {
     Range(Box<super::range_line::RangeLine<'a>>),
     /// Data that a cleanup could delete.
     Freeable(Box<super::cleanup::FreeableLine<'a>>),
+    /// Another row of a cleanup's list.
+    FreeableOther(super::cleanup::OtherLine),
     /// Another way to free space.
     Way(super::cleanup::AlternativeLine),
     /// The free space and the time that the next startup needs.

@@ -53,7 +53,9 @@ impl Dashboard {
             FormRequest::Repairs { .. } | FormRequest::Recovery { .. } => {
                 advised.filter(|it| matches!(it.step.request, Request::Recover(_)))
             }
-            FormRequest::Truncation { .. } | FormRequest::AcceptLoss => None,
+            FormRequest::Truncation { .. } | FormRequest::Cleanup(_) | FormRequest::AcceptLoss => {
+                None
+            }
         };
         let step = step.map(|it| it.step.clone());
         self.form = self.start_worker(Asked::Form(request), step);

@@ -14,7 +14,7 @@ use super::log_failure::ApplyFailure;
 use super::log_progress::{AppliedSteps, Identity, StepMatcher};
 use super::new_owner::new_owner_in_log;
 use super::recheck::recheck_corruption;
-use super::relocation::{begin_copy, copy_out};
+use super::relocation::{begin_copy, copy_out, rename_dir};
 use super::repair::entry_path;
 use super::salvage::{copy_part, rewrite_of, without_bad_sectors};
 use super::staging_dir::StagingDir;
@@ -428,7 +428,7 @@ impl<'a> PartitionApply<'a> {
                 }
             }
             StepAction::MoveDir { from, to } => {
-                storage.rename(from, to)?;
+                rename_dir(storage, self.plan, from, to)?;
                 self.dir = dir_after_step(std::mem::take(&mut self.dir), step);
             }
             StepAction::SetOwner { to, .. } => {

@@ -23,7 +23,9 @@ use crate::engine::job::job_spec::JobSpec;
 use crate::engine::job::volumes::Volumes;
 use crate::engine::read::dir_facts::stamps;
 use crate::engine::store::plan_store::StoredPlan;
-use crate::plan::{DirUndo, HandOver, LogDirPlan, PartitionPlan, RecoveryPlan, Step, Verdict};
+use crate::plan::{
+    DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, Verdict,
+};
 
 /// The device of each existing partition directory that has steps, by log dir and directory name.
 pub(in crate::engine) type Devices<'a> = HashMap<(&'a Path, &'a str), u64>;
@@ -253,6 +255,13 @@ fn lock_all(
                     "not locked and left unchanged: {}",
                     error.message()
                 ));
+            }
+            // Without a free inode, no broker can create the lock file either.
+            Err(LockError::Disk(error))
+                if error.is_out_of_space()
+                    && matches!(plan.act, PlanKind::CleanUp | PlanKind::Move) =>
+            {
+                notes.push(format!("not locked: {}", error.message()));
             }
             Err(LockError::Disk(error)) => return Err(error.message()),
             Err(held @ LockError::Held { .. }) => return Err(format!("{held}: stop it first")),

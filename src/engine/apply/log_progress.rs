@@ -121,7 +121,7 @@ impl<'a> StepMatcher<'a> {
         };
         let stats = listed
             .into_iter()
-            .filter(|entry| !is_own_file(&entry.name))
+            .filter(|entry| !is_own_file(&entry.name) && self.plan.owns(&entry.name))
             .map(|entry| (entry.name, entry.stat))
             .collect();
         let final_stamps = self.final_stamps.unwrap_or_default().iter();

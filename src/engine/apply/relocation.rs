@@ -14,6 +14,7 @@ use crate::disk::{DiskAction, DiskError, EntryKind, FileStat, Ownership, Piece, 
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::same_bytes;
+use crate::format::file_name::PartitionFile;
 use crate::plan::relocation::Relocation;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, Step, StepAction, Verdict};
 
@@ -132,6 +133,34 @@ fn copy_and_compare(
     storage.set_mtime(temp, stat.mtime_ns)?;
     tracing::debug!(target: "engine", ?source, len = stat.len, "Copied and verified a file");
     Ok(())
+}
+
+/// Renames a directory of a move.
+///
+/// The source gets a longer name, which can need a block that its full volume does not have. Its copy is in place by
+/// then, so its files make room: the segments last, because a new plan recognizes the copy by them.
+pub(in crate::engine) fn rename_dir(
+    storage: &dyn Storage,
+    plan: &PartitionPlan,
+    from: &Path,
+    to: &Path,
+) -> Result<(), DiskError> {
+    let is_source = relocation(plan).is_some_and(|it| {
+        to.file_name().is_some_and(|name| name == it.aside.as_str()) && !to.starts_with(&it.to)
+    });
+    for removes_segments in [false, true] {
+        match storage.rename(from, to) {
+            Err(error) if is_source && error.is_out_of_space() => {}
+            renamed => return renamed,
+        }
+        for file in storage.list(from)? {
+            if removes_segments || !PartitionFile::parse(&file.name).is_log() {
+                storage.remove(&from.join(&file.name))?;
+            }
+        }
+        storage.sync_volume(from)?;
+    }
+    storage.rename(from, to)
 }
 
 /// Checks whether `path` has the length and modification time of its source.

@@ -24,6 +24,7 @@ use super::staging_dir::{PARTITIONS_PER_STAGING_DIR, assign_staging_dirs};
 use crate::disk::{DiskError, Storage};
 use crate::engine::audit::job_audit::Audit;
 use crate::engine::backup::journal::{Journal, JournalLine};
+use crate::engine::backup::kept_plans::purge_planned;
 use crate::engine::backup::quarantine::QuarantineDir;
 use crate::engine::diagnostics::{log_apply_end, log_apply_start, short_hash};
 use crate::engine::job::context::JobContext;
@@ -129,6 +130,7 @@ fn audited(
                         },
                         journal,
                     },
+                    state_dir,
                     audit: &audit,
                     spec,
                 };
@@ -204,6 +206,7 @@ fn journaled(
 
 struct ApplyJob<'a> {
     shared: ApplyShared<'a>,
+    state_dir: &'a Path,
     audit: &'a Audit<'a>,
     spec: &'a JobSpec,
 }
@@ -243,6 +246,8 @@ impl<'a> ApplyJob<'a> {
             tracing::info!(target: "engine", "An earlier run of this plan was interrupted. Resuming it.");
         }
         let done = self.prepare(&slots, ready).and_then(|()| {
+            let by = (&self.spec.who, self.spec.started_at);
+            purge_planned(self.state_dir, self.plan(), by)?;
             self.execute(&slots, ready)
                 .map_err(ApplyFailure::after_changes)
         });

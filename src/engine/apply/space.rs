@@ -12,7 +12,7 @@ use crate::disk::{Storage, VolumeSpace};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::hole_at_end;
-use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, LOG_START_CHECKPOINT};
+use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::format::quantity::size_text;
 use crate::plan::{
     Content, HandOver, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, Step,
@@ -219,11 +219,12 @@ fn files_of_dir(
     device: u64,
     own: &[(String, Content)],
 ) -> impl Iterator<Item = u64> {
-    // A cleanup writes the log start offsets after it has freed space, so a full volume must not block it.
-    let frees = applied(dir).any(writes_late);
-    let written = own
-        .iter()
-        .filter(move |(name, _)| !(frees && name == LOG_START_CHECKPOINT));
+    // A cleanup and a move write the checkpoints after they have freed space, so a full volume must not block them.
+    let frees = applied(dir).any(|log| match &log.verdict {
+        Verdict::Move(relocation) => relocation.freed > 0,
+        _ => writes_late(log),
+    });
+    let written = own.iter().filter(move |_| !frees);
     let written = written.map(|(_, content)| content.len);
     let marker = (dir.hand_over == HandOver::Clean).then_some(0);
     let undo = dir.undo.iter().flat_map(|undo| {

@@ -7,6 +7,7 @@ use super::metadata_log::is_own_file;
 use crate::disk::{DiskError, LogDirListing, Storage};
 use crate::format::file_name::DirName;
 use crate::plan::FileStamp;
+use crate::plan::cleanup::is_outside_dir;
 
 /// The reason why a directory does not match its plan.
 #[derive(Debug)]
@@ -54,6 +55,9 @@ pub(in crate::engine) fn check_partition(
         .collect();
     for entry in listed.iter().filter(|entry| !is_own_file(&entry.name)) {
         let Some(stamp) = known.remove(entry.name.as_str()) else {
+            if is_outside_dir(dir) {
+                continue;
+            }
             return Err(changed(dir, &entry.name, "was created"));
         };
         compare(

@@ -9,7 +9,7 @@ use crate::disk::{DiskAction, DiskError};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
 use crate::engine::job::handle::{JobState, list_jobs};
 use crate::engine::{EngineError, JobOutcome, Who, plan_undo};
-use crate::plan::Policy;
+use crate::plan::{Policy, RecoveryPlan};
 use crate::terms::Timestamp;
 
 /// The backup of one applied plan.
@@ -46,6 +46,15 @@ impl PlanBackup {
             file.len().min(file.blocks().saturating_mul(512))
         };
         size_of(&self.dir, data).map_or(self.bytes, |(bytes, _)| bytes)
+    }
+
+    /// Returns the disk space that deleting the backup frees. A file that has another link frees nothing.
+    pub(crate) fn freed_bytes(&self) -> u64 {
+        let freed = |_: &str, file: &Metadata| match file.nlink() {
+            1 => file.blocks().saturating_mul(512),
+            _ => 0,
+        };
+        size_of(&self.dir, freed).map_or(0, |(bytes, _)| bytes)
     }
 }
 
@@ -119,12 +128,20 @@ pub fn purge_backup(
         at,
         who: who.clone(),
     };
-    drop_backup_records(state_dir, &kept.plan, &text, purged)?;
+    // If the state dir is on the full volume, the journal can be written only once the backup is gone.
+    let recorded = drop_backup_records(state_dir, &kept.plan, &text, purged.clone());
+    let is_full = matches!(&recorded, Err(EngineError::Disk(error)) if error.is_out_of_space());
+    if !is_full {
+        recorded?;
+    }
     match std::fs::remove_dir_all(&kept.dir) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             return Err(DiskError::new(DiskAction::Remove, &kept.dir, error).into());
         }
         _ => {}
+    }
+    if is_full {
+        drop_backup_records(state_dir, &kept.plan, &text, purged)?;
     }
     tracing::info!(target: "engine", "Deleted the backup in {}. Its plan can no longer be undone.", kept.dir.display());
     let entry = AuditEntry {
@@ -139,6 +156,26 @@ pub fn purge_backup(
         },
     };
     audit_line(state_dir, &entry)
+}
+
+/// Deletes the backups that a cleanup names. Those that an interrupted run has deleted are no longer listed.
+pub(in crate::engine) fn purge_planned(
+    state_dir: &Path,
+    plan: &RecoveryPlan,
+    (who, at): (&Who, Timestamp),
+) -> Result<(), EngineError> {
+    let hashes: Vec<&str> = plan
+        .partitions()
+        .filter_map(|it| it.purged_plan())
+        .collect();
+    if hashes.is_empty() {
+        return Ok(());
+    }
+    let mut backups = list_backups(state_dir, at)?;
+    backups.retain(|it| hashes.contains(&it.plan.as_str()));
+    // The host's policy has allowed the whole plan.
+    let purge = |kept| purge_backup(state_dir, kept, (who, at), &Policy::default());
+    backups.iter().try_for_each(purge)
 }
 
 /// Returns the total size and the number of files under `dir`; zeros if it does not exist.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::cleanup_choice::Choice;
 use super::cleanup_log::{CleanupLog, is_regular_file, trim_leader_epochs};
+use super::cleanup_ways::{add_ways, removable_bytes};
 use crate::disk::{Listed, Storage, SubDir};
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
 use crate::engine::store::plan_store::DraftPlan;
@@ -18,9 +19,10 @@ use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
-    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, StaleFiles,
-    StaleProof, plan_cleanup_with_uploads,
+    CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection,
+    StaleFiles, StaleProof, plan_cleanup,
 };
+use crate::plan::preflight::log_need;
 use crate::plan::{
     CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
 };
@@ -96,18 +98,10 @@ pub struct CleanupDraft {
 /// An estimate of the resources that Kafka needs to start on some log dirs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct StartupNeeds {
-    /// Free bytes needed: two snapshots and a checkpoint for each partition, plus the indexes of the recovered
-    /// segments.
+    /// Free bytes needed for the snapshots, checkpoints and indexes of the partitions.
     pub free: u64,
     /// Bytes of segments that Kafka will scan.
     pub reads: u64,
-}
-
-impl CleanupDraft {
-    /// Estimates the free bytes that startup needs for one log dir. [`Self::boot`] has the sum over all volumes.
-    pub(crate) fn startup_bytes(storage: &dyn Storage, path: &Path) -> Result<u64, EngineError> {
-        Ok(CleanupDir::read(storage, path)?.startup_needs().free)
-    }
 }
 
 /// Plans a cleanup without changing anything.
@@ -119,107 +113,159 @@ pub fn make_cleanup(
     storage: &dyn Storage,
     spec: &CleanupSpec,
 ) -> Result<CleanupDraft, EngineError> {
-    make_cleanup_with_uploads(storage, spec, &BTreeSet::new())
-}
-
-/// Plans a cleanup in which the deletable segments of the `uploaded` partitions are in tiered storage.
-pub(crate) fn make_cleanup_with_uploads(
-    storage: &dyn Storage,
-    spec: &CleanupSpec,
-    uploaded: &BTreeSet<TopicPartition>,
-) -> Result<CleanupDraft, EngineError> {
-    let mut dirs = Vec::new();
-    for path in &spec.log_dirs {
-        dirs.push(CleanupDir::read(storage, path)?);
-    }
-    // Deleting a directory that a mount or a link puts on another device frees nothing on this volume.
-    let mut elsewhere = BTreeSet::new();
-    if let CleanupGoal::Free(_) = spec.wish {
-        for dir in dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path)) {
-            elsewhere.extend(dir.on_other_devices(storage)?);
-        }
-    }
-    let leftovers: Vec<StaleFiles> = dirs
-        .iter()
-        .filter(|dir| spec.on.contains(&dir.facts.path))
-        .flat_map(|dir| dir.leftovers(storage, spec))
-        .filter(|of| !elsewhere.contains(&of.log_dir.join(&of.dir_name)))
-        .filter(|of| {
-            let key = (of.log_dir.clone(), of.dir_name.clone(), of.kind);
-            spec.only.as_ref().is_none_or(|only| only.contains(&key))
-        })
-        .collect();
-    let unfinished: BTreeSet<(PathBuf, String)> = dirs
-        .iter()
-        .flat_map(|dir| dir.logs.iter().map(move |log| (dir, log)))
-        .filter(|(_, log)| log.has_unfinished())
-        .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
-        .collect();
-    let logs: Vec<FreeableLog> = spec
-        .logs
-        .iter()
-        .filter(|log| spec.on.contains(&log.log_dir))
-        .filter(|log| !unfinished.contains(&(log.log_dir.clone(), log.dir_name.clone())))
-        .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
-        .map(|log| with_evidence(spec, log))
-        .collect();
-    let chosen = plan_cleanup_with_uploads(spec.wish, &leftovers, &logs, uploaded);
-    tracing::debug!(
-        target: "engine",
-        goal = ?spec.wish, stale = leftovers.len(), partitions = logs.len(), chosen = chosen.choices.len(),
-        "Planned a cleanup"
-    );
-    let boot = dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
-        let of_dir = dir.startup_needs();
-        StartupNeeds {
-            free: sum.free.saturating_add(of_dir.free),
-            reads: sum.reads.saturating_add(of_dir.reads),
-        }
-    });
-    // Reading the commits scans all of `__consumer_offsets`, so skip it unless a log start offset moves.
-    let moves_a_start = chosen
-        .segments()
-        .values()
-        .any(|(count, cost)| *count > 0 && *cost != DeletionCost::Uploaded);
-    let groups = if moves_a_start {
+    let files = CleanupFiles::read(storage, spec)?;
+    let chosen = plan_cleanup(spec.wish, &files.leftovers, &files.logs);
+    let groups = if moves_a_log_start(&chosen) {
         (spec.groups)()
     } else {
         GroupCommits::skipped()
     };
-    let selected = dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path));
-    let partitions = selected
-        .flat_map(|dir| dir.partitions(&elsewhere))
-        .collect();
-    let choice = Choice::new(&chosen, &leftovers, &logs, &groups);
-    let log_dirs = dirs
-        .into_iter()
-        .map(|dir| dir.plan(storage, spec, &choice))
-        .collect();
-    let plan = RecoveryPlan {
-        schema: 1,
-        act: PlanKind::CleanUp,
-        kafka_version: spec.kafka_version,
-        version_source: spec.version_source.clone(),
-        now: spec.now,
-        hand_over: HandOver::None,
-        quarantine: spec.quarantine.clone(),
-        undoes: None,
-        beside_broker: spec.beside_broker,
-        log_dirs,
+    let selection = Selection {
+        plan: chosen,
+        ..Selection::default()
     };
-    let made = DraftPlan {
-        plan,
-        staging: None,
-    };
-    Ok(CleanupDraft {
-        made,
-        chosen,
-        leftovers,
-        logs,
-        boot,
-        groups,
-        partitions,
-    })
+    files.draft(storage, spec, &selection, groups)
+}
+
+/// Checks whether a selection needs the commits of the consumer groups. Reading them scans all of `__consumer_offsets`.
+pub(crate) fn moves_a_log_start(chosen: &CleanupPlan) -> bool {
+    let mut segments = chosen.segments().into_values();
+    segments.any(|(count, cost)| count > 0 && cost != DeletionCost::Uploaded)
+}
+
+/// The files of the log dirs, and those among them that a cleanup may delete.
+pub(crate) struct CleanupFiles {
+    dirs: Vec<CleanupDir>,
+    pub(crate) leftovers: Vec<StaleFiles>,
+    pub(crate) logs: Vec<FreeableLog>,
+    /// The directories that a mount or a link puts on another device. Deleting them frees nothing on this volume.
+    elsewhere: BTreeSet<PathBuf>,
+}
+
+impl CleanupFiles {
+    /// Lists the log dirs of `spec`.
+    pub(crate) fn read(storage: &dyn Storage, spec: &CleanupSpec) -> Result<Self, EngineError> {
+        let mut dirs = Vec::new();
+        for path in &spec.log_dirs {
+            dirs.push(CleanupDir::read(storage, path)?);
+        }
+        let mut elsewhere = BTreeSet::new();
+        if let CleanupGoal::Free(_) = spec.wish {
+            for dir in dirs.iter().filter(|dir| spec.on.contains(&dir.facts.path)) {
+                elsewhere.extend(dir.on_other_devices(storage)?);
+            }
+        }
+        let leftovers: Vec<StaleFiles> = dirs
+            .iter()
+            .filter(|dir| spec.on.contains(&dir.facts.path))
+            .flat_map(|dir| dir.leftovers(storage, spec))
+            .filter(|of| !elsewhere.contains(&of.log_dir.join(&of.dir_name)))
+            .filter(|of| {
+                let key = (of.log_dir.clone(), of.dir_name.clone(), of.kind);
+                spec.only.as_ref().is_none_or(|only| only.contains(&key))
+            })
+            .collect();
+        let unfinished: BTreeSet<(PathBuf, String)> = dirs
+            .iter()
+            .flat_map(|dir| dir.logs.iter().map(move |log| (dir, log)))
+            .filter(|(_, log)| log.has_unfinished())
+            .map(|(dir, log)| (dir.facts.path.clone(), log.name.clone()))
+            .collect();
+        let logs: Vec<FreeableLog> = spec
+            .logs
+            .iter()
+            .filter(|log| spec.on.contains(&log.log_dir))
+            .filter(|log| !unfinished.contains(&(log.log_dir.clone(), log.dir_name.clone())))
+            .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
+            .map(|log| with_evidence(spec, log))
+            .collect();
+        Ok(Self {
+            dirs,
+            leftovers,
+            logs,
+            elsewhere,
+        })
+    }
+
+    /// Returns the partitions in the log dirs `on`.
+    pub(crate) fn partitions<'a>(
+        &'a self,
+        on: &'a [PathBuf],
+    ) -> impl Iterator<Item = PartitionOnDisk<'a>> {
+        let dirs = self.dirs.iter().filter(|dir| on.contains(&dir.facts.path));
+        dirs.flat_map(|dir| dir.partitions(&self.elsewhere))
+    }
+
+    /// Makes the plan that deletes what `selection` marks. It leaves out the moves.
+    pub(crate) fn draft(
+        &self,
+        storage: &dyn Storage,
+        spec: &CleanupSpec,
+        selection: &Selection,
+        groups: GroupCommits,
+    ) -> Result<CleanupDraft, EngineError> {
+        let chosen = selection.plan.clone();
+        tracing::debug!(
+            target: "engine",
+            goal = ?spec.wish, stale = self.leftovers.len(), partitions = self.logs.len(), chosen = chosen.choices.len(),
+            "Planned a cleanup"
+        );
+        let boot = self.dirs.iter().fold(StartupNeeds::default(), |sum, dir| {
+            let of_dir = dir.startup_needs();
+            StartupNeeds {
+                free: sum.free.saturating_add(of_dir.free),
+                reads: sum.reads.saturating_add(of_dir.reads),
+            }
+        });
+        let choice = Choice::new(&chosen, &self.leftovers, &self.logs, &groups);
+        let mut log_dirs = Vec::new();
+        for dir in &self.dirs {
+            let mut plan = dir.plan(storage, spec, &choice);
+            add_ways(storage, spec, (&mut plan, &dir.logs), selection)?;
+            log_dirs.push(plan);
+        }
+        let plan = RecoveryPlan {
+            schema: 1,
+            act: PlanKind::CleanUp,
+            kafka_version: spec.kafka_version,
+            version_source: spec.version_source.clone(),
+            now: spec.now,
+            hand_over: HandOver::None,
+            quarantine: spec.quarantine.clone(),
+            undoes: None,
+            beside_broker: spec.beside_broker,
+            log_dirs,
+        };
+        let partitions = self.partitions(&spec.on).map(|it| PartitionBytes {
+            partition: it.partition.clone(),
+            allocated: it.allocated,
+        });
+        Ok(CleanupDraft {
+            made: DraftPlan {
+                plan,
+                staging: None,
+            },
+            chosen,
+            leftovers: self.leftovers.clone(),
+            logs: self.logs.clone(),
+            boot,
+            partitions: partitions.collect(),
+            groups,
+        })
+    }
+}
+
+/// A partition on the volume to be freed.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct PartitionOnDisk<'a> {
+    pub(crate) log_dir: &'a Path,
+    pub(crate) partition: &'a TopicPartition,
+    /// The disk space of all its files.
+    pub(crate) allocated: u64,
+    /// The part of that which emptying the replica frees; `None` if it has an entry that cannot be removed.
+    pub(crate) removable: Option<u64>,
+    /// The high watermark in the checkpoint.
+    pub(crate) high_watermark: Option<Offset>,
 }
 
 /// A log dir and the file listings of its subdirectories.
@@ -265,16 +311,22 @@ impl CleanupDir {
         Ok(dirs.filter(is_elsewhere).collect())
     }
 
-    fn partitions(&self, elsewhere: &BTreeSet<PathBuf>) -> impl Iterator<Item = PartitionBytes> {
+    fn partitions<'a>(
+        &'a self,
+        elsewhere: &'a BTreeSet<PathBuf>,
+    ) -> impl Iterator<Item = PartitionOnDisk<'a>> {
         let is_here =
             move |log: &&CleanupLog| !elsewhere.contains(&self.facts.path.join(&log.name));
         self.logs.iter().filter(is_here).filter_map(|log| {
             let DirName::Normal(partition) = &log.parsed else {
                 return None;
             };
-            (!log.parsed.is_cluster_metadata()).then(|| PartitionBytes {
-                partition: partition.clone(),
+            (!log.parsed.is_cluster_metadata()).then(|| PartitionOnDisk {
+                log_dir: &self.facts.path,
+                partition,
                 allocated: log.files.iter().map(|file| file.stat.allocated).sum(),
+                removable: removable_bytes(log),
+                high_watermark: self.facts.high_watermarks.get(partition),
             })
         })
     }
@@ -328,29 +380,22 @@ impl CleanupDir {
     }
 
     /// Estimates what startup writes and reads here. After an unclean shutdown it scans the segments from the recovery
-    /// point on; after a clean one, none. Each opened index takes one block.
+    /// point on; after a clean one, none.
     fn startup_needs(&self) -> StartupNeeds {
         const BLOCK: u64 = 4096;
         let mut needs = StartupNeeds::default();
         for log in &self.logs {
-            if !matches!(log.parsed, DirName::Normal(_) | DirName::Future(_)) {
-                continue;
-            }
-            // Two snapshots, a checkpoint, and both indexes of the active segment.
-            needs.free += 5 * BLOCK;
-            for len in log.startup_scan_sizes(&self.facts) {
-                needs.reads = needs.reads.saturating_add(len);
-                // At most 20 bytes of indexes for 4 KiB of batches.
-                needs.free = needs
-                    .free
-                    .saturating_add((len / 200).next_multiple_of(BLOCK));
+            if matches!(log.parsed, DirName::Normal(_) | DirName::Future(_)) {
+                let scanned = log.startup_scan_sizes(&self.facts);
+                needs.free = needs.free.saturating_add(log_need(BLOCK, &scanned));
+                needs.reads = scanned.into_iter().fold(needs.reads, u64::saturating_add);
             }
         }
         needs
     }
 
     /// Returns the plan of the log dir.
-    fn plan(self, storage: &dyn Storage, spec: &CleanupSpec, choice: &Choice<'_>) -> LogDirPlan {
+    fn plan(&self, storage: &dyn Storage, spec: &CleanupSpec, choice: &Choice<'_>) -> LogDirPlan {
         let path = self.facts.path.clone();
         let mut starts: BTreeMap<TopicPartition, Offset> = BTreeMap::new();
         let mut partitions: Vec<PartitionPlan> = Vec::new();
@@ -397,7 +442,7 @@ impl CleanupDir {
             removes_marker: false,
             findings: Vec::new(),
             partitions,
-            stamps: self.facts.stamps,
+            stamps: self.facts.stamps.clone(),
             undo: None,
         }
     }

@@ -311,7 +311,8 @@ impl Undo<'_> {
                 }));
                 after_sync = step.after_sync;
             }
-            let listed = list_log(self.storage, &path)?;
+            let mut listed = list_log(self.storage, &path)?;
+            listed.retain(|entry| log.owns(&entry.name));
             let temps = listed.iter().filter(|entry| is_temp_file(entry));
             steps.splice(
                 0..0,

@@ -101,5 +101,9 @@ pub(crate) async fn group_commits(
             }
         }
     }
+    if found.unread.is_empty() {
+        found.read = metadata.partitions.keys().map(|it| it.partition).collect();
+        found.partitions = i32::try_from(found.read.len()).ok();
+    }
     Ok(found)
 }

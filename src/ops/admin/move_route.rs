@@ -16,6 +16,23 @@ pub(crate) fn inspect_local_broker(context: &Context) -> Result<Option<Inspectio
     }
 }
 
+/// Returns the refusal for a partition in a log dir that the running broker has taken offline.
+pub(crate) fn offline_refusal(broker: &Inspection, partition: &TopicPartition) -> Option<OpError> {
+    let mut dirs = broker.offline_dirs();
+    let dir = dirs
+        .find(|dir| dir.join(partition.to_string()).is_dir())?
+        .display();
+    let message = format!(
+        "cannot move {partition}: it is in {dir}, which the running broker has taken offline"
+    );
+    let refusal = OpError::refused(message).code(ErrorCode::BrokerRunning);
+    Some(
+        refusal.hint(
+            "Stop the broker, and run this command again. krescue then moves the files itself.",
+        ),
+    )
+}
+
 /// Returns the refusal for a broker that may be running but has no known listener, or `None` if the broker is down.
 pub(crate) fn no_listener_refusal(
     presence: &Presence,

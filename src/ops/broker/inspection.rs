@@ -156,14 +156,14 @@ impl Inspection {
 
     /// Asks the running cluster for the other replicas of each partition. Returns a finding if no broker answers.
     ///
-    /// It asks the `--bootstrap` servers. Without them, and while this broker is stopped, it asks the other brokers
-    /// that the metadata log or ZooKeeper names.
+    /// It asks the `--bootstrap` servers. Without them, and while this broker is stopped or has an offline log dir, it
+    /// asks the other brokers that the metadata log or ZooKeeper names.
     pub fn ask_cluster(&mut self, context: &Context) -> Option<&Finding> {
         self.read_zookeeper(context);
         let asked = LocalBroker {
             identity: &self.identity,
             node_id: self.node_id(),
-            is_down: self.presence.is_down(),
+            is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
             image: self.topics.image.as_deref(),
             image_source: if self.topics.is_zookeeper {
                 "ZooKeeper"
@@ -189,6 +189,16 @@ impl Inspection {
             }
         }
         self.cluster_error.as_ref()
+    }
+
+    /// Returns the log dirs that a running broker does not serve. Kafka releases the lock of a log dir that it takes offline.
+    pub(crate) fn offline_dirs(&self) -> impl Iterator<Item = &PathBuf> {
+        let locked = match &self.presence {
+            Presence::Running { locked, .. } => locked.as_slice(),
+            _ => &[],
+        };
+        let dirs = self.log_dirs.iter();
+        dirs.filter(move |dir| !locked.is_empty() && !locked.contains(dir))
     }
 
     /// Returns the findings that the inspection itself made, each with its log dir if it has one.

@@ -1,88 +1,17 @@
-//! Finds ways to free space other than the planned cleanup.
+//! Finds the ways to gain space that only the operator can take, such as growing the file system.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-use super::CleanupInspection;
-use crate::disk::reclaimable_files;
-use crate::engine::{CleanupDraft, volume_facts};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::volumes::usage;
-use crate::plan::Class;
-use crate::plan::cleanup::{
-    Alternative, AlternativeAction, MoveDestination, move_alternatives, retention_alternatives,
-};
 use crate::plan::volumes::{VolumeReport, VolumeRow};
 use crate::present::text::bytes;
-use crate::terms::{TopicPartition, shell};
-
-/// A move leaves at least 1/20 of the destination volume free.
-const FREE_SHARE_DIVISOR: u64 = 20;
+use crate::terms::shell;
 
 /// Deleted files that a process keeps open are reported from this size on.
 const MIN_HELD_BYTES: u64 = 1 << 20;
-
-/// Returns other commands that free `target` bytes: a shorter retention for a topic, or a move to another volume.
-pub(super) fn other_ways(
-    context: &Context,
-    inspection: &Inspection,
-    cleanup: &CleanupInspection,
-    made: &CleanupDraft,
-    target: u64,
-) -> Vec<Alternative> {
-    let spec = &cleanup.spec;
-    let mut ways = retention_alternatives(&cleanup.logs, &spec.on, context.now, target);
-    ways.extend(moves(inspection, cleanup, made, target));
-    ways
-}
-
-/// Returns moves to another volume with their destinations: first those that free `target` bytes alone, then the largest.
-pub(crate) fn lossless_moves(
-    inspection: &Inspection,
-    cleanup: &CleanupInspection,
-    target: u64,
-) -> Vec<(TopicPartition, PathBuf)> {
-    let made = cleanup.preview().into_iter();
-    let ways = made.flat_map(|made| moves(inspection, cleanup, &made, target));
-    let moves = ways.filter_map(|way| match way.act {
-        AlternativeAction::Move { partition, to } => Some((partition, to)),
-        AlternativeAction::Shorten { .. } => None,
-    });
-    moves.collect()
-}
-
-fn moves(
-    inspection: &Inspection,
-    cleanup: &CleanupInspection,
-    made: &CleanupDraft,
-    target: u64,
-) -> Vec<Alternative> {
-    let spec = &cleanup.spec;
-    let facts = volume_facts(&inspection.log_dirs);
-    let here = facts.iter().find(|facts| spec.on.contains(&facts.dir));
-    let here = here.and_then(|facts| facts.volume.clone());
-    let others = facts
-        .iter()
-        .filter(|facts| facts.volume.is_some() && facts.volume != here && here.is_some());
-    let rooms: Vec<MoveDestination> = others
-        .filter_map(|facts| {
-            let space = facts.space?;
-            Some(MoveDestination {
-                dir: facts.dir.clone(),
-                bytes: space.free.saturating_sub(space.total / FREE_SHARE_DIVISOR),
-            })
-        })
-        .collect();
-    let class = |partition: &TopicPartition| {
-        let evidence = (spec.replicas)(partition)?;
-        Some(match evidence.others_text() {
-            Some(_) => Class::B,
-            None => Class::C,
-        })
-    };
-    move_alternatives(&made.partitions, &rooms, target, class)
-}
 
 /// Returns the ways to gain space on the volume of `dir` without deleting Kafka's data. Each has a command for the
 /// operator to run.
@@ -163,22 +92,13 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
             "make that process close its files, or restart it".to_owned(),
         ));
     }
-    for (path, allocated) in reclaimable_files(&mount, &facts.dir) {
-        found.push(advice(
-            format!(
-                "{} is used by {}, a dump or an old log file",
-                bytes(allocated),
-                path.display()
-            ),
-            format!("rm {}", shell::quote(path.as_os_str())),
-        ));
-    }
     found
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::volume_facts;
     use crate::plan::volumes::SpaceFacts;
     use crate::terms::Timestamp;
 

@@ -7,16 +7,26 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 
 use super::deletable::{Deletable, deletable_logs};
+use super::space::{followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
+use super::ways::{WayFinder, add_deleted_by_leader};
 use crate::disk::RealStorage;
-use crate::engine::{CleanupSpec, FactsRequest, GroupsLookup, read_group_commits};
-use crate::log::Finding;
+use crate::engine::{
+    CleanupFiles, CleanupSpec, FactsRequest, GroupsLookup, moves_a_log_start, read_group_commits,
+};
+use crate::log::{Finding, UsageKind};
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::offline::account::known_commits;
+use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::cleanup::{CleanupGoal, GroupCommits};
+use crate::plan::cleanup::{
+    Also, Candidates, Choices, CleanupGoal, GroupCommits, Marks, OtherWays, RowName, Selection,
+    StaleProof, Way,
+};
+use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::RetainedLog;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 use crate::terms::TopicPartition;
@@ -51,12 +61,18 @@ pub(super) fn device_of(path: &Path) -> Option<u64> {
     std::fs::metadata(path).ok().map(|metadata| metadata.dev())
 }
 
-/// Everything that was read for one cleanup request.
+/// Everything that was read for one cleanup request, and what is selected of it.
 pub(crate) struct CleanupInspection {
     /// The input of the planner.
     pub(super) spec: CleanupSpec,
+    pub(super) files: CleanupFiles,
     /// The partitions whose deletable segments are in tiered storage.
     pub(super) uploaded: BTreeSet<TopicPartition>,
+    pub(super) others: OtherWays,
+    pub(super) groups: GroupCommits,
+    pub(crate) selection: Selection,
+    /// The space on each volume to be freed.
+    pub(super) needs: Vec<SpaceNeed>,
     /// Sentences about what was left out or counts as data loss.
     pub(crate) warnings: Vec<String>,
     /// Whether the retention of a requested topic is unknown.
@@ -68,23 +84,23 @@ pub(crate) struct CleanupInspection {
 }
 
 impl CleanupInspection {
-    /// Inspects the log dirs for `request`, and changes nothing.
+    /// Inspects the log dirs for `request`, selects what to free, and changes nothing.
     ///
     /// With `beside_broker`, the plan covers only the requested volume, which a running broker must have taken offline.
     pub(crate) fn read(
         context: &Context,
         inspection: &Inspection,
-        request: &CleanupRequest,
+        (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Self, OpError> {
-        let on = dirs_of_volume(inspection, request.on.as_deref())?;
-        let goal = request.ask.goal();
+        let mut spec = cleanup_spec(context, inspection, request, beside_broker)?;
         let may_read = inspection.presence == Presence::Down || beside_broker;
         let (mut deletable, mut findings, mut logs) =
             (Deletable::default(), Vec::new(), Vec::new());
-        if let CleanupGoal::Free(_) | CleanupGoal::PastRetention = goal {
+        if let CleanupGoal::Free(_) | CleanupGoal::PastRetention = spec.wish {
             let read = read_logs_with_cluster(context, inspection, None)?;
-            deletable = deletable_logs(context, inspection, &request.ask, &on, &read, may_read)?;
+            deletable =
+                deletable_logs(context, inspection, &request.ask, &spec.on, &read, may_read)?;
             findings = read.findings;
             logs = read.host.logs;
             logs.retain(|RetainedLog { facts, .. }| {
@@ -92,38 +108,119 @@ impl CleanupInspection {
                     && device_of(&facts.log_dir.join(&facts.dir_name)) == device_of(&facts.log_dir)
             });
         }
-        let judge = StaleDirCheck::of(inspection);
-        let quarantine = context.quarantine(&inspection.log_dirs)?;
-        let mut spec = CleanupSpec {
-            log_dirs: if beside_broker {
-                on.clone()
-            } else {
-                inspection.log_dirs.clone()
-            },
-            on,
-            wish: goal,
-            only: None,
-            logs: deletable.logs,
-            kafka_version: inspection.version.version,
-            version_source: inspection.version.source.clone(),
-            now: context.now,
-            quarantine: quarantine.filter(|_| request.copies == Copies::Kept),
-            beside_broker,
-            replicas: inspection.replicas(),
-            proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
-            groups: group_reader(context, inspection, may_read),
+        let facts = startup_facts(context, inspection, Ports::Leave);
+        let (followers, mut needs) = (
+            followers(inspection, &facts),
+            space_needs(inspection, &facts),
+        );
+        spec.logs = deletable.logs;
+        let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
+        let deleted_by_leader = if is_listed {
+            add_deleted_by_leader(&mut spec, &logs, &followers)
+        } else {
+            BTreeSet::new()
         };
-        if let CleanupAsk::Marked(choices) = &request.ask {
-            narrow(&mut spec, choices);
+        let files = CleanupFiles::read(&RealStorage, &spec)?;
+        let mut others = OtherWays::default();
+        if is_listed {
+            let finder = WayFinder {
+                context,
+                inspection,
+                spec: &spec,
+                files: &files,
+                followers: &followers,
+                needs: &needs,
+            };
+            others = finder.find(deleted_by_leader);
         }
-        Ok(Self {
+        needs.retain(|it| it.dirs.iter().any(|dir| spec.on.contains(dir)));
+        deletable
+            .notes
+            .extend(unknown_catch_up(inspection, &facts, &needs));
+        let mut read = Self {
             spec,
+            files,
+            others,
+            groups: GroupCommits::skipped(),
+            selection: Selection::default(),
+            needs,
             warnings: deletable.notes,
             uploaded: deletable.uploaded,
             has_unknown_retention: deletable.has_unknown_retention,
             findings,
             logs,
-        })
+        };
+        read.selection = read.select(request, choices)?;
+        if moves_a_log_start(&read.selection.plan) {
+            read.read_groups(context, inspection);
+            read.selection = read.select(request, choices)?;
+        }
+        Ok(read)
+    }
+
+    /// Reads the commits of the consumer groups if the proposal for this volume needs them.
+    #[cfg(feature = "tui")]
+    pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, inspection: &Inspection) {
+        let missing = self.needs.iter().map(SpaceNeed::missing).sum();
+        let proposal = self.list().propose(missing, 0, &Choices::all(true));
+        if self.groups.is_unasked && !proposal.choices.is_lossless {
+            self.read_groups(context, inspection);
+        }
+    }
+
+    /// Reads the commits of the consumer groups, which decide the order of the valid records.
+    fn read_groups(&mut self, context: &Context, inspection: &Inspection) {
+        let logs = self.files.logs.iter();
+        let partitions: Vec<_> = logs.map(|it| it.topic_partition.clone()).collect();
+        self.groups = if inspection.has_cluster_answer() {
+            known_commits(context, inspection, &partitions).0
+        } else {
+            (self.spec.groups)()
+        };
+    }
+
+    fn select(&self, request: &CleanupRequest, choices: &Choices) -> Result<Selection, OpError> {
+        let list = self.list();
+        let CleanupGoal::Free(target) = self.spec.wish else {
+            return Ok(list.select_for(self.spec.wish));
+        };
+        let mut marks = list.marks(&choices.rows).map_err(unknown_row)?;
+        if let CleanupAsk::Marked(marked) = &request.ask {
+            add_marks(&list, marked, &mut marks);
+        }
+        let mut choices = choices.clone();
+        if self.spec.beside_broker {
+            choices.also.remove(&Also::Moves);
+        }
+        let selection = list.select(target, &choices, &marks);
+        let selected: BTreeSet<RowName> = selection.marked().map(Way::name).collect();
+        for row in &choices.rows {
+            let refusal = match row {
+                RowName::Move(_) if self.spec.beside_broker => OpError::refused(format!(
+                    "{row} needs a stopped broker, because the running one uses the other log dir"
+                ))
+                .code(ErrorCode::BrokerRunning),
+                RowName::Move(_) | RowName::Replica(_) if !selected.contains(row) => {
+                    OpError::refused(format!("{row} does not go with the other selected rows"))
+                        .code(ErrorCode::NotEnoughSpace)
+                        .hint("A partition is either moved or dropped, and all moves must fit on the other volumes.")
+                }
+                _ => continue,
+            };
+            return Err(refusal);
+        }
+        Ok(selection)
+    }
+
+    /// Returns everything that can be selected.
+    pub(crate) fn list(&self) -> Candidates<'_> {
+        Candidates {
+            stale: &self.files.leftovers,
+            logs: &self.files.logs,
+            uploaded: &self.uploaded,
+            groups: &self.groups,
+            others: &self.others,
+        }
     }
 
     /// Returns the log dirs in which files may be deleted.
@@ -132,27 +229,67 @@ impl CleanupInspection {
     }
 }
 
-/// Restricts a cleanup to what was marked.
-fn narrow(spec: &mut CleanupSpec, choices: &[FreeChoice]) {
-    let mut only = BTreeSet::new();
-    let mut counts: BTreeMap<(PathBuf, String), usize> = BTreeMap::new();
-    for choice in choices {
-        let (dir, name) = (choice.log_dir.clone(), choice.dir_name.clone());
+/// Returns the planner's input for `request`, without any segments.
+pub(super) fn cleanup_spec(
+    context: &Context,
+    inspection: &Inspection,
+    request: &CleanupRequest,
+    beside_broker: bool,
+) -> Result<CleanupSpec, OpError> {
+    let on = dirs_of_volume(inspection, request.on.as_deref())?;
+    let may_read = inspection.presence == Presence::Down || beside_broker;
+    let judge = StaleDirCheck::of(inspection);
+    let quarantine = context.quarantine(&inspection.log_dirs)?;
+    Ok(CleanupSpec {
+        log_dirs: if beside_broker {
+            on.clone()
+        } else {
+            inspection.log_dirs.clone()
+        },
+        on,
+        wish: request.ask.goal(),
+        only: None,
+        logs: Vec::new(),
+        kafka_version: inspection.version.version,
+        version_source: inspection.version.source.clone(),
+        now: context.now,
+        quarantine: quarantine.filter(|_| request.copies == Copies::Kept),
+        beside_broker,
+        replicas: inspection.replicas(),
+        proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
+        groups: group_reader(context, inspection, may_read),
+    })
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "it converts an error")]
+fn unknown_row(row: RowName) -> OpError {
+    OpError::usage(format!(
+        "{row} is not in the list of what can be freed on this volume"
+    ))
+    .hint("To see the whole list, replace --select with --free SIZE --verbose.")
+}
+
+/// Marks the stale files and the segments that were selected in the dashboard.
+fn add_marks(list: &Candidates<'_>, marked: &[FreeChoice], marks: &mut Marks) {
+    let mut stale = BTreeSet::new();
+    let mut counts = BTreeMap::new();
+    for choice in marked {
+        let place = (&choice.log_dir, &choice.dir_name);
         match choice.what {
-            FreeWhat::Leftover(kind) => {
-                only.insert((dir, name, kind));
-            }
-            FreeWhat::Segments(count) => {
-                counts.insert((dir, name), count);
-            }
+            FreeWhat::Leftover(kind) => stale.extend([(place, kind)]),
+            FreeWhat::Segments(count) => counts.extend([(place, count)]),
         }
     }
-    spec.only = Some(only);
-    spec.logs.retain_mut(|log| {
-        let count = counts.get(&(log.log_dir.clone(), log.dir_name.clone()));
-        log.segments.truncate(count.copied().unwrap_or(0));
-        !log.segments.is_empty()
-    });
+    for (at, it) in list.stale.iter().enumerate() {
+        let is_offered = it.proof == StaleProof::Proved && it.kind != UsageKind::StrayDirs;
+        if is_offered && stale.contains(&((&it.log_dir, &it.dir_name), it.kind)) {
+            marks.stale.insert(at);
+        }
+    }
+    for (at, it) in list.logs.iter().enumerate() {
+        let count = counts.get(&(&it.log_dir, &it.dir_name));
+        marks.segments.extend(count.map(|count| (at, *count)));
+    }
 }
 
 /// Returns a function that reads the offsets of the consumer groups on its first call, if batches may be read.

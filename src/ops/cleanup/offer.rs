@@ -2,19 +2,23 @@
 
 use std::path::Path;
 
-use super::alternatives::{other_ways, without_data_loss};
-use super::{CleanupInspection, StartupSpace};
+use super::CleanupInspection;
+use super::alternatives::without_data_loss;
 use crate::engine::{CleanupDraft, volume_facts};
 use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::offline::planning_options;
-use crate::plan::cleanup::{CleanupGoal, StaleProof};
+use crate::plan::cleanup::{
+    Alternative, CleanupGoal, StaleProof, move_alternatives, retention_alternatives,
+};
+use crate::plan::preflight::SpaceNeed;
+use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::present::account::cleanup_copies_text;
 #[cfg(feature = "tui")]
 use crate::present::cleanup::offer::CleanupCandidates;
-use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, free_lines};
+use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, ranked_lines};
 use crate::present::text;
 use crate::terms::{TopicPartition, shell};
 
@@ -36,28 +40,21 @@ impl CleanupInspection {
             _ => None,
         };
         let mut notes = self.warnings.clone();
-        notes.extend(shortfall_text(made));
         notes.extend(made.groups.gaps());
         if inspection.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }
         let space = volume_facts(&[dir.to_owned()]);
-        let volumes = StartupSpace::measure(&made.made.plan, &spec.on);
-        let needed = volumes.iter().map(|volume| volume.needed);
+        let needed = self.needs.iter().map(SpaceNeed::needed);
         FreeOffer {
             dir: dir.to_owned(),
             target: target.unwrap_or(0),
             space: space.into_iter().find_map(|facts| facts.space),
             costless: Vec::new(),
-            lines: free_lines(
-                &made.leftovers,
-                &made.logs,
-                (&made.chosen, &made.groups),
-                |partition| self.other_replicas(partition),
-            ),
+            lines: ranked_lines(&self.list(), &made.chosen, |it| self.other_replicas(it)),
             ways: Vec::new(),
             kept: kept(made, spec.wish),
-            boot_free: needed.max().unwrap_or(0),
+            boot_free: needed.max().unwrap_or(made.boot.free),
             boot_reads: made.boot.reads,
             boot_rate: STARTUP_READ_RATE,
             copies_here: self.quarantine_on_same_volume().is_some(),
@@ -66,18 +63,49 @@ impl CleanupInspection {
         }
     }
 
-    /// Adds the other ways to free the requested amount. This can be slow: it searches the volume for dumps and old logs.
+    /// Adds the ways to free the requested amount that are not in the list. This can be slow: it inspects all processes.
     pub(crate) fn add_alternatives(
         &self,
         context: &Context,
         inspection: &Inspection,
-        made: &CleanupDraft,
         offer: &mut FreeOffer,
     ) {
-        if let CleanupGoal::Free(target) = self.spec.wish {
+        if let CleanupGoal::Free(target @ 1..) = self.spec.wish {
             offer.costless = without_data_loss(context, inspection, &offer.dir);
-            offer.ways = other_ways(context, inspection, self, made, target);
+            offer.ways = retention_alternatives(&self.logs, &self.spec.on, context.now, target);
         }
+    }
+
+    /// Returns the best moves as commands of their own.
+    pub(crate) fn single_moves(&self, made: &CleanupDraft, target: u64) -> Vec<Alternative> {
+        let class = |partition: &TopicPartition| {
+            let evidence = (self.spec.replicas)(partition)?;
+            Some(evidence.others_text().map_or(Class::C, |_| Class::B))
+        };
+        move_alternatives(&made.partitions, &self.others.rooms, target, class)
+    }
+
+    /// Returns the need of each volume, with the bytes that it still lacks once `made` is applied.
+    pub(crate) fn missing_after<'a>(
+        &'a self,
+        made: &'a CleanupDraft,
+    ) -> impl Iterator<Item = (&'a SpaceNeed, u64)> {
+        self.needs.iter().map(|need| {
+            let dirs = made.made.plan.log_dirs.iter();
+            let dirs = dirs.filter(|it| need.dirs.contains(&it.path));
+            let freed = dirs
+                .flat_map(|it| &it.partitions)
+                .map(|log| match &log.verdict {
+                    Verdict::Delete(deletion) => deletion.freed,
+                    _ => 0,
+                });
+            // Only a request for one volume can select a move or a replica.
+            let gain = match self.needs.len() {
+                1 => self.selection.gain,
+                _ => freed.sum(),
+            };
+            (need, need.missing().saturating_sub(gain))
+        })
     }
 
     /// Returns everything that can be deleted, so that the dashboard can select another amount without reading again.
@@ -101,6 +129,9 @@ impl CleanupInspection {
             uploaded: self.uploaded.clone(),
             groups: made.groups.clone(),
             quarantine: self.spec.quarantine.clone(),
+            others: self.others.clone(),
+            missing: self.needs.iter().map(SpaceNeed::missing).sum(),
+            headroom: super::headroom(dir),
         }
     }
 

@@ -5,14 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::inspection::{CleanupInspection, device_of};
+use super::ways::plan_moves;
 use crate::disk::RealStorage;
-use crate::engine::{CleanupDraft, EngineError, make_cleanup_with_uploads};
+use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
+use crate::ops::broker::Inspection;
 use crate::ops::{Context, DataOrigin, OpError};
-use crate::plan::Class;
+use crate::plan::cleanup::Also;
+use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::{
+    engine::make_cleanup,
     log::UsageKind,
-    ops::broker::Inspection,
+    ops::cleanup::inspection::cleanup_spec,
     plan::cleanup::CleanupChoice,
     plan::volumes::{DirProblem, VolumeFacts},
     present::cleanup::request::{CleanupAsk, CleanupRequest, Copies},
@@ -23,6 +27,10 @@ use crate::{
 pub(crate) enum CleanupError {
     /// This quarantine dir is on the volume to be freed, so a backup would use up what the cleanup frees.
     QuarantineOnSameVolume(PathBuf),
+    /// The plan moves a partition, so it cannot be undone, and it also deletes something that is to be kept.
+    MoveWithBackup,
+    /// A selected partition cannot be moved, for this reason.
+    NotMovable(String, String),
     /// A log dir could not be read.
     Engine(Box<EngineError>),
 }
@@ -37,6 +45,14 @@ impl From<CleanupError> for OpError {
     fn from(error: CleanupError) -> Self {
         match error {
             CleanupError::Engine(error) => Self::from(*error),
+            CleanupError::MoveWithBackup => Self::refused(
+                "a plan that moves a partition keeps no backup, but this one also deletes records or other files",
+            )
+            .hint("To apply the moves first, add --lossless and select no file.")
+            .hint("To do both without a backup, add --quarantine none. That cannot be undone."),
+            CleanupError::NotMovable(name, cause) => {
+                Self::refused(format!("cannot move {name}: {cause}"))
+            }
             CleanupError::QuarantineOnSameVolume(dir) => Self::refused(format!(
                 "this cleanup frees nothing, because its backup would go to {} on the same volume",
                 dir.display()
@@ -48,25 +64,58 @@ impl From<CleanupError> for OpError {
 }
 
 impl CleanupInspection {
-    /// Selects what to delete, without checking where the backup goes. The result is for display only.
+    /// Returns the plan without its moves, and without checking where the backup goes. The result is for display only.
     pub(crate) fn preview(&self) -> Result<CleanupDraft, EngineError> {
-        make_cleanup_with_uploads(&RealStorage, &self.spec, &self.uploaded)
+        let groups = self.groups.clone();
+        (self.files).draft(&RealStorage, &self.spec, &self.selection, groups)
     }
 
     /// Makes the plan.
     ///
-    /// A backup on the volume to be freed is refused, with one exception. Stale files and uploaded segments lose nothing, so
-    /// they are deleted without a backup if the operator did not choose the quarantine.
-    pub(crate) fn plan(&mut self, context: &Context) -> Result<CleanupDraft, CleanupError> {
-        let made = self.preview()?;
-        let Some(quarantine) = self.quarantine_on_same_volume() else {
-            return Ok(made);
-        };
-        if context.settings.quarantine.is_some() || !loses_nothing(&made) {
-            return Err(CleanupError::QuarantineOnSameVolume(quarantine.to_owned()));
+    /// A backup on the volume to be freed is refused, with one exception. What loses nothing is deleted without a backup if
+    /// the operator did not choose the quarantine. A plan with a move never has a backup.
+    pub(crate) fn plan(
+        &mut self,
+        context: &Context,
+        inspection: &Inspection,
+    ) -> Result<CleanupDraft, CleanupError> {
+        let mut made = self.preview()?;
+        let keeps_data = made.made.plan.deletes_kept_data();
+        let moves = plan_moves(context, inspection, self.selection.marked())?;
+        match (self.quarantine_on_same_volume(), &moves) {
+            (None, None) => return Ok(made),
+            (Some(dir), None)
+                if context.settings.quarantine.is_some() || self.needs_backup(&made) =>
+            {
+                return Err(CleanupError::QuarantineOnSameVolume(dir.to_owned()));
+            }
+            (_, Some(_)) if keeps_data && self.spec.quarantine.is_some() => {
+                return Err(CleanupError::MoveWithBackup);
+            }
+            _ => {}
         }
-        self.spec.quarantine = None;
-        Ok(self.preview()?)
+        if self.spec.quarantine.take().is_some() {
+            made = self.preview()?;
+        }
+        if let Some(moves) = moves {
+            let refused = moves.partitions().find_map(|log| match &log.verdict {
+                Verdict::Refused { cause } => Some((log.dir_name.clone(), cause.clone())),
+                _ => None,
+            });
+            if let Some((name, cause)) = refused {
+                return Err(CleanupError::NotMovable(name, cause));
+            }
+            add_moves(&mut made.made.plan, moves);
+        }
+        Ok(made)
+    }
+
+    /// Checks whether the operator must give up the backup explicitly.
+    fn needs_backup(&self, made: &CleanupDraft) -> bool {
+        let mut ways = self.selection.marked();
+        moves_a_log_start(&made.chosen)
+            || made.made.plan.deletes_kept_data()
+            || ways.any(|it| it.also() == Some(Also::Replicas))
     }
 
     /// Returns the quarantine dir if it is on a volume to be freed.
@@ -76,10 +125,6 @@ impl CleanupInspection {
         let mut on = self.spec.on.iter();
         on.any(|on| device_of(on) == device).then_some(dir)
     }
-}
-
-fn loses_nothing(made: &CleanupDraft) -> bool {
-    matches!(made.made.plan.class(), None | Some(Class::A))
 }
 
 /// Refuses to apply a cleanup with `--now`.
@@ -95,7 +140,9 @@ pub(crate) fn check_real_clock(context: &Context) -> Result<(), OpError> {
 
 /// Checks whether a plan deletes records by the time given with `--now`. Such a plan is a preview and must not be stored.
 pub(crate) fn depends_on_given_time(context: &Context, made: &CleanupDraft) -> bool {
-    context.now_given && context.whose == DataOrigin::Broker && !loses_nothing(made)
+    context.now_given
+        && context.whose == DataOrigin::Broker
+        && made.made.plan.class() > Some(Class::A)
 }
 
 /// Returns for each log dir the bytes that `cleanup --leftovers` would free. A dir that cannot be checked is left out.
@@ -119,10 +166,10 @@ pub(crate) fn reclaimable(
             on: None,
             copies: Copies::Kept,
         };
-        let mut cleanup = CleanupInspection::read(context, inspection, &request, false).ok()?;
-        cleanup.spec.on = vec![facts.dir.clone()];
-        cleanup.spec.log_dirs = vec![facts.dir.clone()];
-        let made = cleanup.preview().ok()?;
+        let mut spec = cleanup_spec(context, inspection, &request, false).ok()?;
+        spec.on = vec![facts.dir.clone()];
+        spec.log_dirs = vec![facts.dir.clone()];
+        let made = make_cleanup(&RealStorage, &spec).ok()?;
         let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
         let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
         let chosen = made

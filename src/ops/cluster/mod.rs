@@ -3,6 +3,7 @@
 pub(crate) mod connection;
 mod corrupt_leader;
 pub(crate) mod forecast;
+mod leader_copies;
 pub(crate) mod next_step;
 pub(crate) mod replicas;
 pub(crate) mod running;

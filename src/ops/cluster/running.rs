@@ -7,11 +7,13 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 
 use super::connection::{BlockingClient, client_of, runtime};
+use super::leader_copies::leader_copies;
 use crate::client::{Address, Client, ClientError, ClusterMetadata, OffsetSpec, network};
 use crate::cluster::MetadataImage;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Identity;
 use crate::ops::{Context, OpError, clock};
+use crate::plan::cleanup::LeaderCopy;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::read_client_properties;
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -27,6 +29,8 @@ pub(crate) struct ClusterEvidence {
     bootstrap: Vec<Address>,
     /// The log end offset that each other broker reported for its replica.
     ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
+    /// What the leaders report about the partitions that this host's broker follows.
+    pub(crate) leaders: BTreeMap<TopicPartition, LeaderCopy>,
     /// The time of the answer.
     at: Timestamp,
 }
@@ -36,6 +40,7 @@ pub(crate) struct LocalBroker<'a> {
     /// The ids in its log dirs.
     pub(crate) identity: &'a Identity,
     pub(crate) node_id: Option<i32>,
+    /// Whether the broker is stopped, or has taken a log dir offline.
     pub(crate) is_down: bool,
     /// The cluster metadata that it has, and a name for its source.
     pub(crate) image: Option<&'a MetadataImage>,
@@ -266,6 +271,7 @@ async fn query_log_ends(
         }
     }
     ClusterEvidence {
+        leaders: leader_copies(client, &metadata, &ends).await,
         metadata,
         bootstrap: client.config().bootstrap.clone(),
         ends,

@@ -6,28 +6,26 @@ use std::path::Path;
 use super::remedy::Remedy;
 use super::repair::RepairStep;
 use super::{Advisor, Proposal, Step};
-use crate::disk::{RealStorage, Volume};
-use crate::engine::{CleanupDraft, WrongIndex};
+use crate::disk::Volume;
+use crate::engine::WrongIndex;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
+use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
 use crate::plan::loss::{Cause, LossAccount, RecordState};
-use crate::plan::preflight::{Problem, StartupFacts, startup_bytes};
+use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::start_verdict::{BATCHES_UNREAD, Impact};
 use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::present::text::with_period;
-
-/// The blocks that a volume gets beyond the estimate for startup, for the checkpoints and the metadata log.
-const SPARE_BLOCKS: u64 = 16;
 
 /// What a check found on a broker.
 #[derive(Debug, Clone, Copy)]
@@ -111,11 +109,12 @@ impl Advisor<'_> {
         }
         let sources = [Self::fix, Self::metadata, Self::indexes, Self::recovery];
         let mut refused = None;
-        if let Some(full) = found.blocking().find(|it| remedy(it) == Remedy::FreeSpace) {
+        if let Some(full) = found.serious().find(|it| remedy(it) == Remedy::FreeSpace) {
             // One cleanup makes room for the startup and for every repair before it.
             let candidates: Vec<_> = sources.iter().filter_map(|it| it(self, found)).collect();
             let dir = full.dir.as_deref().unwrap_or(Path::new(""));
-            let needed = startup_shortage(found.facts, dir) + self.shortage_of(candidates, dir);
+            let repairs = self.shortage_of(candidates, dir);
+            let needed = shortage(self.inspection, found.facts, dir, repairs);
             return self
                 .free_space(dir, needed)
                 .unwrap_or_else(|| outside(full));
@@ -157,6 +156,10 @@ impl Advisor<'_> {
     fn while_running(&mut self, found: Situation<'_>) -> Proposal {
         let full = found.serious().find(|it| remedy(it) == Remedy::FreeSpace);
         let Some(dir) = full.and_then(|it| it.dir.clone()) else {
+            let offline = found.serious().find(|it| it.rule == OFFLINE_RULE);
+            if let Some(dir) = offline.and_then(|it| it.dir.as_deref()) {
+                return self.restart(dir, "");
+            }
             // The lock is a reason not to start only if its holder is no broker.
             let mut blocking = found.blocking();
             let lock = blocking.find(|it| it.finding.code == FindingCode::LockHeld);
@@ -172,6 +175,9 @@ impl Advisor<'_> {
             return NextStep::outside(Some(&code), text).into();
         }
         if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
+            if self.inspection.offline_dirs().any(|it| *it == dir) {
+                return self.restart(&dir, " The broker still has files of it open.");
+            }
             return Proposal::outside(&error);
         }
         // A check leaves the metadata log of a running broker unread, but a cleanup needs the topic settings.
@@ -179,12 +185,13 @@ impl Advisor<'_> {
         let read =
             Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
                 .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
-        let inspection = match read {
+        let mut inspection = match read {
             Ok(inspection) => inspection,
             Err(error) => return Proposal::outside(&error),
         };
+        inspection.ask_cluster(&self.context);
         Advisor::new(&self.context, &inspection, None, &mut self.observer)
-            .free_space(&dir, startup_shortage(found.facts, &dir))
+            .free_space(&dir, shortage(&inspection, found.facts, &dir, 0))
             .unwrap_or_else(|| NextStep::NOTHING.into())
     }
 
@@ -350,27 +357,12 @@ fn is_txn_index(file: &str) -> bool {
     matches!(PartitionFile::parse(file), PartitionFile::Segment { kind, .. } if kind == FileKind::TxnIndex)
 }
 
-/// Returns the bytes that startup lacks on the volume of `dir`.
-fn startup_shortage(facts: &StartupFacts, dir: &Path) -> u64 {
-    let volume_of = |path: &Path| {
-        facts
-            .dirs
-            .iter()
-            .find(|it| it.path == path)?
-            .volume
-            .as_ref()
-    };
-    let Some(volume) = volume_of(dir) else {
-        return 0;
-    };
-    let on_it = facts.dirs.iter().filter(|it| {
-        it.volume
-            .as_ref()
-            .is_some_and(|it| it.device == volume.device)
-    });
-    let needed = on_it.filter_map(|it| CleanupDraft::startup_bytes(&RealStorage, &it.path).ok());
-    let needed = needed.sum::<u64>().max(startup_bytes(facts, volume.device));
-    needed.saturating_sub(volume.available) + SPARE_BLOCKS * volume.block
+/// Returns the bytes that the volume of `dir` lacks. `repairs` is what the repairs before the start lack there.
+fn shortage(inspection: &Inspection, facts: &StartupFacts, dir: &Path, repairs: u64) -> u64 {
+    let needs = space_needs(inspection, facts);
+    let need = needs.iter().find(|it| it.dirs.iter().any(|it| it == dir));
+    // A repair frees what it has replaced, so the two needs do not add up.
+    need.map_or(0, SpaceNeed::missing).max(repairs)
 }
 
 /// Returns the step that a finding names itself.

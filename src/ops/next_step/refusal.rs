@@ -5,6 +5,7 @@ use crate::ops::ErrorCode;
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::cleanup::{Also, RowName};
 
 impl Advisor<'_> {
     /// Returns the step that leads on from the refusal of `request`.
@@ -45,11 +46,21 @@ impl Advisor<'_> {
     pub(super) fn around(&mut self, step: &Step, action: &str, refusal: &Refusal) -> Proposal {
         let code = Some(refusal.error.code.name().to_owned());
         let mut ways = Vec::new();
-        if let Request::Cleanup { request, .. } = &step.request {
+        if let Request::Cleanup {
+            request, choices, ..
+        } = &step.request
+        {
             let offline = request.on.is_some() && self.inspection.presence.is_running();
+            // Beside a running broker the same request would delete records in place of the moves.
+            let is_move = |row: &RowName| matches!(row, RowName::Move(_));
+            if offline && (choices.also.contains(&Also::Moves) || choices.rows.iter().any(is_move))
+            {
+                return Proposal::outside(&refusal.error);
+            }
             let beside = Step {
                 request: Request::Cleanup {
                     request: request.clone(),
+                    choices: choices.clone(),
                     beside_broker: offline,
                 },
                 ..step.clone()

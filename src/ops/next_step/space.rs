@@ -2,20 +2,27 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Advisor, Proposal, Step};
-use crate::disk::{Volume, reclaimable_files};
-use crate::engine::Shortage;
+use super::{Advisor, Proposal};
+use crate::disk::Volume;
 use crate::log::FindingCode;
+use crate::observe::UnitCommands;
 use crate::ops::ErrorCode;
-use crate::ops::cleanup::{CleanupInspection, lossless_moves};
+use crate::ops::cleanup::{CleanupInspection, headroom};
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::Request;
-use crate::plan::loss::{LossAccount, Outlook};
+use crate::ops::offline::{location_options, repeated_options};
+use crate::plan::RecoveryPlan;
+use crate::plan::cleanup::{Also, Candidates, Choices, Marks, RowName, Selection, Way};
+use crate::present::cleanup::list::files_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::present::confirm::PlanSummary;
 use crate::present::findings::code_name;
 use crate::present::next_step::NextStep;
-use crate::present::text::{bytes, with_period};
+use crate::present::text::{bytes, plural, with_period};
 use crate::terms::shell;
+
+/// The code of the step that brings an offline log dir back.
+const DIR_OFFLINE: &str = "dir_offline";
 
 impl Advisor<'_> {
     /// Returns the step that frees `needed` bytes on the volume of `path`, or `None` if no log dir is on it.
@@ -23,102 +30,145 @@ impl Advisor<'_> {
         let volume = Volume::of(path).ok()?;
         let is_on_it = |dir: &&PathBuf| Volume::of(dir).is_ok_and(|it| it.device == volume.device);
         let dir = self.inspection.log_dirs.iter().find(is_on_it)?.clone();
-        let code = code_name(FindingCode::NoSpace);
-        let request = CleanupRequest {
-            ask: CleanupAsk::Free(needed),
-            on: Some(dir.clone()),
-            copies: Copies::Kept,
-        };
-        let (size, place) = (bytes(needed), dir.display());
-        let cleanup = self.cleanup(&request);
-        if let Ok((step, false)) = &cleanup {
-            let action = format!("free {size} in {place} of data that Kafka no longer needs");
-            return Some(step.clone().propose(&action, Some(code)));
-        }
-        let for_move = match self.move_away(&request, needed) {
-            Ok(found) => return Some(found),
-            Err(shortage) => shortage,
-        };
-        let others = reclaimable_files(&volume.mount_point, &dir);
-        if let Some((largest, _)) = others
-            .first()
-            .filter(|_| others.iter().map(|it| it.1).sum::<u64>() >= needed)
-        {
-            let text = format!(
-                "Free {size} on the volume of {place} without deleting a record: move or delete files that are not \
-                 Kafka's, beginning with {}.",
-                shell::quote(largest)
-            );
-            return Some(NextStep::outside(Some(&code), text).into());
-        }
-        // A move needs a little space itself. Freeing only that much loses less.
-        if let Some(less) = for_move.filter(|it| it.bytes < needed && is_on_it(&&it.path)) {
-            return self.free_space(&dir, less.bytes);
-        }
-        Some(match cleanup {
-            Ok((step, _)) => {
-                let action = format!("free {size} in {place} by deleting the oldest records");
-                step.propose(&action, Some(code))
-            }
-            Err(why) => {
-                let text = format!(
-                    "Enlarge the volume of {place} by at least {size}. krescue cannot free that much: {why}"
-                );
-                NextStep::outside(Some(&code), text).into()
-            }
-        })
+        Some(self.least_loss(&dir, needed, headroom(&dir)))
     }
 
-    /// Returns the cleanup that works, and whether it loses valid records. The error says why none does.
-    fn cleanup(&mut self, request: &CleanupRequest) -> Result<(Step, bool), String> {
-        let step = self.step(Request::Cleanup {
-            request: request.clone(),
+    /// Returns the step that frees `needed` bytes on the volume of `dir`, and `more` as far as that loses nothing.
+    pub(crate) fn least_loss(&mut self, dir: &Path, needed: u64, more: u64) -> Proposal {
+        let is_running = self.inspection.presence.is_running();
+        let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
+        let read = match CleanupInspection::read(&self.context, self.inspection, listed, is_running)
+        {
+            Ok(read) => read,
+            Err(error) => return Proposal::outside(&error),
+        };
+        let list = read.list();
+        let mut proposal = list.propose(needed, more, &Choices::all(true));
+        if is_running && proposal.choices.also.contains(&Also::Moves) {
+            let mut in_place = Choices::all(true);
+            in_place.also.remove(&Also::Moves);
+            if list
+                .select(needed, &in_place, &Marks::default())
+                .plan
+                .missing
+                > 0
+            {
+                let why =
+                    " It is full, and krescue can move its partitions to another volume only then.";
+                return self.restart(dir, why);
+            }
+            proposal = list.propose(needed, more, &in_place);
+        }
+        if proposal.files.is_empty() {
+            self.cleanup(dir, &list, proposal.target, proposal.choices)
+        } else {
+            self.ask_about_files(dir, needed, &proposal.files, proposal.choices)
+        }
+    }
+
+    /// Returns the step for a log dir that the running broker has taken offline. `why` is empty or begins with a space.
+    pub(super) fn restart(&self, dir: &Path, why: &str) -> Proposal {
+        let unit = self.inspection.candidate.unit.as_ref();
+        let stop = unit.map(|it| format!(" ({})", UnitCommands::of(it).hold));
+        let text = format!(
+            "Stop the broker{}: only a restart brings {} back online.{why} Then run krescue{} preflight",
+            stop.unwrap_or_default(),
+            dir.display(),
+            repeated_options(&self.context)
+        );
+        NextStep::outside(Some(DIR_OFFLINE), text).into()
+    }
+
+    fn cleanup_request(&self, dir: &Path, ask: CleanupAsk, choices: Choices) -> Request {
+        Request::Cleanup {
+            request: request(dir, ask),
+            choices,
             beside_broker: self.inspection.presence.is_running(),
-        });
+        }
+    }
+
+    /// Returns the cleanup that frees `target` bytes, with a backup if that is possible.
+    fn cleanup(
+        &mut self,
+        dir: &Path,
+        list: &Candidates<'_>,
+        target: u64,
+        choices: Choices,
+    ) -> Proposal {
+        let code = code_name(FindingCode::NoSpace);
+        let selection = list.select(target, &choices, &Marks::default());
+        let step = self.step(self.cleanup_request(dir, CleanupAsk::Free(target), choices));
         let mut why = "there is nothing to delete.".to_owned();
         for step in [Some(step.clone()), step.without_backup()]
             .into_iter()
             .flatten()
         {
             match self.trial(&step) {
-                Ok(Some(plan)) => {
-                    let loss =
-                        LossAccount::of_plan(&plan, Outlook::AfterPlan, &self.inspection.holders());
-                    return Ok((step, loss.deleted_by_plan().next().is_some()));
-                }
+                Ok(Some(plan)) => return step.propose(&action(dir, &plan, &selection), Some(code)),
                 Ok(None) => {}
-                Err(Refusal { error, .. }) => {
-                    why = with_period(&error.to_string());
-                    if error.code == ErrorCode::StateDirUnusable {
-                        why = format!("{why} {}", error.hints.join(" "));
-                    }
+                Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {
+                    let purge = selection.marked().find_map(|it| match it.name() {
+                        RowName::Backup(plan) => Some(format!(
+                            " Or delete a backup: krescue{} quarantine purge --plan {plan}",
+                            location_options(&self.context)
+                        )),
+                        _ => None,
+                    });
+                    let (error, hints) = (with_period(&error.to_string()), error.hints.join(" "));
+                    why = format!("{error} {hints}{}", purge.unwrap_or_default());
                 }
+                Err(Refusal { error, .. }) => why = with_period(&error.to_string()),
             }
         }
-        Err(why)
+        let text = format!(
+            "Enlarge the volume of {} by at least {}. krescue cannot free that much: {why}",
+            dir.display(),
+            bytes(target)
+        );
+        NextStep::outside(Some(&code), text).into()
     }
 
-    /// Returns the first move to another volume that passes the gate. It may free only a part of `needed`. The error is
-    /// the smallest shortage that prevents a move.
-    fn move_away(
-        &mut self,
-        request: &CleanupRequest,
+    /// Only the operator knows whether files that are not Kafka's are still needed, so this step has no command.
+    fn ask_about_files(
+        &self,
+        dir: &Path,
         needed: u64,
-    ) -> Result<Proposal, Option<Shortage>> {
-        let read = CleanupInspection::read(&self.context, self.inspection, request, false);
-        let mut shortages = Vec::new();
-        for (partition, to) in lossless_moves(self.inspection, &read.map_err(|_| None)?, needed) {
-            let action = format!("free space by moving {partition} to {}", to.display());
-            let to = to.display().to_string();
-            let step = self.step(Request::Move { partition, to });
-            match self.trial(&step) {
-                Ok(Some(_)) => {
-                    return Ok(step.propose(&action, Some(code_name(FindingCode::NoSpace))));
-                }
-                Ok(None) => {}
-                Err(refusal) => shortages.extend(refusal.shortage),
-            }
-        }
-        Err(shortages.into_iter().min_by_key(|it| it.bytes))
+        files: &[Way],
+        mut choices: Choices,
+    ) -> Proposal {
+        choices.is_lossless = false;
+        let command = |choices| {
+            let request = self.cleanup_request(dir, CleanupAsk::Free(needed), choices);
+            shell::join(request.arguments(&self.context))
+        };
+        choices.rows = files.iter().take(1).map(Way::name).collect();
+        let largest = files.first().map(|it| files_text(it, self.context.now));
+        let text = format!(
+            "Free {} without deleting a record: move or delete files that are not Kafka's, beginning with {}. \
+             Press F in the dashboard, or run: krescue {}",
+            bytes(needed),
+            largest.unwrap_or_default(),
+            command(choices)
+        );
+        NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into()
     }
+}
+
+fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
+    CleanupRequest {
+        ask,
+        on: Some(dir.to_owned()),
+        copies: Copies::Kept,
+    }
+}
+
+/// Describes what a selection does, as a command in lower case.
+fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection) -> String {
+    let how = match selection.marked().filter(|it| it.is_move()).count() as u64 {
+        _ if selection.deletes_records() => "by deleting the oldest records".to_owned(),
+        0 => "without losing a record".to_owned(),
+        moves => format!("by moving {}", plural(moves, "partition", "partitions")),
+    };
+    let size = bytes(PlanSummary::of(plan).freed_bytes);
+    format!("free {size} in {} {how}", dir.display())
 }

@@ -192,32 +192,55 @@ impl Books<'_> {
             .filter_map(|it| it.partition().cloned())
             .collect::<BTreeSet<_>>();
         let partitions = partitions.into_iter().collect::<Vec<_>>();
-        let asked = match cluster_losses::commits(self.context, inspection, &partitions) {
-            Some(asked) if asked.unread.is_empty() => return (asked, true),
-            asked => asked.unwrap_or_default(),
-        };
-        let mut commits = group_reader(self.context, inspection, inspection.presence.is_down())();
-        for (partition, groups) in asked.committed {
-            commits
-                .committed
-                .entry(partition)
-                .or_default()
-                .extend(groups);
-        }
-        let image = inspection.topics.image.as_ref();
-        let image = image.filter(|_| inspection.topics.damage.is_none());
-        // Another broker can have newer commits than this host's replicas, or all of them.
-        let is_alone =
-            image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
-        let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
+        let (commits, source) = known_commits(self.context, inspection, &partitions);
         let is_damaged = |it: &LossEntry| {
             let name = DirName::parse(&it.partition);
             it.is_data_loss() && name.partition().is_some_and(|it| it.topic == GROUPS_TOPIC)
         };
-        let is_complete = is_alone
-            && (has_no_groups || commits.gaps().is_none())
-            && !account.entries.iter().any(is_damaged);
+        let is_complete = match source {
+            CommitSource::Cluster => true,
+            CommitSource::OnlyBroker => !account.entries.iter().any(is_damaged),
+            CommitSource::Partial => false,
+        };
         (commits, is_complete)
+    }
+}
+
+/// How complete the known commits of the consumer groups are.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CommitSource {
+    /// Every coordinator has answered.
+    Cluster,
+    /// They are from the disk of the cluster's only broker.
+    OnlyBroker,
+    Partial,
+}
+
+/// Returns what the consumer groups have committed in `partitions`, according to the cluster and to this host's disk.
+pub(crate) fn known_commits(
+    context: &Context,
+    inspection: &Inspection,
+    partitions: &[TopicPartition],
+) -> (GroupCommits, CommitSource) {
+    let asked = match cluster_losses::commits(context, inspection, partitions) {
+        Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
+        asked => asked.unwrap_or_default(),
+    };
+    let mut commits = group_reader(context, inspection, inspection.presence.is_down())();
+    for (partition, groups) in asked.committed {
+        let known = commits.committed.entry(partition).or_default();
+        known.extend(groups);
+    }
+    let image = inspection.topics.image.as_ref();
+    let image = image.filter(|_| inspection.topics.damage.is_none());
+    // Another broker can have newer commits than this host's replicas, or all of them.
+    let is_alone =
+        image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
+    let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
+    if is_alone && (has_no_groups || commits.gaps().is_none()) {
+        (commits, CommitSource::OnlyBroker)
+    } else {
+        (commits, CommitSource::Partial)
     }
 }
 

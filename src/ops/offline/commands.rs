@@ -102,7 +102,10 @@ pub(crate) fn undo_command(context: &Context, hash: &str) -> String {
 
 /// Returns the command that moves a partition back, if `plan` is a single move.
 pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Option<String> {
-    if plan.is_balance() {
+    let moves = plan
+        .partitions()
+        .filter(|log| matches!(log.verdict, Verdict::Move(_)));
+    if moves.count() > 1 {
         return None;
     }
     plan.log_dirs.iter().find_map(|dir| {

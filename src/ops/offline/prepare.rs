@@ -29,6 +29,7 @@ use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
 use crate::ops::preflight::{Ports, startup_facts, startup_problems};
 use crate::ops::verify::plan_index_repair;
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::cleanup::Choices;
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan};
@@ -151,6 +152,7 @@ fn check_before_planning(
         Request::Cleanup {
             request,
             beside_broker: true,
+            ..
         } => check_dirs_offline(
             inspection,
             &dirs_of_volume(inspection, request.on.as_deref())?,
@@ -271,8 +273,9 @@ impl Planner<'_> {
             }
             Request::Cleanup {
                 request,
+                choices,
                 beside_broker,
-            } => return self.cleanup(request, *beside_broker).map(Some),
+            } => return self.cleanup((request, choices), *beside_broker).map(Some),
             Request::Move { partition, to } => {
                 plan_move(context, inspection, partition, destination(inspection, to)?)?
             }
@@ -355,12 +358,18 @@ impl Planner<'_> {
         Ok(made)
     }
 
-    fn cleanup(&mut self, request: &CleanupRequest, beside_broker: bool) -> Result<Draft, OpError> {
+    fn cleanup(
+        &mut self,
+        (request, choices): (&CleanupRequest, &Choices),
+        beside_broker: bool,
+    ) -> Result<Draft, OpError> {
         let (context, inspection) = (self.context, self.inspection);
-        let mut read = CleanupInspection::read(context, inspection, request, beside_broker)?;
-        let made = read.plan(context)?;
+        let mut read =
+            CleanupInspection::read(context, inspection, (request, choices), beside_broker)?;
+        let made = read.plan(context, inspection)?;
         self.observer.on_cleanup(&read, &made)?;
-        if let Some(shortfall) = shortfall_text(&made).filter(|_| self.purpose != Purpose::Review) {
+        let must_be_enough = self.purpose != Purpose::Review && !choices.is_lossless;
+        if let Some(shortfall) = shortfall_text(&made).filter(|_| must_be_enough) {
             return Err(shortfall_refusal(&shortfall, made.chosen.freed));
         }
         let is_in_use = !inspection.presence.is_down() && !beside_broker;

@@ -60,7 +60,7 @@ pub(crate) fn plan_move(
 }
 
 /// Describes the move of `partition` to the log dir `to` for the engine.
-pub(super) fn relocation_spec(
+pub(crate) fn relocation_spec(
     context: &Context,
     inspection: &Inspection,
     partition: &TopicPartition,

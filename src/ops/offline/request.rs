@@ -8,10 +8,11 @@ use crate::engine::WrongIndex;
 use crate::ops::Context;
 use crate::ops::metadata::Sources;
 use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::cleanup::Choices;
 use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::TransactionOutcome;
 use crate::plan::{HandOver, OnLoss, PlanKind, TruncationTarget};
-use crate::present::cleanup::command_arguments;
+use crate::present::cleanup::arguments_with_choices;
 use crate::present::cleanup::request::{CleanupRequest, Copies};
 use crate::present::command_line::{hand_over_word, short_hash, truncation_option};
 use crate::present::offline::decision::option_name;
@@ -37,6 +38,7 @@ pub(crate) enum Request {
     AcceptLoss,
     Cleanup {
         request: CleanupRequest,
+        choices: Choices,
         /// Whether a running broker has taken the log dir offline.
         beside_broker: bool,
     },
@@ -177,9 +179,10 @@ impl Request {
             Self::Fix | Self::RebuildIndexes(..) => words.push("--fix".to_owned()),
             Self::Cleanup {
                 request,
+                choices,
                 beside_broker,
             } => {
-                words = command_arguments(request, 0);
+                words = arguments_with_choices(request, choices);
                 words.extend(switch("--beside-broker", *beside_broker));
             }
             Self::Move { partition, to } => {

@@ -189,7 +189,7 @@ fn is_salvage(
 
 /// Checks whether `plan` moves `partition` to the log dir `to`.
 fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
-    plan.undoes.is_none()
+    plan.act == PlanKind::Move
         && !plan.is_balance()
         && named(plan, partition)
             .any(|log| matches!(&log.verdict, Verdict::Move(relocation) if relocation.to == to))
@@ -266,6 +266,7 @@ fn check_hand_over(stored: &StoredPlan, given: Option<HandOver>) -> Result<(), O
 /// Checks `--quarantine`.
 fn check_quarantine(context: &Context, stored: &StoredPlan) -> Result<(), OpError> {
     if flag(context.settings.quarantine.as_ref()).is_none()
+        || stored.plan.has_move()
         || context.quarantine(&log_dirs_of(&stored.plan))? == stored.plan.quarantine
     {
         return Ok(());

@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CleanupGoal, DeletionCost, FreeableLog, StaleFiles, StaleProof};
+use super::{
+    Candidates, Choices, CleanupGoal, DeletionCost, FreeableLog, GroupCommits, Marks, OtherWays,
+    Selection, StaleFiles, StaleProof,
+};
 use crate::log::UsageKind;
-use crate::terms::Timestamp;
 
 /// One item that a cleanup deletes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,124 +63,42 @@ pub fn plan_cleanup(
     leftovers: &[StaleFiles],
     logs: &[FreeableLog],
 ) -> CleanupPlan {
-    let mut plan = CleanupPlan::default();
-    let wanted = match request {
-        CleanupGoal::Free(bytes) => bytes,
-        CleanupGoal::Leftovers | CleanupGoal::Strays | CleanupGoal::PastRetention => u64::MAX,
+    let candidates = Candidates {
+        stale: leftovers,
+        logs,
+        uploaded: &BTreeSet::new(),
+        groups: &GroupCommits::default(),
+        others: &OtherWays::default(),
     };
-    let is_asked = |leftover: &StaleFiles| {
-        let is_stray = leftover.kind == UsageKind::StrayDirs;
-        let is_meant = is_stray == (request == CleanupGoal::Strays);
-        leftover.proof == StaleProof::Proved && is_meant && request != CleanupGoal::PastRetention
-    };
-    let mut numbers: Vec<usize> = (0..leftovers.len())
-        .filter(|number| leftovers.get(*number).is_some_and(is_asked))
-        .collect();
-    numbers.sort_by_key(|number| {
-        leftovers
-            .get(*number)
-            .map(|of| std::cmp::Reverse(of.allocated))
-    });
-    for number in numbers {
-        if plan.freed >= wanted {
-            return plan;
-        }
-        plan.choices.push(CleanupChoice::Leftover(number));
-        plan.freed = plan
-            .freed
-            .saturating_add(leftovers.get(number).map_or(0, |of| of.allocated));
-    }
-    if let CleanupGoal::Free(_) | CleanupGoal::PastRetention = request {
-        take_past_retention(&mut plan, logs, wanted);
-        take_oldest(&mut plan, logs, wanted);
-        if request != CleanupGoal::PastRetention {
-            plan.missing = wanted.saturating_sub(plan.freed);
-        }
-    }
-    plan
+    candidates.select_for(request).plan
 }
 
-/// Selects segments that are past retention, starting with the log that has the most such bytes.
-fn take_past_retention(plan: &mut CleanupPlan, logs: &[FreeableLog], wanted: u64) {
-    let past = |log: &FreeableLog| {
-        let segments = log.segments.iter();
-        segments
-            .take_while(|segment| segment.past_retention)
-            .count()
-    };
-    let freed = |log: &FreeableLog, count: usize| -> u64 {
-        log.segments.iter().take(count).map(|of| of.freed).sum()
-    };
-    let mut numbers: Vec<(u64, usize)> = logs
-        .iter()
-        .enumerate()
-        .map(|(number, log)| (freed(log, past(log)), number))
-        .filter(|(bytes, _)| *bytes > 0)
-        .collect();
-    numbers.sort_by_key(|(bytes, number)| (std::cmp::Reverse(*bytes), *number));
-    for (_, number) in numbers {
-        if plan.freed >= wanted {
-            return;
-        }
-        let Some(log) = logs.get(number) else {
-            continue;
-        };
-        // Select only what is needed. The broker's own retention deletes the rest.
-        let mut count = 0;
-        let mut bytes = 0_u64;
-        for segment in log.segments.iter().take(past(log)) {
-            if plan.freed.saturating_add(bytes) >= wanted {
-                break;
+impl Candidates<'_> {
+    /// Selects for a goal, with no choices of the operator.
+    pub(crate) fn select_for(&self, goal: CleanupGoal) -> Selection {
+        let (mut candidates, mut marks) = (*self, Marks::default());
+        let target = match goal {
+            CleanupGoal::Free(target) => return self.select(target, &Choices::default(), &marks),
+            CleanupGoal::PastRetention => {
+                candidates.stale = &[];
+                u64::MAX
             }
-            count += 1;
-            bytes += segment.freed;
-        }
-        plan.choices.push(CleanupChoice::Segments {
-            log: number,
-            count,
-            cost: DeletionCost::PastRetention,
-            freed: bytes,
-        });
-        plan.freed = plan.freed.saturating_add(bytes);
-    }
-}
-
-/// Selects the oldest segments across all logs, one at a time. Only a prefix of a log can be deleted, so a segment
-/// ranks by the newest timestamp in it or before it.
-fn take_oldest(plan: &mut CleanupPlan, logs: &[FreeableLog], wanted: u64) {
-    let taken = plan.segments();
-    let mut ages: Vec<(Timestamp, usize, usize)> = Vec::new();
-    for (number, log) in logs.iter().enumerate() {
-        let first = taken.get(&number).map_or(0, |(count, _)| *count);
-        let mut newest = Timestamp(i64::MIN);
-        for (index, segment) in log.segments.iter().enumerate() {
-            newest = newest.max(segment.largest_timestamp);
-            if index >= first {
-                ages.push((newest, number, index));
+            CleanupGoal::Leftovers => {
+                candidates.logs = &[];
+                u64::MAX
             }
-        }
-    }
-    ages.sort_unstable();
-    let mut by_log: BTreeMap<usize, (usize, u64)> = BTreeMap::new();
-    for (_, number, index) in ages {
-        if plan.freed >= wanted {
-            break;
-        }
-        let Some(segment) = logs.get(number).and_then(|log| log.segments.get(index)) else {
-            continue;
+            CleanupGoal::Strays => {
+                let is_stray = |it: &StaleFiles| {
+                    it.kind == UsageKind::StrayDirs && it.proof == StaleProof::Proved
+                };
+                let strays = self.stale.iter().enumerate().filter(|(_, it)| is_stray(it));
+                marks.stale = strays.map(|(at, _)| at).collect();
+                0
+            }
         };
-        let of_log = by_log.entry(number).or_default();
-        of_log.0 = index + 1;
-        of_log.1 = of_log.1.saturating_add(segment.freed);
-        plan.freed = plan.freed.saturating_add(segment.freed);
-    }
-    for (log, (count, freed)) in by_log {
-        plan.choices.push(CleanupChoice::Segments {
-            log,
-            count,
-            cost: DeletionCost::Records,
-            freed,
-        });
+        let mut selection = candidates.select(target, &Choices::default(), &marks);
+        selection.plan.missing = 0;
+        selection
     }
 }
 
@@ -188,7 +108,7 @@ mod tests {
 
     use super::*;
     use crate::plan::cleanup::{FreeableSegment, MirrorCopy};
-    use crate::terms::{Offset, TopicPartition};
+    use crate::terms::{Offset, Timestamp, TopicPartition};
 
     fn log(name: &str, segments: &[(i64, u64, bool)]) -> FreeableLog {
         let segments =

@@ -1,15 +1,16 @@
 //! Decides what to delete to free disk space, least risky first.
 //!
-//! [`plan_cleanup`] selects items until enough space is free:
+//! Everything that frees space on a volume is one list, and `least_loss` selects from it until enough space is free:
 //!
-//! 1. Stale files.
-//! 2. Local segments that are in tiered storage.
-//! 3. Segments that are past retention.
-//! 4. The oldest segments of logs with the delete policy, always whole and as a prefix of the log.
+//! 1. Stale files, and krescue's own backups.
+//! 2. Files that are not Kafka's. Only the operator selects them.
+//! 3. Segments that are in tiered storage, past retention, or deleted by the leader.
+//! 4. Moves to another volume.
+//! 5. Follower replicas that Kafka fetches again.
+//! 6. The oldest segments of logs with the delete policy, always whole and as a prefix of the log.
 //!
-//! It never selects compacted or internal logs, active segments, or segments past the high watermark. Space that can be
-//! freed without deleting data is only suggested. So are separate actions: shortening a topic's retention, or moving a
-//! partition to another volume.
+//! It never deletes single segments of compacted or internal logs, active segments, or valid records past the high
+//! watermark.
 
 mod alternatives;
 mod choose;
@@ -17,7 +18,12 @@ mod deletion;
 mod freeable;
 mod groups;
 mod inputs;
+mod leader;
+mod least_loss;
+mod outside;
+mod row_name;
 mod uploaded;
+mod ways;
 
 pub use alternatives::{
     Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives,
@@ -28,7 +34,12 @@ pub use deletion::{Deletion, DeletionCost};
 pub use freeable::{freeable, past_retention};
 pub use groups::{GroupCommits, groups_text};
 pub use inputs::{CleanupGoal, FreeableLog, FreeableSegment, MirrorCopy, StaleFiles, StaleProof};
-pub(crate) use uploaded::{plan_cleanup_with_uploads, uploaded_segments};
+pub(crate) use leader::LeaderCopy;
+pub(crate) use least_loss::{Candidates, Choices, Marks, RecordRisk, Selection};
+pub(crate) use outside::{is_outside_dir, outside_name};
+pub(crate) use row_name::RowName;
+pub(crate) use uploaded::uploaded_segments;
+pub(crate) use ways::{Also, OtherWays, Way, WayAction};
 
 #[doc(hidden)]
 pub use crate::plan::compat::cleanup::*;

@@ -424,6 +424,11 @@ impl<'a> LogLosses<'a> {
         let range = (deletion.log_start_before).zip(self.log.log_start_offset);
         let range = range.filter(|(first, end)| first < end).unzip();
         let (bytes, other_copies) = match state {
+            RecordState::Replica if self.log.drops_replica() => {
+                let acknowledged = self.log.high_watermark.unwrap_or_default();
+                let copies = self.holders.copies_of_tail(Offset::ZERO, acknowledged);
+                (deletion.lost_bytes, copies)
+            }
             RecordState::Replica => (deletion.lost_bytes, Copies::Unknown),
             RecordState::Expired => (deletion.freed, Copies::None),
             // The other replicas adopt the new log start offset.

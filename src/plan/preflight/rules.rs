@@ -18,7 +18,7 @@ pub const RULES: &[Rule] = &[
         check: space::inodes,
     },
     Rule {
-        name: "blocks",
+        name: space::BLOCKS,
         check: space::blocks,
     },
     Rule {

@@ -1,6 +1,8 @@
 //! Checks that each volume has the free inodes and blocks that startup needs.
 
-use super::facts::{LogDirFacts, StartupFacts, VolumeFacts};
+use std::path::PathBuf;
+
+use super::facts::{LogDirFacts, PartitionFacts, StartupFacts, VolumeFacts};
 use super::problem::{Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::quantity::size_text;
@@ -10,6 +12,10 @@ use crate::terms::shell;
 
 /// The blocks that the recovery of one log writes: two snapshots and a checkpoint.
 const BLOCKS_PER_LOG: u64 = 3;
+/// The blocks that a volume needs for the checkpoints and the metadata log.
+const SPARE_BLOCKS: u64 = 16;
+/// The name of the rule about free blocks.
+pub(crate) const BLOCKS: &str = "blocks";
 /// An allowance for temporary files: one checkpoint `.tmp` per recovery thread, and those of the log dir.
 const TEMPORARY_FILES: u64 = 8;
 
@@ -43,7 +49,7 @@ fn new_files(dir: &LogDirFacts) -> u64 {
     if dir.is_clean() {
         return 0;
     }
-    let of_log = |log: &super::facts::PartitionFacts| {
+    let of_log = |log: &PartitionFacts| {
         let scanned = log.scanned();
         let Some(first) = scanned.first() else {
             return 0;
@@ -131,56 +137,134 @@ impl OnVolume<'_> {
     }
 }
 
-/// Returns the bytes that startup writes to the volume `device`.
-pub(crate) fn startup_bytes(facts: &StartupFacts, device: u64) -> u64 {
-    let volumes = by_volume(facts).into_iter();
-    let on_it = volumes.filter(|of| of.volume.device == device);
-    on_it.map(|of| of.startup_bytes()).sum()
+/// Returns the bytes that one log needs for a recovery by krescue, Kafka's startup and the first append. `scanned` has the
+/// sizes of the segments that a recovery reads.
+pub(crate) fn log_need(block: u64, scanned: &[u64]) -> u64 {
+    // At most 20 bytes of indexes for 4 KiB of batches.
+    let indexes = scanned
+        .iter()
+        .map(|len| (len / 200).next_multiple_of(block.max(1)));
+    let recoveries = if scanned.is_empty() { 0 } else { 2 };
+    // The first append writes to both indexes of the active segment.
+    indexes.fold(
+        (recoveries * BLOCKS_PER_LOG + 2) * block,
+        u64::saturating_add,
+    )
+}
+
+/// The free space that one volume has and needs. Every command shows this figure.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SpaceNeed {
+    /// The log dirs on the volume.
+    pub(crate) dirs: Vec<PathBuf>,
+    pub(crate) mount_point: PathBuf,
+    /// The bytes that the broker's user can write.
+    pub(crate) free: u64,
+    /// The bytes that recovery and startup need.
+    pub(crate) startup: u64,
+    /// The bytes that the followers write until they have caught up, as far as their leaders have answered.
+    pub(crate) catch_up: u64,
+    /// The least that Kafka's own startup needs.
+    minimum: u64,
+    /// The bytes that only root can use, if the broker does not run as root.
+    reserved: u64,
+}
+
+impl SpaceNeed {
+    /// Returns the need of each writable volume. `catch_up` estimates that of one log dir.
+    pub(crate) fn of(facts: &StartupFacts, catch_up: &dyn Fn(&LogDirFacts) -> u64) -> Vec<Self> {
+        let is_root = facts.user.as_ref().is_some_and(|user| user.uid == 0);
+        let need = |of: OnVolume<'_>| {
+            let (volume, dirs) = (of.volume, || of.dirs.iter().copied());
+            let of_log = |dir: &LogDirFacts, log: &PartitionFacts| {
+                let scanned = log.scanned().into_iter().filter(|_| !dir.is_clean());
+                log_need(
+                    volume.block,
+                    &scanned.map(|it| it.bytes).collect::<Vec<_>>(),
+                )
+            };
+            let logs: u64 = dirs()
+                .flat_map(|dir| dir.logs().map(move |log| of_log(dir, log)))
+                .sum();
+            let minimum = of.startup_bytes().max(4 * volume.block);
+            let free = if is_root {
+                volume.free
+            } else {
+                volume.available
+            };
+            Self {
+                dirs: dirs().map(|it| it.path.clone()).collect(),
+                mount_point: volume.mount_point.clone(),
+                free,
+                startup: logs.max(minimum) + SPARE_BLOCKS * volume.block,
+                catch_up: dirs().map(catch_up).sum(),
+                minimum: if logs == 0 { 0 } else { minimum },
+                reserved: volume.free.saturating_sub(free),
+            }
+        };
+        by_volume(facts).into_iter().map(need).collect()
+    }
+
+    pub(crate) fn needed(&self) -> u64 {
+        self.startup.saturating_add(self.catch_up)
+    }
+
+    pub(crate) fn missing(&self) -> u64 {
+        self.needed().saturating_sub(self.free)
+    }
+
+    /// Returns the need as a clause: `Kafka needs about 2 MiB free to start`.
+    pub(crate) fn text(&self) -> String {
+        let purpose = match self.catch_up {
+            0 => "",
+            _ => " and to catch up with the leaders",
+        };
+        let needed = size_text(self.needed());
+        format!("Kafka needs about {needed} free to start{purpose}")
+    }
+
+    /// Returns the problem of a volume on which startup fails, or which fills up before the followers have caught up.
+    pub(crate) fn problem(&self, facts: &StartupFacts) -> Option<Problem> {
+        let (at_boot, effect) = if self.free < self.minimum {
+            let effect = if facts.empties_on_io_error() {
+                "empty the segments that it recovers"
+            } else {
+                "take the log dir offline"
+            };
+            let crash = "Kafka will crash with an InternalError about unsafe memory access";
+            (
+                StartupEffect::Exits,
+                format!("{crash}, or an I/O error will {effect}"),
+            )
+        } else if self.catch_up > 0 && self.free < self.minimum.saturating_add(self.catch_up) {
+            let effect = "The volume will fill up before the replicas are in sync";
+            (StartupEffect::FailsLater, effect.to_owned())
+        } else {
+            return None;
+        };
+        let (mount, free) = (self.mount_point.display(), size_text(self.free));
+        let text = format!(
+            "{}, but {mount} has only {free} free. {effect}.",
+            self.text()
+        );
+        let mut next = format!("Free space on {mount} before you start the broker.");
+        if self.reserved > 0 {
+            next = format!(
+                "{next} The volume reserves {} for root. On ext4, release that with: tune2fs -m 0 \
+                 DEVICE",
+                size_text(self.reserved)
+            );
+        }
+        let problem = Problem::new(FindingCode::NoSpace, at_boot, text);
+        Some(Problem {
+            rule: BLOCKS,
+            ..problem.dir(self.dirs.first()?).next(next)
+        })
+    }
 }
 
 /// Compares the free blocks with the bytes that startup writes.
 pub(super) fn blocks(facts: &StartupFacts) -> Vec<Problem> {
-    let mut problems = Vec::new();
-    for of in by_volume(facts) {
-        let needed = of.startup_bytes();
-        let is_root = facts.user.as_ref().is_some_and(|user| user.uid == 0);
-        let free = if is_root {
-            of.volume.free
-        } else {
-            of.volume.available
-        };
-        let minimum = 4 * of.volume.block;
-        if free >= needed.max(minimum) || of.dirs.iter().all(|dir| dir.logs().next().is_none()) {
-            continue;
-        }
-        let Some(dir) = of.dirs.first() else { continue };
-        let mount = of.volume.mount_point.display();
-        let at_boot = StartupEffect::Exits;
-        let reserved = of.volume.free.saturating_sub(of.volume.available);
-        let text = format!(
-            "Startup writes up to {}, but {mount} has only {} free. Kafka will crash with an \
-             InternalError about unsafe memory access, or an I/O error will{}.",
-            size_text(needed.max(minimum)),
-            size_text(free),
-            if facts.empties_on_io_error() {
-                " empty the segments that it recovers"
-            } else {
-                " take the log dir offline"
-            }
-        );
-        let mut next = format!("Free space on {mount} before you start the broker.");
-        if reserved > 0 && !is_root {
-            next = format!(
-                "{next} The volume reserves {} for root. On ext4, release that with: tune2fs -m 0 \
-                 DEVICE",
-                size_text(reserved)
-            );
-        }
-        problems.push(
-            Problem::new(FindingCode::NoSpace, at_boot, text)
-                .dir(&dir.path)
-                .next(next),
-        );
-    }
-    problems
+    let needs = SpaceNeed::of(facts, &|_| 0);
+    needs.iter().filter_map(|it| it.problem(facts)).collect()
 }

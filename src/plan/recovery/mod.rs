@@ -15,7 +15,7 @@ mod need;
 mod order;
 mod producers;
 mod recover;
-mod refetch;
+pub(crate) mod refetch;
 mod split;
 mod state;
 mod steps;

@@ -84,11 +84,12 @@ impl Recovery {
 
     /// Returns the steps that move the replica to the quarantine.
     pub(super) fn set_aside_steps(&self) -> Vec<Step> {
-        steps(&self.listing, self.topic_id_is_bad())
+        emptying_steps(&self.listing, self.topic_id_is_bad())
     }
 }
 
-fn steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<Step> {
+/// Returns the steps that remove a log from its directory.
+pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<Step> {
     let files = || {
         let files = listing.iter().filter(|entry| entry.kind == EntryKind::File);
         files.map(|entry| (&entry.stamp, PartitionFile::parse(&entry.stamp.name)))

@@ -33,14 +33,15 @@ pub fn plan_relocation(inputs: &RelocationInputs) -> RelocationPlan {
     plan.steps = moves.steps();
     plan.removes_target_marker =
         inputs.stop == StopState::Unclean && inputs.target_stop == StopState::Clean;
-    let is_copy = |step: &&Step| matches!(step.action, StepAction::CopyOut { .. });
-    let copied = plan.steps.iter().filter(is_copy);
-    let copied = copied.filter_map(|step| moves.file(&step.file));
+    let copied = plan.steps.iter().filter_map(|step| match step.action {
+        StepAction::CopyOut { len, .. } => Some(len),
+        _ => None,
+    });
     let evidence = inputs.replicas.as_ref();
     plan.verdict = Verdict::Move(Relocation {
         to: inputs.to.clone(),
         aside,
-        copied_bytes: copied.map(|file| file.len).sum(),
+        copied_bytes: copied.sum(),
         freed: if inputs.same_volume && inputs.target == TargetCopy::Nothing {
             0
         } else {
@@ -144,10 +145,6 @@ struct Moves<'a> {
 }
 
 impl Moves<'_> {
-    fn file(&self, name: &str) -> Option<&SourceFile> {
-        self.inputs.files.iter().find(|file| file.name == name)
-    }
-
     fn steps(&self) -> Vec<Step> {
         let (from, to) = (&self.inputs.from, &self.inputs.to);
         if self.inputs.same_volume && self.inputs.target == TargetCopy::Nothing {

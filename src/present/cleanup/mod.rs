@@ -1,5 +1,6 @@
 //! The text of the free-space form and of the `cleanup` command.
 
+pub(crate) mod list;
 pub mod offer;
 pub mod request;
 pub(crate) mod summary;
@@ -7,12 +8,14 @@ pub(crate) mod summary;
 use crate::format::argument::{parse_percent, share_of};
 use crate::log::UsageKind;
 use crate::plan::Class;
-use crate::plan::cleanup::{Alternative, AlternativeAction, DeletionCost, groups_text};
+use crate::plan::cleanup::{
+    Alternative, AlternativeAction, Choices, DeletionCost, RowName, groups_text,
+};
 use crate::plan::retention::parse_retention_bytes;
 
 use super::confirm::class_word;
 use crate::present::cleanup::offer::{FreeLine, FreeOffer};
-use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeWhat};
 use crate::present::text::{self, finding_sentence, sentence};
 use crate::terms::shell;
 
@@ -79,7 +82,6 @@ pub fn letter(class: Class) -> &'static str {
 }
 
 /// Returns what a line of the form deletes: a kind of stale files, or a number of segments.
-#[cfg(any(feature = "tui", test))]
 pub(crate) fn contents(line: &FreeLine) -> String {
     let (marked, all) = (line.marked, line.pieces.len());
     let name = match line.cost {
@@ -287,6 +289,28 @@ pub fn command_arguments(request: &CleanupRequest, freed: u64) -> Vec<String> {
     if request.copies == Copies::None {
         words.extend(["--quarantine".to_owned(), "none".to_owned()]);
     }
+    words
+}
+
+/// Returns the arguments of `krescue` for the same plan, with the rows that were selected by hand.
+pub(crate) fn arguments_with_choices(request: &CleanupRequest, choices: &Choices) -> Vec<String> {
+    let mut words = command_arguments(request, 0);
+    let mut rows = choices.rows.clone();
+    if let CleanupAsk::Marked(marked) = &request.ask {
+        // The rows take the place of `--free 0`.
+        words.drain(1..3);
+        rows.extend(marked.iter().map(|it| match it.what {
+            FreeWhat::Leftover(_) => RowName::Stale(it.dir_name.clone()),
+            FreeWhat::Segments(count) => RowName::Segments(it.dir_name.clone(), count),
+        }));
+    }
+    if !choices.also.is_empty() {
+        let kinds: Vec<_> = choices.also.iter().map(|it| it.name()).collect();
+        words.extend(shell::option("--also", kinds.join(",")));
+    }
+    words.extend(choices.is_lossless.then(|| "--lossless".to_owned()));
+    rows.dedup();
+    words.extend(rows.iter().flat_map(|row| shell::option("--select", row)));
     words
 }
 

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use super::list::record_risk;
 use crate::log::Finding;
 use crate::plan::GroupBelow;
 use crate::plan::cleanup::{
-    Alternative, CleanupChoice, CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits,
-    StaleFiles, StaleProof, plan_cleanup, plan_cleanup_with_uploads,
+    Alternative, Candidates, CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits,
+    OtherWays, StaleFiles, StaleProof,
 };
 use crate::plan::volumes::SpaceFacts;
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -232,6 +233,17 @@ pub fn free_lines(
     free
 }
 
+/// Works like [`free_lines`], and puts the valid records that every group has read first and sole copies last.
+pub(crate) fn ranked_lines(
+    all: &Candidates<'_>,
+    chosen: &CleanupPlan,
+    elsewhere: impl Fn(&TopicPartition) -> Option<String>,
+) -> Vec<FreeLine> {
+    let mut lines = free_lines(all.stale, all.logs, (chosen, all.groups), elsewhere);
+    lines.sort_by_cached_key(|line| record_risk(all, line));
+    lines
+}
+
 impl FreeOffer {
     /// Returns the seconds that the next startup spends reading, at the assumed rate.
     pub fn boot_seconds(&self) -> u64 {
@@ -257,34 +269,34 @@ pub struct CleanupCandidates {
     pub elsewhere: BTreeMap<TopicPartition, String>,
     /// Where deleted files are kept for an undo; `None` if there is no quarantine.
     pub quarantine: Option<PathBuf>,
+    pub(crate) others: OtherWays,
+    /// The bytes that the volume lacks for the broker to start and catch up.
+    pub(crate) missing: u64,
+    /// The bytes to free beyond those, as far as that loses nothing.
+    pub(crate) headroom: u64,
 }
 
 impl CleanupCandidates {
-    /// Returns the lines with the selection that `cleanup --free` makes for `target` bytes.
-    pub(crate) fn select(&self, target: u64) -> Vec<FreeLine> {
-        let chosen = plan_cleanup_with_uploads(
-            CleanupGoal::Free(target),
-            &self.leftovers,
-            &self.logs,
-            &self.uploaded,
-        );
-        let elsewhere = |partition: &TopicPartition| self.elsewhere.get(partition).cloned();
-        free_lines(
-            &self.leftovers,
-            &self.logs,
-            (&chosen, &self.groups),
-            elsewhere,
-        )
+    pub(crate) fn list(&self) -> Candidates<'_> {
+        Candidates {
+            stale: &self.leftovers,
+            logs: &self.logs,
+            uploaded: &self.uploaded,
+            groups: &self.groups,
+            others: &self.others,
+        }
     }
 
     /// Returns the bytes of the stale files, or else of the segments past retention. A proposal never loses valid records.
     pub(crate) fn safe_amount(&self) -> Option<u64> {
-        let stale = plan_cleanup(CleanupGoal::Leftovers, &self.leftovers, &[]).freed;
+        let stale = self
+            .list()
+            .select_for(crate::plan::cleanup::CleanupGoal::Leftovers);
         let expired = |log: &FreeableLog| -> u64 {
             let segments = log.segments.iter().take_while(|it| it.past_retention);
             segments.map(|it| it.freed).sum()
         };
-        let amounts = [stale, self.logs.iter().map(expired).sum()];
+        let amounts = [stale.gain, self.logs.iter().map(expired).sum()];
         amounts.into_iter().find(|bytes| *bytes > 0)
     }
 }

@@ -31,8 +31,8 @@ impl CleanupAsk {
             Self::Strays => CleanupGoal::Strays,
             Self::PastRetention(_) | Self::Shorten(_) => CleanupGoal::PastRetention,
             Self::Free(bytes) => CleanupGoal::Free(*bytes),
-            // Only the marked items become candidates, and all candidates are deleted.
-            Self::Marked(_) => CleanupGoal::Free(u64::MAX),
+            // Nothing is added to the marked items.
+            Self::Marked(_) => CleanupGoal::Free(0),
         }
     }
 }

@@ -40,13 +40,11 @@ impl DeletionGroup<'_> {
     }
 }
 
-/// The candidates of a cleanup in groups, safest first.
+/// The deletions of a cleanup in groups, safest first.
 #[derive(Debug, Default)]
 pub(crate) struct CleanupSummary<'a> {
     /// What the plan deletes.
     pub(crate) selected: Vec<DeletionGroup<'a>>,
-    /// What a request for more space would delete next.
-    pub(crate) remaining: Vec<DeletionGroup<'a>>,
 }
 
 impl<'a> CleanupSummary<'a> {
@@ -80,18 +78,15 @@ impl<'a> CleanupSummary<'a> {
                 summary.add(number < selected, cost, &log.dir_name, 1, segment.freed);
             }
         }
-        for groups in [&mut summary.selected, &mut summary.remaining] {
-            groups.sort_by_key(|group| (group.cost.class(), std::cmp::Reverse(group.freed)));
-        }
+        (summary.selected).sort_by_key(|it| (it.cost.class(), std::cmp::Reverse(it.freed)));
         summary
     }
 
     fn add(&mut self, is_selected: bool, cost: DeletionCost, dir: &'a str, count: u64, freed: u64) {
-        let groups = if is_selected {
-            &mut self.selected
-        } else {
-            &mut self.remaining
-        };
+        if !is_selected {
+            return;
+        }
+        let groups = &mut self.selected;
         let Some(group) = groups.iter_mut().find(|group| group.cost == cost) else {
             let dirs = vec![dir];
             return groups.push(DeletionGroup {
@@ -148,6 +143,18 @@ pub(crate) fn usage_text(kind: UsageKind, files: u64, dirs: &[&str]) -> String {
         UsageKind::Own => "checkpoints and marker files".to_owned(),
         UsageKind::Foreign => "other files in the log dir, not Kafka's".to_owned(),
     }
+}
+
+/// Returns the risk of what a selection deletes from Kafka's logs. A move, a refetch and other files lose no record.
+pub(crate) fn record_class(plan: &CleanupPlan, stale: &[StaleFiles]) -> Class {
+    let class = |choice: &CleanupChoice| match choice {
+        CleanupChoice::Segments { cost, .. } => cost.class(),
+        CleanupChoice::Leftover(at) => match stale.get(*at).map(|it| it.kind) {
+            Some(UsageKind::StrayDirs) => Class::C,
+            _ => Class::A,
+        },
+    };
+    plan.choices.iter().map(class).max().unwrap_or(Class::A)
 }
 
 /// Returns the answer for a plan that frees `freed` bytes.
@@ -211,7 +218,5 @@ mod tests {
         };
         let selected = "42 stale .deleted files in 2 partitions".to_owned();
         assert_eq!(rows(&summary.selected), [(plan.freed, selected)]);
-        let remaining = "1 stale .deleted file in c-0".to_owned();
-        assert_eq!(rows(&summary.remaining), [(100, remaining)]);
     }
 }

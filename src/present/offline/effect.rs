@@ -8,6 +8,7 @@ use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::present::balance::move_text;
+use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::{MAX_NAMES, names_text};
 use crate::present::plan_line::{PlanLine, Tone, first_few, line};
@@ -19,15 +20,7 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
     match plan.act {
         _ if !has_work(plan) => row("Changes", summary::nothing_to_do(plan)),
         _ if plan.undoes.is_some() => undo(plan),
-        PlanKind::CleanUp => {
-            let names = names_where(plan, |log| matches!(log.verdict, Verdict::Delete(_)));
-            let freed = text::bytes(PlanSummary::of(plan).freed_bytes);
-            vec![line(
-                "Frees",
-                Tone::Good,
-                format!("{freed} in {}.", names_text(&names)),
-            )]
-        }
+        PlanKind::CleanUp => cleanup(plan),
         PlanKind::Mend if plan.accepts_losses() => row(
             "Changes",
             "Records your decision, so that the verdict allows the start.".to_owned(),
@@ -41,6 +34,58 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
             roundings.chain(repairs(plan)).collect()
         }
     }
+}
+
+fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
+    let names = names_where(plan, |log| !log.is_outside());
+    let freed = text::bytes(PlanSummary::of(plan).freed_bytes);
+    let freed = match names.as_slice() {
+        [] => with_period(&freed),
+        names => format!("{freed} in {}.", names_text(names)),
+    };
+    let mut lines = vec![line("Frees", Tone::Good, freed)];
+    if plan.has_move() {
+        lines.push(line(
+            "Moves",
+            Tone::Plain,
+            first_few(&move_sentences(plan), 4),
+        ));
+    }
+    let others = plan
+        .partitions()
+        .filter(|it| it.is_outside() && it.purged_plan().is_none());
+    let files = others.flat_map(|log| {
+        log.steps
+            .iter()
+            .map(|it| format!("{}{}", log.dir_name, it.file))
+    });
+    let files: Vec<String> = files.collect();
+    if !files.is_empty() {
+        let verb = if plan.quarantine.is_some() {
+            "Moves to the quarantine"
+        } else {
+            "Deletes"
+        };
+        let names: Vec<&str> = files.iter().map(String::as_str).collect();
+        lines.push(line(
+            "Other files",
+            Tone::Warn,
+            format!("{verb} {}.", names_text(&names)),
+        ));
+    }
+    let purged: Vec<&str> = plan
+        .partitions()
+        .filter_map(|it| it.purged_plan())
+        .map(short_hash)
+        .collect();
+    if !purged.is_empty() {
+        let text = format!(
+            "Deletes the backup of plan {}. What it holds cannot be restored afterwards.",
+            names_text(&purged)
+        );
+        lines.push(line("Ends undo", Tone::Warn, text));
+    }
+    lines
 }
 
 fn metadata_repair(plan: &RecoveryPlan) -> Vec<PlanLine> {
@@ -143,7 +188,7 @@ pub(crate) fn dir_label(plan: &RecoveryPlan, path: &Path) -> String {
     name.map_or(path, Path::new).display().to_string()
 }
 
-fn moves(plan: &RecoveryPlan) -> String {
+fn move_sentences(plan: &RecoveryPlan) -> Vec<String> {
     let mut sentences = Vec::new();
     for dir in &plan.log_dirs {
         for log in &dir.partitions {
@@ -153,6 +198,11 @@ fn moves(plan: &RecoveryPlan) -> String {
             }
         }
     }
+    sentences
+}
+
+fn moves(plan: &RecoveryPlan) -> String {
+    let sentences = move_sentences(plan);
     let freed = match PlanSummary::of(plan).freed_bytes {
         0 => String::new(),
         bytes => format!(" That frees {} on the old volume.", text::bytes(bytes)),

@@ -3,6 +3,7 @@
 use super::decision::loss_text;
 use super::salvage::repairs_text;
 use super::{PartitionState, known_ends};
+use crate::log::UsageKind;
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{LossDecision, OnLoss, PartitionPlan, PlanKind, Step, StepAction, Verdict};
 use crate::present::text::{self, bytes, plural, with_period};
@@ -68,8 +69,11 @@ fn repair_text(ask: &LossDecision) -> String {
 fn deletion_text(deletion: &Deletion) -> String {
     let segments = plural(deletion.deleted_segments, "segment", "segments");
     let what = match deletion.cost {
+        DeletionCost::Leftover(UsageKind::Foreign) => "files that are not Kafka's".to_owned(),
+        DeletionCost::Leftover(UsageKind::Own) => "this backup".to_owned(),
         DeletionCost::Leftover(_) => "stale files".to_owned(),
-        DeletionCost::Stray => "the whole stray replica".to_owned(),
+        DeletionCost::Stray if deletion.removes_dir => "the whole stray replica".to_owned(),
+        DeletionCost::Stray => "the whole replica, which Kafka fetches again,".to_owned(),
         DeletionCost::Uploaded => format!("the local copy of {segments} in tiered storage"),
         DeletionCost::PastRetention => format!("{segments} past retention"),
         DeletionCost::Records => format!("{segments} with valid records"),

@@ -120,28 +120,14 @@ impl Risk {
             }
             (None, _) => good("Only checkpoints and shutdown markers change."),
             (_, PlanKind::Metadata(method)) => metadata::risk(method),
-            (Some(Class::C), PlanKind::Move) => (
-                "Moves the only copy",
-                Tone::Warn,
-                "No record is deleted, but no other replica is known to be in sync.",
-            ),
-            (_, PlanKind::Move) => good(
-                "The original is removed only once the partition is complete in its new log dir.",
-            ),
+            (Some(Class::C), PlanKind::Move) => ONLY_COPY,
+            (_, PlanKind::Move) => good(MOVED),
+            (_, PlanKind::CleanUp) => cleanup_risk(plan),
             (Some(Class::A), _) if any(|log| log.verdict.salvage().is_some()) => {
                 good("The damaged bytes are repaired.")
             }
             (Some(Class::A), PlanKind::Mend) => good("No record is touched."),
-            (Some(Class::A), PlanKind::CleanUp) if any(deletes_uploaded) => {
-                good("Kafka has uploaded these segments to tiered storage.")
-            }
-            (Some(Class::A), PlanKind::CleanUp) => {
-                good("Kafka would delete these stale files by itself.")
-            }
             (Some(Class::A), _) => good("Only files that can be rebuilt change, such as indexes."),
-            (Some(Class::B), PlanKind::CleanUp) => {
-                (like_kafka, Tone::Warn, "These segments are past retention.")
-            }
             (Some(Class::B), _) if any(|log| decision(log) == Some(OnLoss::Leave)) => (
                 "Damage remains",
                 Tone::Warn,
@@ -156,11 +142,7 @@ impl Risk {
                 if deleted().next().is_some()
                     && deleted().all(|it| it.state == RecordState::Replica) =>
             {
-                (
-                    "Deletes this replica",
-                    Tone::Warn,
-                    "This broker gives up its copy, so the records depend on the other in-sync replicas.",
-                )
+                DROPS_REPLICA
             }
             (Some(Class::C), PlanKind::Recover | PlanKind::Salvage)
                 if deleted().all(|it| it.state == RecordState::Damaged) =>
@@ -186,14 +168,69 @@ impl Risk {
     }
 }
 
-fn deletes_uploaded(log: &PartitionPlan) -> bool {
-    matches!(&log.verdict, Verdict::Delete(deletion) if deletion.cost == DeletionCost::Uploaded)
+/// The label, the tone and the explanation of a risk.
+type RiskText = (&'static str, Tone, &'static str);
+
+const MOVED: &str =
+    "The original is removed only once the partition is complete in its new log dir.";
+const ONLY_COPY: RiskText = (
+    "Moves the only copy",
+    Tone::Warn,
+    "No record is deleted, but no other replica is known to be in sync.",
+);
+const DROPS_REPLICA: RiskText = (
+    "Deletes this replica",
+    Tone::Warn,
+    "This broker gives up its copy, so the records depend on the other in-sync replicas.",
+);
+
+/// Returns the risk of the worst thing that a cleanup does.
+fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
+    let [safe, like_kafka, loss] = [Class::A, Class::B, Class::C].map(|it| class_word(Some(it)));
+    let good = |explanation| (safe, Tone::Good, explanation);
+    let of_log = |log: &PartitionPlan| -> Option<(u8, RiskText)> {
+        let cost = match &log.verdict {
+            Verdict::Move(it) if it.last_copy => return Some((5, ONLY_COPY)),
+            Verdict::Move(_) => return Some((2, good(MOVED))),
+            Verdict::Delete(deletion) => deletion.cost,
+            _ => return None,
+        };
+        Some(match cost {
+            _ if log.drops_replica() => (6, DROPS_REPLICA),
+            DeletionCost::Records | DeletionCost::Stray => (
+                7,
+                (
+                    loss,
+                    Tone::Danger,
+                    "Valid records are deleted from this broker.",
+                ),
+            ),
+            DeletionCost::PastRetention => {
+                let explanation =
+                    "These segments are past retention, or their leader has deleted them.";
+                (4, (like_kafka, Tone::Warn, explanation))
+            }
+            _ if log.is_outside() => (3, good("No record in Kafka's logs is touched.")),
+            DeletionCost::Uploaded => (
+                1,
+                good("Kafka has uploaded these segments to tiered storage."),
+            ),
+            DeletionCost::Leftover(_) => {
+                (0, good("Kafka would delete these stale files by itself."))
+            }
+        })
+    };
+    let worst = plan
+        .partitions()
+        .filter_map(of_log)
+        .max_by_key(|(rank, _)| *rank);
+    worst.map_or(good("Only checkpoints change."), |(_, risk)| risk)
 }
 
 fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
     let (tone, text) = match &plan.quarantine {
         _ if plan.undoes.is_some() || !has_work(plan) => return None,
-        _ if plan.act == PlanKind::Move => (
+        _ if plan.has_move() && !plan.deletes_kept_data() => (
             Tone::Plain,
             "None. To undo the move, move the partition back.".to_owned(),
         ),

@@ -26,9 +26,10 @@ use crate::app::state::free_space::{AfterRead, CANCEL, FreeFocus};
 use crate::app::state::{FreeDialog, FreeStage, State, row_of};
 use crate::app::{Action, volume_pane};
 use crate::plan::Class;
-use crate::plan::cleanup::DeletionCost;
+use crate::plan::cleanup::Way;
 use crate::plan::volumes::DirState;
-use crate::present::cleanup::offer::{FreeLine, FreeOffer};
+use crate::present::cleanup::list::{List, Row};
+use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::Copies;
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
@@ -79,8 +80,7 @@ pub(super) fn render(
     };
     page.fields();
     if let Some(offer) = form.offer() {
-        page.lines(screen);
-        page.details();
+        page.rows(screen);
         page.notes(offer);
         page.effect(offer);
     } else if form.stage == FreeStage::Looking || form.error.is_none() {
@@ -107,6 +107,7 @@ fn key_hints(focus: FreeFocus) -> Vec<KeyHint> {
         FreeFocus::Volume | FreeFocus::Backup => keys.push(("←→", "Change")),
         FreeFocus::Amount => keys.push(("Tab", "Next part")),
         FreeFocus::Lines => keys.extend([("Space", "Select"), ("←→", "Segments")]),
+        FreeFocus::Way(_) => keys.push(("Space", "Select")),
         FreeFocus::Note(_) => keys.push(("r", "Update for this amount")),
     }
     keys.push(("Esc", "Cancel"));
@@ -120,15 +121,6 @@ fn risk_style(class: Class, theme: &Theme) -> Style {
         Class::A => theme.good,
         Class::B => theme.warn,
         Class::C => theme.danger,
-    }
-}
-
-/// Returns a risk in few enough words for a column.
-fn short_risk(class: Class) -> &'static str {
-    match class {
-        Class::A => "no data loss",
-        Class::B => "same as Kafka",
-        Class::C => "DATA LOSS",
     }
 }
 
@@ -211,12 +203,14 @@ impl Page<'_> {
     fn backup(&self) -> Vec<Span<'static>> {
         let (form, theme) = (self.form, self.theme);
         let quarantine = form.fields.candidates.as_ref().map(|it| &it.quarantine);
+        let needs_none = form.class().is_some() && !form.has_backup();
         let (text, style) = match (form.copies, form.offer()) {
             (Copies::None, _) => ("Deleted files are gone for good.", theme.danger),
             (Copies::Kept, None) => ("", theme.text),
-            _ if form.class() == Some(Class::A) => {
-                ("Stale files are deleted without a copy.", theme.text)
+            _ if form.marked_ways().any(Way::is_move) => {
+                ("A plan with a move cannot be undone.", theme.text)
             }
+            _ if needs_none => ("Stale files are deleted without a copy.", theme.text),
             _ if quarantine.is_some_and(Option::is_none) => {
                 ("Not possible: there is no quarantine.", theme.warn)
             }
@@ -224,12 +218,15 @@ impl Page<'_> {
                 "Not possible: the quarantine is on this volume.",
                 theme.warn,
             ),
+            _ if form.class() == Some(Class::A) => {
+                ("The files move to the quarantine.", theme.text)
+            }
             (Copies::Kept, Some(_)) => {
                 ("Segments are saved, so that you can undo this.", theme.text)
             }
         };
         let value = match form.copies {
-            Copies::Kept if form.class() == Some(Class::A) => "not needed",
+            Copies::Kept if needs_none => "not needed",
             Copies::Kept => "keep a copy",
             Copies::None => "keep no copy",
         };
@@ -237,83 +234,84 @@ impl Page<'_> {
         vec![value, Span::styled(format!("  {text}"), style)]
     }
 
-    /// Adds the lines around the cursor as a table.
-    fn lines(&mut self, screen: Rect) {
+    /// Adds the rows around the focus as a table, and what the focused row costs.
+    fn rows(&mut self, screen: Rect) {
         let (form, theme) = (self.form, self.theme);
+        let (list, focused) = (form.list(), form.focused_row());
+        let all = list.rows();
         self.dialog.body.blank();
-        if form.lines.is_empty() {
+        if all.is_empty() {
             let text = "  There is nothing on this volume that krescue can delete.";
             self.dialog.body.text(text, theme.warn);
             return;
         }
-        let rows = usize::from(screen.height.saturating_sub(OTHER_ROWS).clamp(5, 14));
-        let first = (form.cursor + 1).saturating_sub(rows);
-        let header = format!("{:>14}  {:<13}  {:<18}  WHERE", "FREES", "RISK", "WHAT");
+        let height = usize::from(screen.height.saturating_sub(OTHER_ROWS).clamp(5, 14));
+        // Until the list has the focus, it shows where the selection ends, which is its highest cost.
+        let last = focused.or_else(|| all.iter().rposition(|row| row.is_marked()));
+        let first = last.map_or(0, |it| (it + 1).saturating_sub(height));
+        let mut header = format!("{:>14}  {:<13}  {:<18}  WHERE", "FREES", "RISK", "WHAT");
+        if first > 0 {
+            header = format!("{header}  (↑ {first} more)");
+        }
         self.dialog.body.text(header, theme.heading());
         let available = self.dialog.inner_width(screen);
-        for (index, line) in form.lines.iter().enumerate().skip(first).take(rows) {
-            let has_focus = form.fields.focus == FreeFocus::Lines && index == form.cursor;
-            let row = self.row(line, has_focus, available);
-            self.dialog.body.line(row);
+        for (index, row) in all.iter().enumerate().skip(first).take(height) {
+            let spans = self.row(&list, *row, focused == Some(index), available);
+            self.dialog.body.line(spans);
         }
-        let after = form.lines.get(first + rows..).unwrap_or_default();
+        let after = all.get(first + height..).unwrap_or_default();
         if !after.is_empty() {
-            let selected = after.iter().filter(|line| line.marked > 0).count();
+            let selected = after.iter().filter(|row| row.is_marked()).count();
             let text = format!("      ↓ {} more, {selected} of them selected", after.len());
             self.dialog.body.text(text, theme.text);
         }
-    }
-
-    fn row(&self, line: &FreeLine, has_focus: bool, available: u16) -> Vec<Span<'static>> {
-        let theme = self.theme;
-        let (check, bytes, style) = match line.marked {
-            0 => ("[ ]", line.whole(), theme.text),
-            _ => ("[x]", line.freed(), theme.title),
-        };
-        let class = line.cost.class();
-        let mut spans = vec![
-            self.cursor(has_focus),
-            Span::styled(check, if has_focus { theme.selected } else { theme.key }),
-            Span::styled(format!("{:>9}  ", text::bytes(bytes)), style),
-            Span::styled(
-                format!("{:<15}", short_risk(class)),
-                risk_style(class, theme),
-            ),
-            Span::raw(format!("{:<18}  ", words::contents(line))),
-        ];
-        let used = spans.iter().map(|it| width(&it.content)).sum::<u16>();
-        let name_width = available.saturating_sub(used).max(MIN_NAME_WIDTH);
-        let name = cut_middle(&words::short_dir(&line.dir_name), name_width);
-        spans.push(Span::styled(name, style));
-        spans
-    }
-
-    /// Adds what deleting the line under the cursor does.
-    fn details(&mut self) {
-        let (form, theme) = (self.form, self.theme);
-        let line = form.lines.get(form.cursor);
-        let Some(line) = line.filter(|_| form.fields.focus == FreeFocus::Lines) else {
+        let Some(row) = focused.and_then(|it| all.get(it)) else {
             return;
         };
-        let loses_records = line.cost == DeletionCost::Records && line.marked > 0;
-        let style = if loses_records {
-            theme.danger
-        } else {
-            theme.text
-        };
-        let loses = format!("{}: {}", line.dir_name, words::loses(line));
-        let mut facts = vec![("Loses", loses, style)];
-        if let Some(groups) = words::groups(line) {
-            let replicas = line.elsewhere.as_deref();
-            let replicas = replicas.unwrap_or("unknown, because this host has no metadata");
-            facts.push(("Replicas", replicas.to_owned(), theme.text));
-            facts.push(("Consumers", groups, theme.text));
-        }
-        facts.push(("After", words::startup_effect(line), theme.text));
-        for (label, text, style) in facts {
+        let loses_records = row.risk().1 == Class::C && row.is_marked();
+        for (index, (label, text)) in list.details(*row).into_iter().enumerate() {
+            let style = if loses_records && index == 0 {
+                theme.danger
+            } else {
+                theme.text
+            };
             self.dialog.keep_visible = Some(self.dialog.body.len());
             self.entry(label, false, vec![Span::styled(text, style)]);
         }
+    }
+
+    fn row(
+        &self,
+        list: &List<'_>,
+        row: Row<'_>,
+        has_focus: bool,
+        available: u16,
+    ) -> Vec<Span<'static>> {
+        let theme = self.theme;
+        let (check, style) = if row.is_marked() {
+            ("[x]", theme.title)
+        } else {
+            ("[ ]", theme.text)
+        };
+        let (risk, class) = row.risk();
+        let mut spans = vec![
+            self.cursor(has_focus),
+            Span::styled(check, if has_focus { theme.selected } else { theme.key }),
+            Span::styled(format!("{:>9}  ", text::bytes(row.freed())), style),
+            Span::styled(format!("{risk:<15}"), risk_style(class, theme)),
+            Span::raw(format!("{:<18}  ", row.what())),
+        ];
+        let left = available.saturating_sub(spans.iter().map(|it| width(&it.content)).sum());
+        let (place, remark) = (row.place(), list.remark(row).map(|it| format!(", {it}")));
+        // The details have the remark too, so it gives way to the name.
+        let least = width(&place).min(MIN_NAME_WIDTH);
+        let remark = remark
+            .filter(|it| width(it) + least <= left)
+            .unwrap_or_default();
+        let name_width = left.saturating_sub(width(&remark)).max(MIN_NAME_WIDTH);
+        spans.push(Span::styled(cut_middle(&place, name_width), style));
+        spans.push(Span::raw(remark));
+        spans
     }
 
     fn notes(&mut self, offer: &FreeOffer) {
@@ -335,12 +333,18 @@ impl Page<'_> {
         let (form, theme) = (self.form, self.theme);
         let pinned: &mut Prose = &mut self.dialog.pinned;
         let Some(class) = form.class() else {
-            if form.error.is_none() && !form.lines.is_empty() {
-                pinned.text("Type an amount to see what would be deleted.", theme.title);
+            let text = match form.fields.focus {
+                FreeFocus::Way(_) => {
+                    "Nothing is selected. Press Space if this is no longer needed here."
+                }
+                _ => "Type an amount to see what would be deleted.",
+            };
+            if form.error.is_none() && form.row_count() > 0 {
+                pinned.text(text, theme.title);
             }
             return;
         };
-        let freed = form.freed();
+        let (freed, gain) = (form.freed(), form.gain());
         let loss = match class {
             Class::A => "No record is deleted.".to_owned(),
             Class::B => "Only records past retention are deleted.".to_owned(),
@@ -350,15 +354,15 @@ impl Page<'_> {
             Span::styled(format!("Frees {}. ", text::bytes(freed)), theme.title),
             Span::styled(loss, risk_style(class, theme)),
         ];
-        if freed < offer.target {
-            let short = text::bytes(offer.target - freed);
+        if gain < offer.target {
+            let short = text::bytes(offer.target - gain);
             spans.push(Span::styled(
                 format!(" That is {short} less than the amount."),
                 theme.warn,
             ));
         }
         pinned.line(spans);
-        if let Some(missing) = words::still_missing(offer, freed) {
+        if let Some(missing) = words::still_missing(offer, gain) {
             pinned.text(format!("{missing}."), theme.warn);
         }
     }
@@ -378,14 +382,17 @@ impl Page<'_> {
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
         let is_offline = row.is_some_and(|it| it.state == DirState::Offline)
             || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
-        if matches!(world.presence(), Some(Presence::Running { .. })) && !is_offline {
+        let is_running = matches!(world.presence(), Some(Presence::Running { .. }));
+        if is_running && !is_offline {
             let text = "The broker is running, so krescue does not delete its files. Press W to lower a \
                         topic's retention, and the broker deletes the old segments itself. Or stop the \
                         broker and apply this selection then.";
             pinned.text(text, self.theme.warn);
-        } else if self.form.backup_frees_nothing() {
-            let text = "A copy on the same volume frees nothing. Set Backup to \"keep no copy\", or \
-                        start krescue with KRESCUE_QUARANTINE=DIR on another volume.";
+        } else if is_running && self.form.marked_ways().any(Way::is_move) {
+            let text = "A move needs a stopped broker. The offline log dir needs a restart anyway: stop the \
+                        broker, then press F again.";
+            pinned.text(text, self.theme.warn);
+        } else if let Some(text) = self.form.backup_obstacle() {
             pinned.text(text, self.theme.warn);
         }
     }

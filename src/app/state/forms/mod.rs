@@ -10,7 +10,9 @@ use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::plan::cleanup::RowName;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget};
+use crate::present::cleanup::request::CleanupRequest;
 use crate::terms::KafkaVersion;
 
 pub use self::admin::AdminCheck;
@@ -83,6 +85,13 @@ pub struct PartitionDir {
     pub name: String,
 }
 
+/// What is selected in the form that frees space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CleanupSelection {
+    pub(crate) request: CleanupRequest,
+    pub(crate) rows: Vec<RowName>,
+}
+
 /// A request for the facts that a form shows. It changes nothing in a log dir, and it cancels the previous request.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
@@ -114,6 +123,8 @@ pub enum FormRequest {
     Step(Vec<String>),
     /// Plans the acceptance of the losses that have already happened.
     AcceptLoss,
+    /// Plans a cleanup with rows that are neither stale files nor old segments.
+    Cleanup(CleanupSelection),
     /// Makes all later checks and plans for this Kafka version. It has no answer.
     UseVersion(KafkaVersion),
 }

@@ -1,5 +1,7 @@
 //! The state of the form that frees space: its fields, and which lines of the offer are marked.
 
+mod selection;
+
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,7 +10,7 @@ use tui_input::{Input, InputRequest};
 
 use super::Field;
 use crate::plan::Class;
-use crate::plan::cleanup::DeletionCost;
+use crate::plan::cleanup::{Choices, DeletionCost, Way};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 use crate::present::cleanup::{parse_amount, parse_target};
 use crate::present::text;
@@ -36,6 +38,8 @@ pub(crate) enum FreeFocus {
     Backup,
     /// The line at [`FreeDialog::cursor`].
     Lines,
+    /// The way with this index. It is a row of the same list.
+    Way(usize),
     /// The note with this index, below the lines.
     Note(usize),
 }
@@ -52,6 +56,10 @@ pub(crate) struct FreeFields {
     /// The size of the volume, of which the amount may be a percentage.
     pub(crate) volume_size: Option<u64>,
     pub(crate) candidates: Option<Arc<CleanupCandidates>>,
+    /// The rows that are neither stale files nor old segments, with their marks.
+    pub(crate) ways: Vec<Way>,
+    /// What the automatic selection may take for the proposed amount, and the files that the operator has selected.
+    pub(crate) choices: Choices,
 }
 
 /// The form that frees space.
@@ -131,40 +139,6 @@ impl FreeDialog {
         parse_amount(self.fields.amount.value(), self.fields.volume_size)
     }
 
-    /// Shows an offer. Without a given amount, proposes one that loses no valid record.
-    pub(crate) fn show(&mut self, offer: Arc<FreeOffer>) {
-        self.lines.clone_from(&offer.lines);
-        self.cursor = 0;
-        self.is_changed = false;
-        self.stage = FreeStage::Ranked(offer);
-        if !self.fields.is_given
-            && let Some(candidates) = &self.fields.candidates
-        {
-            self.propose(candidates.safe_amount());
-        }
-    }
-
-    /// Selects lines for the amount in the field, without reading the files again.
-    pub(crate) fn reselect(&mut self) {
-        let (FreeStage::Ranked(offer), Some(candidates)) =
-            (&mut self.stage, &self.fields.candidates)
-        else {
-            return;
-        };
-        let offer = Arc::make_mut(offer);
-        offer.target = self.fields.target.unwrap_or(0);
-        offer.lines = candidates.select(offer.target);
-        self.lines.clone_from(&offer.lines);
-        self.cursor = 0;
-        self.is_changed = false;
-    }
-
-    /// Returns whether the marked segments would be backed up on the volume that is to be freed.
-    pub(crate) fn backup_frees_nothing(&self) -> bool {
-        let is_same_volume = self.offer().is_some_and(|offer| offer.copies_here);
-        is_same_volume && self.copies == Copies::Kept && self.class() > Some(Class::A)
-    }
-
     /// Returns the offer, once it is read.
     pub fn offer(&self) -> Option<&Arc<FreeOffer>> {
         match &self.stage {
@@ -175,7 +149,8 @@ impl FreeDialog {
 
     /// Returns the bytes that the marked lines free.
     pub fn freed(&self) -> u64 {
-        self.lines.iter().map(FreeLine::freed).sum()
+        let ways = self.marked_ways().map(|it| it.freed);
+        self.lines.iter().map(FreeLine::freed).chain(ways).sum()
     }
 
     /// Returns the bytes of valid records in the marked lines.
@@ -186,7 +161,8 @@ impl FreeDialog {
     /// Returns the highest risk among the marked lines.
     pub fn class(&self) -> Option<Class> {
         let marked = self.lines.iter().filter(|line| line.marked > 0);
-        marked.map(|line| line.cost.class()).max()
+        let ways = self.marked_ways().map(|_| Class::A);
+        marked.map(|line| line.cost.class()).chain(ways).max()
     }
 
     /// Marks or unmarks the line under the cursor, and moves to the next one.
@@ -194,7 +170,7 @@ impl FreeDialog {
     /// Of valid records, only as many segments are marked as the target still needs.
     pub fn toggle(&mut self) {
         let target = self.offer().map_or(0, |offer| offer.target);
-        let missing = target.saturating_sub(self.freed());
+        let missing = target.saturating_sub(self.gain());
         let Some(line) = self.lines.get(self.cursor) else {
             return;
         };
@@ -228,6 +204,9 @@ impl FreeDialog {
         for line in &mut self.lines {
             line.marked = 0;
         }
+        for way in &mut self.fields.ways {
+            way.is_marked = false;
+        }
         let target = self.offer().map_or(0, |offer| offer.target);
         for at in wanted {
             self.cursor = at;
@@ -258,6 +237,9 @@ impl FreeDialog {
         line.marked = wanted;
         let line = line.clone();
         let is_part = wanted < line.pieces.len();
+        for way in &mut self.fields.ways {
+            way.is_marked &= wanted == 0 || !way.takes(&line.log_dir, &line.dir_name);
+        }
         for other in self
             .lines
             .iter_mut()
@@ -280,7 +262,7 @@ impl FreeDialog {
     /// Returns the request for the plan of the marked lines.
     pub fn request(&self) -> CleanupRequest {
         let ask = match self.offer() {
-            Some(offer) if !self.is_changed => CleanupAsk::Free(offer.target),
+            Some(offer) if self.is_automatic() => CleanupAsk::Free(offer.target),
             _ => CleanupAsk::Marked(self.choices()),
         };
         CleanupRequest {

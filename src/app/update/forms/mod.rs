@@ -9,7 +9,9 @@ use crate::app::operation::Operation;
 use crate::app::state::advice::Refused;
 use crate::app::state::forms::recover::Step;
 use crate::app::state::forms::version::Resume;
-use crate::app::state::forms::{Form, FormAnswer, FormReply, FormRequest, OpenForm};
+use crate::app::state::forms::{
+    CleanupSelection, Form, FormAnswer, FormReply, FormRequest, OpenForm,
+};
 use crate::app::state::{Overlay, Pending};
 use crate::app::verdict::sentence;
 use crate::app::{Action, Effect, State};
@@ -24,6 +26,15 @@ pub(super) use truncate::open_truncate;
 /// Opens the list of plans that can be undone.
 pub(super) fn open_undo(state: &mut State, effects: &mut Vec<Effect>) {
     acts::on_operation(state, Operation::ListKept, effects);
+}
+
+/// Asks for the plan of what is selected in the form that frees space.
+pub(super) fn plan_cleanup(
+    state: &mut State,
+    selection: CleanupSelection,
+    effects: &mut Vec<Effect>,
+) {
+    recover::plan(state, FormRequest::Cleanup(selection), effects);
 }
 
 /// Opens a form in place of all dialogs.

@@ -42,6 +42,8 @@ pub(super) struct PlanRun<'a> {
     pub(super) json: bool,
     /// The number of problems that the plan does not fix. If there are any, exit code 0 becomes 3.
     pub(super) unfixed_problems: usize,
+    /// A step that loses less than the plan, and so is the next step in its place.
+    pub(super) better_step: Option<NextStep>,
     pub(super) out: &'a mut dyn Write,
 }
 
@@ -67,6 +69,7 @@ impl<'a> PlanRun<'a> {
             answers,
             json,
             unfixed_problems: 0,
+            better_step: None,
             out,
         }
     }
@@ -198,7 +201,10 @@ impl<'a> PlanRun<'a> {
                     action: "apply this plan".to_owned(),
                     arguments: self.request.arguments(self.context),
                 };
-                Ok(NextStep { kind, code: None })
+                Ok(self
+                    .better_step
+                    .take()
+                    .unwrap_or(NextStep { kind, code: None }))
             }
             Ok(()) => {
                 self.with_text(shown, |text| text.only_preview())?;
@@ -329,7 +335,7 @@ impl<'a> PlanRun<'a> {
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
         if matches!(self.request, Request::Cleanup { .. }) {
-            super::cleanup::warn_if_still_full(self, plan, shown.inspection)?;
+            super::cleanup::warn_if_still_full(self, shown.inspection)?;
         }
         self.out.flush()?;
         if let Some(error) = self.failure(stored, &applied) {

@@ -33,6 +33,16 @@ pub(super) async fn plan(
         })
     };
     let (from, bytes) = holds(false).ok_or_else(|| {
+        let known = metadata.partitions.get(partition);
+        let is_assigned = known.is_some_and(|it| it.replicas.contains(&broker));
+        if let Some(offline) = dirs.iter().find(|it| is_assigned && it.error.is_some()) {
+            return OpError::refused(format!(
+                "broker {broker} cannot move {partition}: its log dir {} is offline, and the replica is in no online one",
+                offline.path.display()
+            ))
+            .code(ErrorCode::BrokerRunning)
+            .hint("Stop the broker, and run this command again on its host. krescue then moves the files itself.");
+        }
         OpError::refused(format!("broker {broker} has no replica of {partition}"))
             .code(ErrorCode::PartitionNotFound)
             .hint("Pass the id of a broker that has one with --broker ID.")

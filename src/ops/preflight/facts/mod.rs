@@ -16,6 +16,7 @@ use crate::observe::{
 };
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::cleanup::{add_catch_up, offline_problems};
 use crate::ops::offline::accept::Acceptances;
 use crate::ops::preflight::Ports;
 use crate::ops::preflight::config::check_config;
@@ -306,6 +307,7 @@ pub fn startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Pr
 pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
     let metadata = metadata_log_facts(inspection, facts, WhileRunning::Skip);
     let mut problems = check_startup_with_metadata(facts, &metadata);
+    add_catch_up(inspection, facts, &mut problems);
     problems.extend(zookeeper_problem(inspection));
     check_config(inspection, facts, &mut problems);
     inspection.mark_unknown(&mut problems);
@@ -319,6 +321,7 @@ pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFact
     }
     if running_broker(inspection).is_some() {
         problems.retain(|problem| problem.finding.code != FindingCode::LockHeld);
+        problems.splice(0..0, offline_problems(inspection, facts));
     }
     problems
 }

@@ -1,0 +1,64 @@
+//! Recognizes by its name a file that is not Kafka's.
+
+/// What such a file appears to be.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OtherFileKind {
+    HeapDump,
+    /// A core file, or the crash report of a JVM.
+    CoreDump,
+    /// A rotated or compressed application log.
+    OldLogs,
+    Unknown,
+}
+
+impl OtherFileKind {
+    pub(crate) fn of(name: &str) -> Self {
+        let is_number = |text: &str| {
+            !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit() || it == b'-')
+        };
+        let plain = name.strip_suffix(".gz");
+        let rotation = plain.unwrap_or(name).rsplit_once(".log");
+        let is_rotated = rotation.is_some_and(|(_, rest)| {
+            plain.is_some() && rest.is_empty()
+                || rest.strip_prefix(['.', '-']).is_some_and(is_number)
+        });
+        let pid = name.strip_prefix("core.");
+        if plain.unwrap_or(name).strip_suffix(".hprof").is_some() {
+            Self::HeapDump
+        } else if name.starts_with("hs_err_pid") || name == "core" || pid.is_some_and(is_number) {
+            Self::CoreDump
+        } else if is_rotated {
+            Self::OldLogs
+        } else {
+            Self::Unknown
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::OtherFileKind::{self, CoreDump, HeapDump, OldLogs, Unknown};
+
+    #[test]
+    fn dumps_and_rotated_logs_are_recognized_and_segments_are_not() {
+        for (name, kind) in [
+            ("java_pid7.hprof", HeapDump),
+            ("java_pid7.hprof.gz", HeapDump),
+            ("server.log.2026-11-29-13", OldLogs),
+            ("server.log.1", OldLogs),
+            ("server.log-20261129.gz", OldLogs),
+            ("kafkaServer-gc.log.0", OldLogs),
+            ("controller.log.3.gz", OldLogs),
+            ("server.log.gz", OldLogs),
+            ("core.812", CoreDump),
+            ("hs_err_pid812.log", CoreDump),
+            ("00000000000000000000.log", Unknown),
+            ("00000000000000000000.log.deleted", Unknown),
+            ("server.log", Unknown),
+            ("core.rs", Unknown),
+            ("notes.txt", Unknown),
+        ] {
+            assert_eq!(OtherFileKind::of(name), kind, "{name}");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Lists the files on a volume that the operator may give up: those that are not Kafka's, and krescue's own backups.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::inspection::device_of;
+use crate::disk::{MIN_RECLAIMABLE_BYTES, OtherFile, Volume, other_files, users_in};
+use crate::engine::{JobOutcome, list_backups};
+use crate::format::other_file::OtherFileKind;
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::plan::cleanup::{Way, WayAction};
+
+/// The most rows of files in a list.
+const MAX_ROWS: usize = 20;
+/// On a volume that is mounted here, a file of an unknown kind probably belongs to another program.
+const SHARED_MOUNTS: [&str; 9] = [
+    "/", "/dev/shm", "/home", "/opt", "/srv", "/tmp", "/usr", "/var", "/var/lib",
+];
+/// Kafka's own files are among those with these endings.
+const KAFKA_ENDINGS: [&str; 5] = [".log", "index", ".snapshot", "checkpoint", ".jar"];
+
+/// Returns the finished backups on the volume of `dir`, largest first. An unfinished job still needs its backup.
+pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
+    let state_dir = context.settings.state_dir.as_ref();
+    let all = state_dir.and_then(|it| list_backups(&it.value, context.now).ok());
+    let here = all.into_iter().flatten().filter(|it| {
+        matches!(
+            it.ended,
+            Some(JobOutcome::Done | JobOutcome::DoneButLeft { .. })
+        ) && device_of(&it.dir) == device_of(dir)
+    });
+    let ways = here.map(|it| {
+        let freed = it.freed_bytes();
+        let (plan, dir, at) = (it.plan, it.dir, it.at);
+        Way::new(WayAction::Backup { plan, dir, at }, freed)
+    });
+    let mut ways: Vec<Way> = ways.filter(|it| it.freed > 0).collect();
+    ways.sort_by_key(|it| Reverse(it.freed));
+    ways
+}
+
+/// Returns the files on the volume of `dir` that are not Kafka's and that no process has open, largest first.
+pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> Vec<Way> {
+    let Ok(Volume { mount_point, .. }) = Volume::of(dir) else {
+        return Vec::new();
+    };
+    let real = |path: &PathBuf| path.canonicalize().ok();
+    let log_dirs: Vec<_> = inspection.guarded.iter().filter_map(real).collect();
+    let state_dir = context
+        .settings
+        .state_dir
+        .as_ref()
+        .map(|it| it.value.clone());
+    let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
+    let own: Vec<_> = state_dir
+        .iter()
+        .chain(&quarantine)
+        .filter_map(real)
+        .collect();
+    let is_shared = SHARED_MOUNTS.iter().any(|it| mount_point == Path::new(it));
+    let (logs, mut single): (Vec<_>, Vec<_>) = other_files(&mount_point, &log_dirs, &own)
+        .into_iter()
+        .partition(|it| it.kind == OtherFileKind::OldLogs);
+    single.retain(|it| {
+        let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| it.name.ends_with(end));
+        it.kind != OtherFileKind::Unknown || !may_be_needed
+    });
+    single.truncate(MAX_ROWS);
+    drop_open_files(&mut single);
+    let mut by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
+    for log in logs {
+        by_dir.entry(log.dir.clone()).or_default().push(log);
+    }
+    let groups = single.into_iter().map(|it| vec![it]);
+    let ways = groups.chain(by_dir.into_values()).filter_map(way_of);
+    let mut ways: Vec<Way> = ways
+        .filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES)
+        .collect();
+    ways.sort_by_key(|it| Reverse(it.freed));
+    ways.truncate(MAX_ROWS);
+    ways
+}
+
+/// Deleting an open file frees nothing.
+fn drop_open_files(files: &mut Vec<OtherFile>) {
+    let path = |it: &OtherFile| it.dir.join(&it.name);
+    while !files.is_empty() {
+        // Each process is reported with one file.
+        let users = users_in(&files.iter().map(path).collect::<Vec<_>>());
+        let before = files.len();
+        files.retain(|it| users.iter().all(|user| user.file != path(it)));
+        if files.len() == before {
+            return;
+        }
+    }
+}
+
+/// Returns the row for files of one kind in one directory.
+fn way_of(files: Vec<OtherFile>) -> Option<Way> {
+    let first = files.first().filter(|it| it.dir.to_str().is_some())?;
+    let (dir, kind) = (first.dir.clone(), first.kind);
+    let freed = files.iter().map(|it| it.allocated).sum();
+    let modified = files.iter().map(|it| it.modified).max()?;
+    let mut names: Vec<String> = files.into_iter().map(|it| it.name).collect();
+    names.sort();
+    let action = WayAction::Files {
+        dir,
+        names,
+        kind,
+        modified,
+    };
+    Some(Way::new(action, freed))
+}

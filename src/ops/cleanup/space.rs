@@ -1,0 +1,176 @@
+//! Finds the free space that each volume needs, and the log dirs that a running broker has taken offline.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use crate::disk::VolumeSpace;
+use crate::format::file_name::DirName;
+use crate::format::partition_metadata::PartitionMetadata;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::broker::Inspection;
+use crate::plan::cleanup::LeaderCopy;
+use crate::plan::preflight::{
+    BLOCKS, LogDirFacts, Problem, SpaceNeed, StartupEffect, StartupFacts,
+};
+use crate::present::text::{bytes, plural};
+use crate::terms::{TopicPartition, shell};
+
+/// The rule of the problem that a log dir is offline.
+pub(crate) const OFFLINE_RULE: &str = "offline";
+
+/// As far as it loses nothing, a cleanup frees one part in this many of the volume beyond what the broker needs.
+const HEADROOM_DIVISOR: u64 = 20;
+
+/// A replica of this broker whose leader has answered.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Follower {
+    pub(super) leader: LeaderCopy,
+    /// The bytes that it writes until it has caught up.
+    pub(super) catch_up: u64,
+    /// The size of its segments.
+    pub(super) bytes: u64,
+}
+
+pub(super) type Followers = BTreeMap<TopicPartition, Follower>;
+
+/// Returns the replicas on disk that have the topic id of their leader.
+pub(super) fn followers(inspection: &Inspection, facts: &StartupFacts) -> Followers {
+    let Some(cluster) = inspection.cluster() else {
+        return Followers::new();
+    };
+    let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
+    let followers = logs.filter_map(|log| {
+        let DirName::Normal(partition) = &log.parsed else {
+            return None;
+        };
+        let leader = *cluster.leaders.get(partition)?;
+        let ours = log.metadata.bytes().map(PartitionMetadata::parse);
+        let ours = ours.and_then(|it| Some(it.ok()?.topic_id));
+        let theirs = cluster.metadata.topic_ids.get(&partition.topic);
+        let segments = log.segments();
+        let follower = Follower {
+            leader,
+            catch_up: leader.catch_up(&segments, log.recovery_point),
+            bytes: segments.iter().map(|it| it.bytes).sum(),
+        };
+        theirs
+            .is_none_or(|id| Some(*id) == ours)
+            .then(|| (partition.clone(), follower))
+    });
+    followers.collect()
+}
+
+/// Returns the space that each volume has, and needs for the startup and for catching up with the leaders that answered.
+pub(crate) fn space_needs(inspection: &Inspection, facts: &StartupFacts) -> Vec<SpaceNeed> {
+    let followers = followers(inspection, facts);
+    let mut needs = SpaceNeed::of(facts, &|dir| {
+        let here = dir.logs().filter_map(|log| match &log.parsed {
+            DirName::Normal(partition) => followers.get(partition),
+            _ => None,
+        });
+        here.map(|it| it.catch_up).sum()
+    });
+    // With several volumes, it is unknown where Kafka creates a replica that is not on disk.
+    if let ([only], Some(cluster)) = (needs.as_mut_slice(), inspection.cluster()) {
+        let absent = (cluster.leaders.iter()).filter(|(it, _)| !followers.contains_key(it));
+        only.catch_up += absent.map(|(_, it)| it.bytes).sum::<u64>();
+    }
+    needs
+}
+
+/// Makes the problems about free blocks include what the followers will fetch.
+pub(crate) fn add_catch_up(
+    inspection: &Inspection,
+    facts: &StartupFacts,
+    problems: &mut Vec<Problem>,
+) {
+    if !inspection.has_cluster_answer() {
+        return;
+    }
+    for need in space_needs(inspection, facts) {
+        let Some(problem) = need.problem(facts) else {
+            continue;
+        };
+        let is_same = |it: &&mut Problem| it.rule == BLOCKS && it.dir == problem.dir;
+        if let Some(known) = problems.iter_mut().find(is_same) {
+            *known = problem;
+        } else {
+            let at = problems.partition_point(|it| it.finding.severity > Severity::Warning);
+            problems.insert(at, problem);
+        }
+    }
+}
+
+/// Returns a warning if a volume lacks space and its need leaves out what some followers will fetch.
+pub(super) fn unknown_catch_up(
+    inspection: &Inspection,
+    facts: &StartupFacts,
+    needs: &[SpaceNeed],
+) -> Option<String> {
+    let is_short = |dir: &&LogDirFacts| {
+        let mut short = needs.iter().filter(|it| it.missing() > 0);
+        short.any(|it| it.dirs.contains(&dir.path))
+    };
+    let (holders, known) = (inspection.holders(), followers(inspection, facts));
+    let logs = facts
+        .dirs
+        .iter()
+        .filter(is_short)
+        .flat_map(LogDirFacts::logs);
+    let unknown = logs.filter(|log| match &log.parsed {
+        DirName::Normal(it) => !known.contains_key(it) && !holders(it).is_sole_replica(),
+        _ => false,
+    });
+    let count = Some(unknown.count() as u64).filter(|it| *it > 0)?;
+    Some(format!(
+        "No leader has answered for {}, so the space needed leaves out what the broker may fetch for them.",
+        plural(count, "partition", "partitions")
+    ))
+}
+
+/// Returns the bytes for new records that a cleanup should free on the volume of `dir`, if that loses nothing.
+pub(crate) fn headroom(dir: &Path) -> u64 {
+    VolumeSpace::of(dir).map_or(0, |it| it.total / HEADROOM_DIVISOR)
+}
+
+/// Returns a warning if a volume is `missing` bytes short. Its command has the global `options`, each after a space.
+pub(crate) fn still_missing(
+    lead: &str,
+    (need, missing): (&SpaceNeed, u64),
+    options: &str,
+) -> Option<Finding> {
+    let dir = need.dirs.first().filter(|_| missing > 0)?;
+    let text = format!(
+        "{lead} the volume of {} is still {} short. {}.",
+        dir.display(),
+        bytes(missing),
+        need.text()
+    );
+    let next = format!(
+        "Enlarge the volume, or free more: krescue{options} cleanup --free {missing} --on {}",
+        shell::quote(dir)
+    );
+    Some(Finding::new(FindingCode::SpaceStillMissing, Severity::Warning, text).next(next))
+}
+
+/// Returns a problem for each log dir with partitions that the running broker does not serve.
+pub(crate) fn offline_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
+    let problem = |dir: &LogDirFacts| {
+        let count = Some(dir.logs().count() as u64).filter(|it| *it > 0)?;
+        let text = format!(
+            "The log dir is offline: the broker is running, but does not serve its {}.",
+            plural(count, "partition", "partitions")
+        );
+        let problem = Problem::new(FindingCode::LogDir, StartupEffect::Nothing, text)
+            .dir(&dir.path)
+            .severity(Severity::Warning)
+            .next("Remove the cause, then restart the broker.");
+        Some(Problem {
+            rule: OFFLINE_RULE,
+            ..problem
+        })
+    };
+    let is_offline = |dir: &&LogDirFacts| inspection.offline_dirs().any(|it| *it == dir.path);
+    let dirs = facts.dirs.iter().filter(is_offline);
+    dirs.filter_map(problem).collect()
+}

@@ -1,0 +1,186 @@
+//! Finds the ways to free a volume that lose no record: segments that the leader has deleted, moves, and replicas that
+//! can be fetched again.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::other_files::{backups, files};
+use super::space::Followers;
+use crate::disk::{RealStorage, VolumeSpace};
+use crate::engine::{
+    CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations,
+};
+use crate::format::file_name::META_PROPERTIES;
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::ops::offline::relocation::relocation_spec;
+use crate::plan::cleanup::{MoveDestination, OtherWays, Way, WayAction};
+use crate::plan::preflight::SpaceNeed;
+use crate::plan::retention::{LogRole, RetainedLog};
+use crate::plan::{RecoveryPlan, Verdict};
+use crate::terms::TopicPartition;
+
+/// A move leaves one part in this many of the destination free, beyond what the broker needs there.
+const RESERVE_DIVISOR: u64 = 100;
+
+/// Marks the segments of `spec` that the leaders have deleted as given up, and returns their partitions.
+pub(super) fn add_deleted_by_leader(
+    spec: &mut CleanupSpec,
+    logs: &[RetainedLog],
+    followers: &Followers,
+) -> BTreeSet<TopicPartition> {
+    let known = spec.logs.iter().enumerate();
+    let known: BTreeMap<_, _> = known
+        .map(|(at, it)| ((it.log_dir.clone(), it.dir_name.clone()), at))
+        .collect();
+    let mut partitions = BTreeSet::new();
+    for RetainedLog { facts, limits, .. } in logs {
+        let follower = followers.get(&facts.topic_partition);
+        let Some(follower) = follower.filter(|_| facts.role == LogRole::Current) else {
+            continue;
+        };
+        let at = known.get(&(facts.log_dir.clone(), facts.dir_name.clone()));
+        let before = at.and_then(|at| spec.logs.get(*at));
+        let Some(log) = follower.leader.deleted_segments((facts, limits), before) else {
+            continue;
+        };
+        partitions.insert(facts.topic_partition.clone());
+        match at.and_then(|at| spec.logs.get_mut(*at)) {
+            Some(before) => *before = log,
+            None => spec.logs.push(log),
+        }
+    }
+    partitions
+}
+
+/// Plans the moves among `ways`. Returns `None` if there is none.
+pub(super) fn plan_moves<'a>(
+    context: &Context,
+    inspection: &Inspection,
+    ways: impl Iterator<Item = &'a Way>,
+) -> Result<Option<RecoveryPlan>, EngineError> {
+    let mut specs: Vec<RelocationSpec> = Vec::new();
+    for way in ways {
+        let WayAction::Move { partition, to, .. } = &way.action else {
+            continue;
+        };
+        specs.push(match specs.first() {
+            Some(first) => RelocationSpec {
+                partition: partition.clone(),
+                to: to.clone(),
+                ..first.clone()
+            },
+            None => relocation_spec(context, inspection, partition, to.clone()),
+        });
+    }
+    let Some((first, others)) = specs.split_first() else {
+        return Ok(None);
+    };
+    Ok(Some(make_relocations(&RealStorage, first, others)?.plan))
+}
+
+/// The facts from which the ways of one volume are found.
+pub(super) struct WayFinder<'a> {
+    pub(super) context: &'a Context,
+    pub(super) inspection: &'a Inspection,
+    pub(super) spec: &'a CleanupSpec,
+    pub(super) files: &'a CleanupFiles,
+    pub(super) followers: &'a Followers,
+    /// The needs of all volumes.
+    pub(super) needs: &'a [SpaceNeed],
+}
+
+impl WayFinder<'_> {
+    pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>) -> OtherWays {
+        let (context, spec) = (self.context, self.spec);
+        let rooms = self.rooms();
+        let mut ways = Vec::new();
+        if let Some(dir) = spec.on.first() {
+            ways.extend(backups(context, dir));
+            ways.extend(files(context, self.inspection, dir));
+        }
+        let replicas = self.partitions().filter_map(|it| self.replica(it));
+        for mut of_kind in [self.moves(&rooms), replicas.collect()] {
+            of_kind.sort_by_key(|it| Reverse(it.gain()));
+            ways.extend(of_kind);
+        }
+        let partitions = self.files.logs.iter().map(|it| &it.topic_partition);
+        let is_sole = |it: &&TopicPartition| {
+            (spec.replicas)(it).is_none_or(|known| known.others().next().is_none())
+        };
+        OtherWays {
+            ways,
+            rooms,
+            sole: partitions.filter(is_sole).cloned().collect(),
+            deleted_by_leader,
+        }
+    }
+
+    fn partitions(&self) -> impl Iterator<Item = PartitionOnDisk<'_>> {
+        self.files.partitions(&self.spec.on)
+    }
+
+    /// Returns what each other volume can take and still start and catch up.
+    fn rooms(&self) -> Vec<MoveDestination> {
+        let room = |need: &SpaceNeed| {
+            let mut dirs = need.dirs.iter();
+            let dir = dirs.find(|it| it.join(META_PROPERTIES).exists())?;
+            let reserve = VolumeSpace::of(dir).ok()?.total / RESERVE_DIVISOR;
+            let is_other = need.dirs.iter().all(|it| !self.spec.on.contains(it));
+            let is_offline = self.inspection.offline_dirs().any(|it| it == dir);
+            (is_other && !is_offline).then(|| MoveDestination {
+                dir: dir.clone(),
+                bytes: need.free.saturating_sub(need.needed() + reserve),
+            })
+        };
+        self.needs.iter().filter_map(room).collect()
+    }
+
+    /// Returns the moves that `krescue move` would not refuse, and that fit on the volume with the most room.
+    fn moves(&self, rooms: &[MoveDestination]) -> Vec<Way> {
+        let Some(room) = rooms.iter().max_by_key(|it| it.bytes) else {
+            return Vec::new();
+        };
+        let way = |it: PartitionOnDisk<'_>| {
+            let action = WayAction::Move {
+                partition: it.partition.clone(),
+                from: it.log_dir.to_owned(),
+                to: room.dir.clone(),
+                catch_up: self.followers.get(it.partition).map_or(0, |it| it.catch_up),
+            };
+            Way::new(action, it.allocated)
+        };
+        let fits = |it: &Way| (1..=room.bytes).contains(&it.gain());
+        let mut ways: Vec<Way> = self.partitions().map(way).filter(fits).collect();
+        let plan = plan_moves(self.context, self.inspection, ways.iter());
+        let plan = plan.ok().flatten();
+        let logs = plan.iter().flat_map(RecoveryPlan::partitions);
+        let movable = logs.filter(|log| matches!(log.verdict, Verdict::Move(_)));
+        let movable: BTreeSet<_> = movable
+            .filter_map(|it| it.topic_partition.as_ref())
+            .collect();
+        ways.retain(|it| it.partition().is_some_and(|(_, it)| movable.contains(it)));
+        ways
+    }
+
+    /// Returns the drop of a replica if the leader is proved to have its records, and the leader's copy is smaller.
+    ///
+    /// Kafka fetches the replica into the same log dir again, so a copy of the same size would gain nothing.
+    fn replica(&self, it: PartitionOnDisk<'_>) -> Option<Way> {
+        let follower = self.followers.get(it.partition)?;
+        let evidence = (self.spec.replicas)(it.partition)?;
+        let leader = evidence.leader_to_refetch_from(it.high_watermark.unwrap_or_default())?;
+        let freed = it.removable?;
+        // The indexes and the partly used blocks come back in the same proportion.
+        let more = follower.leader.bytes.saturating_sub(follower.catch_up);
+        let refetch = (u128::from(more) * u128::from(freed)).checked_div(follower.bytes.into())?;
+        let action = WayAction::Replica {
+            partition: it.partition.clone(),
+            log_dir: it.log_dir.to_owned(),
+            leader,
+            refetch: u64::try_from(refetch).ok()?,
+        };
+        let is_safe = evidence.forbids_set_aside(self.spec.now).is_none();
+        Some(Way::new(action, freed)).filter(|it| is_safe && it.gain() > 0)
+    }
+}

@@ -1,0 +1,105 @@
+//! Compares a replica with its leader's copy: which segments the leader has deleted, and how much the replica will fetch.
+
+use super::FreeableLog;
+use super::freeable::{freed, log_of};
+use crate::plan::preflight::SegmentFacts;
+use crate::plan::retention::{LogFacts, RetentionLimits, is_internal};
+use crate::terms::Offset;
+
+/// What the leader of a partition reports about its log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LeaderCopy {
+    pub(crate) leader: i32,
+    /// The log start offset. Every follower adopts it.
+    pub(crate) log_start: Offset,
+    /// The first offset on the leader's own disk, from which an empty follower fetches.
+    pub(crate) local_start: Offset,
+    pub(crate) log_end: Offset,
+    /// The size of its segments.
+    pub(crate) bytes: u64,
+}
+
+impl LeaderCopy {
+    /// Estimates the bytes that a follower with `segments` writes until it has caught up. `flushed` is its recovery point.
+    ///
+    /// The segments below the leader's start are not subtracted: Kafka deletes them minutes after the follower has begun to
+    /// fetch.
+    pub(crate) fn catch_up(&self, segments: &[SegmentFacts], flushed: Offset) -> u64 {
+        let has_records = segments.iter().any(|it| it.bytes > 0);
+        if has_records && flushed >= self.log_end {
+            return 0;
+        }
+        let ends = segments.iter().skip(1).map(|it| it.base_offset);
+        // The end of the active segment is not known without reading it, and is at least the recovery point.
+        let last = segments
+            .last()
+            .map(|it| flushed.max(it.base_offset.plus(1)));
+        let shared = segments.iter().zip(ends.chain(last));
+        let shared = shared.filter(|(_, end)| *end > self.local_start);
+        self.bytes
+            .saturating_sub(shared.map(|(it, _)| it.bytes).sum())
+    }
+
+    /// Returns `known` with the closed segments that the leader has deleted marked as given up, or `None` if that adds none.
+    pub(crate) fn deleted_segments(
+        &self,
+        (facts, limits): (&LogFacts, &RetentionLimits),
+        known: Option<&FreeableLog>,
+    ) -> Option<FreeableLog> {
+        let topic = &facts.topic_partition.topic;
+        let is_kept = is_internal(topic) || topic.starts_with("__");
+        if is_kept || limits.policy.compacts() || limits.may_be_tiered() {
+            return None;
+        }
+        let closed = facts.segments.iter().zip(facts.segments.iter().skip(1));
+        let deleted = closed.take_while(|(_, next)| next.base_offset <= self.log_start);
+        let mut segments: Vec<_> = deleted
+            .map(|(segment, next)| freed(segment, next.base_offset, true))
+            .collect();
+        let before = known.map_or(&[][..], |it| &it.segments);
+        if segments.len() <= before.iter().take_while(|it| it.past_retention).count() {
+            return None;
+        }
+        let count = segments.len();
+        segments.extend(before.iter().skip(count));
+        match known {
+            // No mirror can still copy what the leader has deleted.
+            Some(known) => Some(FreeableLog {
+                segments,
+                ..known.clone()
+            }),
+            None => log_of(facts, segments),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_follower_fetches_what_the_leader_has_beyond_their_shared_segments() {
+        // Three segments of 100 offsets and 1,000 bytes.
+        let segments = [0, 100, 200].map(|base| SegmentFacts {
+            base_offset: Offset(base),
+            bytes: 1000,
+            index: None,
+            mtime_ns: 0,
+        });
+        let fetched = |segments: &[SegmentFacts], start: i64, end: i64| {
+            let leader = LeaderCopy {
+                leader: 2,
+                log_start: Offset(start),
+                local_start: Offset(start),
+                log_end: Offset(end),
+                bytes: (end - start).unsigned_abs() * 10,
+            };
+            leader.catch_up(segments, Offset(300))
+        };
+        assert_eq!(fetched(&segments, 0, 300), 0);
+        assert_eq!(fetched(&segments, 0, 500), 2000);
+        assert_eq!(fetched(&segments, 200, 500), 2000);
+        assert_eq!(fetched(&segments, 400, 500), 1000);
+        assert_eq!(fetched(&[], 0, 300), 3000);
+    }
+}

@@ -1,0 +1,692 @@
+//! Selects among everything that frees space on a volume, least loss first.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::path::Path;
+
+use super::row_name::RowName;
+use super::ways::{Also, OtherWays, Way, WayAction};
+use super::{
+    CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination,
+    StaleFiles, StaleProof,
+};
+use crate::format::other_file::OtherFileKind;
+use crate::log::UsageKind;
+use crate::terms::{Offset, Timestamp, TopicPartition};
+
+/// Everything that can be selected.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Candidates<'a> {
+    pub(crate) stale: &'a [StaleFiles],
+    pub(crate) logs: &'a [FreeableLog],
+    /// The partitions whose deletable segments are in tiered storage.
+    pub(crate) uploaded: &'a BTreeSet<TopicPartition>,
+    pub(crate) groups: &'a GroupCommits,
+    pub(crate) others: &'a OtherWays,
+}
+
+/// What the operator adds to a request for an amount of space.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Choices {
+    /// The kinds of ways that are taken before any valid record.
+    pub(crate) also: BTreeSet<Also>,
+    /// Whether the selection ends before the valid records, even if it frees less than the amount.
+    pub(crate) is_lossless: bool,
+    /// The rows that are selected whatever the amount is.
+    pub(crate) rows: Vec<RowName>,
+}
+
+impl Choices {
+    /// Returns the choices that allow every automatic way.
+    pub(crate) fn all(is_lossless: bool) -> Self {
+        Self {
+            also: Also::ALL.into(),
+            is_lossless,
+            rows: Vec::new(),
+        }
+    }
+}
+
+/// The rows that are selected before the automatic selection begins, by their indexes in [`Candidates`].
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Marks {
+    pub(crate) stale: BTreeSet<usize>,
+    /// The number of oldest segments of each log.
+    pub(crate) segments: BTreeMap<usize, usize>,
+    ways: BTreeSet<usize>,
+}
+
+/// The result of a selection.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Selection {
+    /// Kafka's stale files and segments. Its totals include the ways.
+    pub(crate) plan: CleanupPlan,
+    /// All ways, with their marks and the destinations of the moves.
+    pub(crate) ways: Vec<Way>,
+    /// By how much the volume has more space once the broker has caught up.
+    pub(crate) gain: u64,
+}
+
+impl Selection {
+    pub(crate) fn marked(&self) -> impl Iterator<Item = &Way> + Clone {
+        self.ways.iter().filter(|it| it.is_marked)
+    }
+
+    /// Returns the kinds of the marked ways.
+    pub(crate) fn also(&self) -> BTreeSet<Also> {
+        self.marked().filter_map(Way::also).collect()
+    }
+
+    pub(crate) fn deletes_records(&self) -> bool {
+        let mut costs = self.plan.segments().into_values();
+        costs.any(|(_, cost)| cost == DeletionCost::Records)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.plan.choices.is_empty() && self.marked().next().is_none()
+    }
+}
+
+/// What krescue proposes for a volume that lacks space.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Proposal {
+    pub(crate) target: u64,
+    pub(crate) choices: Choices,
+    /// The files to ask the operator about before any valid record is deleted, largest first.
+    pub(crate) files: Vec<Way>,
+}
+
+/// How much deleting a segment of valid records loses, in ascending order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RecordRisk {
+    Read,
+    Unread,
+    SoleCopyRead,
+    SoleCopyUnread,
+}
+
+impl Candidates<'_> {
+    /// Ranks the records of `partition` below `end`. Without a committed offset, they count as unread.
+    pub(crate) fn risk(&self, partition: &TopicPartition, end: Offset) -> RecordRisk {
+        let commits = self.groups.committed.get(partition);
+        let slowest = commits.and_then(|groups| groups.values().min());
+        match (
+            self.others.sole.contains(partition),
+            slowest.is_some_and(|it| *it >= end),
+        ) {
+            (false, true) => RecordRisk::Read,
+            (false, false) => RecordRisk::Unread,
+            (true, true) => RecordRisk::SoleCopyRead,
+            (true, false) => RecordRisk::SoleCopyUnread,
+        }
+    }
+
+    /// Finds the rows with these names.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first name that is not in the list.
+    pub(crate) fn marks(&self, names: &[RowName]) -> Result<Marks, RowName> {
+        let mut marks = Marks::default();
+        let ways = self.others.ways.iter().enumerate();
+        let ways: BTreeMap<RowName, usize> = ways.map(|(at, it)| (it.name(), at)).collect();
+        for name in names {
+            let unknown = || name.clone();
+            match name {
+                RowName::Stale(dir) => {
+                    let found = self.stale.iter().enumerate();
+                    let found = found.filter(|(_, it)| it.dir_name == *dir && is_offered(it));
+                    let found: Vec<usize> = found.map(|(at, _)| at).collect();
+                    found.first().ok_or_else(unknown)?;
+                    marks.stale.extend(found);
+                }
+                RowName::Segments(dir, count) => {
+                    let has = |it: &FreeableLog| it.dir_name == *dir && it.segments.len() >= *count;
+                    let at = self.logs.iter().position(has).ok_or_else(unknown)?;
+                    let marked = marks.segments.entry(at).or_default();
+                    *marked = (*marked).max(*count);
+                }
+                _ => {
+                    marks.ways.insert(*ways.get(name).ok_or_else(unknown)?);
+                }
+            }
+        }
+        Ok(marks)
+    }
+
+    /// Adds rows to `marks` until the volume gains `target` bytes. A marked move that no volume has room for is unmarked.
+    pub(crate) fn select(&self, target: u64, choices: &Choices, marks: &Marks) -> Selection {
+        let mut selector = Selector::new(*self, target);
+        for at in &marks.stale {
+            selector.take_stale(*at);
+        }
+        for (at, count) in &marks.segments {
+            selector.take_segments(*at, *count);
+        }
+        for at in &marks.ways {
+            selector.take_way(*at);
+        }
+        let ways = |selector: &mut Selector<'_>, kind| {
+            if choices.also.contains(&kind) {
+                selector.fill_with_ways(kind);
+            }
+        };
+        selector.fill_with_stale_files();
+        ways(&mut selector, Also::Backups);
+        selector.fill_with_given_up_segments();
+        ways(&mut selector, Also::Moves);
+        ways(&mut selector, Also::Replicas);
+        if !choices.is_lossless {
+            selector.fill_with_records();
+        }
+        selector.finish()
+    }
+
+    /// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds. It gains `more` bytes as far
+    /// as that loses nothing.
+    pub(crate) fn propose(&self, needed: u64, more: u64, allowed: &Choices) -> Proposal {
+        let select = |target, choices: &Choices| self.select(target, choices, &Marks::default());
+        let mut choices = Choices {
+            is_lossless: true,
+            ..allowed.clone()
+        };
+        let lossless = select(needed, &choices);
+        let missing = lossless.plan.missing;
+        // No backup or replica is given up only for the space that is not needed.
+        choices.also = lossless.also();
+        let (mut target, mut files) = (needed, Vec::new());
+        if missing == 0 {
+            let wanted = needed.saturating_add(more);
+            target = select(wanted, &choices).gain.min(wanted);
+        } else if !lossless.marked().any(Way::is_move) {
+            // Moves come first in a plan of their own, so that the deletion of the rest can have a backup.
+            files.extend(
+                self.others
+                    .ways
+                    .iter()
+                    .filter(|it| it.also().is_none())
+                    .cloned(),
+            );
+            // A file of an unknown kind may be needed. It is worth a question only if it spares all records.
+            if files.iter().map(Way::gain).sum::<u64>() < missing {
+                let unknown = OtherFileKind::Unknown;
+                files.retain(
+                    |it| !matches!(it.action, WayAction::Files { kind, .. } if kind == unknown),
+                );
+            }
+            choices.is_lossless = !files.is_empty();
+        }
+        Proposal {
+            target,
+            choices,
+            files,
+        }
+    }
+}
+
+/// Checks whether stale files are in the list. A stray dir needs a plan of its own.
+fn is_offered(stale: &StaleFiles) -> bool {
+    stale.proof == StaleProof::Proved && stale.kind != UsageKind::StrayDirs
+}
+
+/// Returns the number of the oldest segments that Kafka has given up.
+fn given_up(log: &FreeableLog) -> usize {
+    let segments = log.segments.iter();
+    segments.take_while(|it| it.past_retention).count()
+}
+
+fn freed_by(log: &FreeableLog, count: usize) -> u64 {
+    let segments = log.segments.iter().take(count);
+    segments.fold(0, |sum, it| sum.saturating_add(it.freed))
+}
+
+/// What is selected in one directory of a log dir.
+#[derive(Debug, Clone, Copy, Default)]
+struct Taken {
+    gain: u64,
+    /// Whether a way takes the directory whole, which replaces everything else.
+    is_whole: bool,
+}
+
+struct Selector<'a> {
+    all: Candidates<'a>,
+    target: u64,
+    gain: u64,
+    dirs: HashMap<(&'a Path, String), Taken>,
+    /// The selected stale files, in the order of selection.
+    stale: Vec<usize>,
+    segments: BTreeMap<usize, usize>,
+    ways: Vec<Way>,
+    rooms: Vec<MoveDestination>,
+}
+
+impl<'a> Selector<'a> {
+    fn new(all: Candidates<'a>, target: u64) -> Self {
+        Self {
+            all,
+            target,
+            gain: 0,
+            dirs: HashMap::new(),
+            stale: Vec::new(),
+            segments: BTreeMap::new(),
+            ways: all.others.ways.clone(),
+            rooms: all.others.rooms.clone(),
+        }
+    }
+
+    fn is_done(&self) -> bool {
+        self.gain >= self.target
+    }
+
+    fn taken(&self, log_dir: &'a Path, name: String) -> Taken {
+        self.dirs.get(&(log_dir, name)).copied().unwrap_or_default()
+    }
+
+    /// Counts a part of a directory. Returns `false` if a way has taken the directory whole.
+    fn add_part(&mut self, log_dir: &'a Path, name: &str, freed: u64) -> bool {
+        let taken = self.dirs.entry((log_dir, name.to_owned())).or_default();
+        if !taken.is_whole {
+            taken.gain = taken.gain.saturating_add(freed);
+            self.gain = self.gain.saturating_add(freed);
+        }
+        !taken.is_whole
+    }
+
+    fn take_stale(&mut self, at: usize) {
+        if let Some(stale) = self.all.stale.get(at)
+            && self.add_part(&stale.log_dir, &stale.dir_name, stale.allocated)
+        {
+            self.stale.push(at);
+        }
+    }
+
+    /// Extends the selected prefix of a log to `count` segments.
+    fn take_segments(&mut self, at: usize, count: usize) {
+        let Some(log) = self.all.logs.get(at) else {
+            return;
+        };
+        let before = self.segments.get(&at).copied().unwrap_or(0);
+        let more = log.segments.get(before..count.min(log.segments.len()));
+        let Some(more) = more.filter(|it| !it.is_empty()) else {
+            return;
+        };
+        let freed = more
+            .iter()
+            .fold(0_u64, |sum, it| sum.saturating_add(it.freed));
+        if self.add_part(&log.log_dir, &log.dir_name, freed) {
+            self.segments.insert(at, before + more.len());
+        }
+    }
+
+    /// Returns what a way adds to the selection, or `None` if it cannot be taken.
+    fn added_by(&self, at: usize) -> Option<u64> {
+        let way = self.all.others.ways.get(at)?;
+        let taken = way.partition();
+        let taken = taken.map(|(dir, partition)| self.taken(dir, partition.to_string()));
+        let taken = taken.unwrap_or_default();
+        let fits = !way.is_move() || self.rooms.iter().any(|it| it.bytes >= way.gain());
+        (fits && !taken.is_whole && !self.ways.get(at)?.is_marked)
+            .then(|| way.gain().saturating_sub(taken.gain))
+    }
+
+    fn take_way(&mut self, at: usize) {
+        let (Some(_), Some(way)) = (self.added_by(at), self.all.others.ways.get(at)) else {
+            return;
+        };
+        let gain = way.gain();
+        if let Some((dir, partition)) = way.partition() {
+            let whole = Taken {
+                gain,
+                is_whole: true,
+            };
+            let replaced = self.dirs.insert((dir, partition.to_string()), whole);
+            self.gain = self.gain.saturating_sub(replaced.map_or(0, |it| it.gain));
+        }
+        self.gain = self.gain.saturating_add(gain);
+        let Some(way) = self.ways.get_mut(at) else {
+            return;
+        };
+        way.is_marked = true;
+        if let WayAction::Move { to, .. } = &mut way.action
+            && let Some(room) = self.rooms.iter_mut().max_by_key(|it| it.bytes)
+        {
+            room.bytes = room.bytes.saturating_sub(gain);
+            to.clone_from(&room.dir);
+        }
+    }
+
+    fn fill_with_stale_files(&mut self) {
+        let marked: BTreeSet<usize> = self.stale.iter().copied().collect();
+        let offered = self.all.stale.iter().enumerate();
+        let offered = offered.filter(|(at, it)| is_offered(it) && !marked.contains(at));
+        let mut by_size: Vec<_> = offered
+            .map(|(at, it)| (Reverse(it.allocated), at))
+            .collect();
+        by_size.sort_unstable();
+        for (_, at) in by_size {
+            if self.is_done() {
+                return;
+            }
+            self.take_stale(at);
+        }
+    }
+
+    /// Takes uploaded segments, then those that Kafka deletes anyway. It takes only what is needed, and begins with the
+    /// log that has the most.
+    fn fill_with_given_up_segments(&mut self) {
+        let logs = self.all.logs.iter().enumerate();
+        let key = |(at, log): (usize, &FreeableLog)| {
+            let is_local = !self.all.uploaded.contains(&log.topic_partition);
+            let count = given_up(log);
+            (is_local, Reverse(freed_by(log, count)), at, count)
+        };
+        let mut order: Vec<_> = logs.map(key).collect();
+        order.sort_unstable();
+        for (_, _, at, all) in order {
+            for count in 1..=all {
+                if self.is_done() {
+                    return;
+                }
+                self.take_segments(at, count);
+            }
+        }
+    }
+
+    /// Takes the largest ways of a kind, and ends with the smallest one that is enough.
+    fn fill_with_ways(&mut self, kind: Also) {
+        let of_kind = self.all.others.ways.iter().enumerate();
+        let of_kind = of_kind.filter(|(_, it)| it.also() == Some(kind));
+        let mut order: Vec<_> = of_kind
+            .filter_map(|(at, _)| Some((Reverse(self.added_by(at)?), at)))
+            .collect();
+        order.sort_unstable();
+        for (Reverse(added), at) in &order {
+            if self.is_done() || *added == 0 {
+                return;
+            }
+            if self.added_by(*at).is_none() {
+                continue;
+            }
+            let missing = self.target - self.gain;
+            let is_enough = |at: &usize| self.added_by(*at).is_some_and(|it| it >= missing);
+            let smallest =
+                (*added >= missing).then(|| order.iter().rev().map(|(_, at)| *at).find(is_enough));
+            self.take_way(smallest.flatten().unwrap_or(*at));
+        }
+    }
+
+    /// Takes segments of valid records one at a time, by risk and then by age. Only a prefix of a log can be deleted, so
+    /// a segment ranks by the newest timestamp in it or before it.
+    fn fill_with_records(&mut self) {
+        if self.is_done() {
+            return;
+        }
+        let mut order = Vec::new();
+        for (at, log) in self.all.logs.iter().enumerate() {
+            let mut newest = Timestamp(i64::MIN);
+            for (index, segment) in log.segments.iter().enumerate() {
+                newest = newest.max(segment.largest_timestamp);
+                let risk = self.all.risk(&log.topic_partition, segment.next_offset);
+                order.push((risk, newest, at, index));
+            }
+        }
+        order.sort_unstable();
+        for (_, _, at, index) in order {
+            if self.is_done() {
+                return;
+            }
+            self.take_segments(at, index + 1);
+        }
+    }
+
+    fn finish(self) -> Selection {
+        let all = self.all;
+        let mut plan = CleanupPlan {
+            missing: self.target.saturating_sub(self.gain),
+            ..CleanupPlan::default()
+        };
+        let logs = all.logs.iter().enumerate();
+        let uploaded = logs.filter(|(_, it)| all.uploaded.contains(&it.topic_partition));
+        plan.uploaded = uploaded.map(|(at, _)| at).collect();
+        let mut sizes: Vec<u64> = Vec::new();
+        for at in &self.stale {
+            if let Some(stale) = all.stale.get(*at)
+                && !self.taken(&stale.log_dir, stale.dir_name.clone()).is_whole
+            {
+                plan.choices.push(CleanupChoice::Leftover(*at));
+                sizes.push(stale.allocated);
+            }
+        }
+        let mut parts = Vec::new();
+        for (at, count) in &self.segments {
+            let is_open =
+                |it: &&'a FreeableLog| !self.taken(&it.log_dir, it.dir_name.clone()).is_whole;
+            let Some(log) = all.logs.get(*at).filter(is_open) else {
+                continue;
+            };
+            let harmless = given_up(log).min(*count);
+            let (first, whole) = (freed_by(log, harmless), freed_by(log, *count));
+            parts.extend((harmless > 0).then(|| (plan.harmless_cost(*at), *at, harmless, first)));
+            let records = (DeletionCost::Records, *at, *count, whole - first);
+            parts.extend((*count > harmless).then_some(records));
+            sizes.push(whole);
+        }
+        parts.sort_unstable();
+        let segments = |(cost, log, count, freed)| CleanupChoice::Segments {
+            log,
+            count,
+            cost,
+            freed,
+        };
+        plan.choices.extend(parts.into_iter().map(segments));
+        let marked = self.ways.iter().filter(|it| it.is_marked);
+        sizes.extend(marked.map(|it| it.freed));
+        plan.freed = sizes.into_iter().fold(0, u64::saturating_add);
+        Selection {
+            plan,
+            ways: self.ways,
+            gain: self.gain,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::plan::cleanup::FreeableSegment;
+
+    fn partition(topic: &str) -> TopicPartition {
+        TopicPartition::new(topic, 0)
+    }
+
+    /// Returns a log with three segments of 10 bytes and 10 offsets, of which `expired` are past retention.
+    fn log(topic: &str, time: i64, expired: i64) -> FreeableLog {
+        let segment = |number: i64| FreeableSegment {
+            base_offset: Offset(number * 10),
+            next_offset: Offset(number * 10 + 10),
+            bytes: 10,
+            freed: 10,
+            largest_timestamp: Timestamp(time + number),
+            past_retention: number < expired,
+        };
+        FreeableLog {
+            log_dir: "/d1".into(),
+            dir_name: format!("{topic}-0"),
+            topic_partition: partition(topic),
+            log_start_offset: Offset(0),
+            log_end_offset: None,
+            segments: (0..3).map(segment).collect(),
+            mirrors: Vec::new(),
+            unknown_mirrors: Vec::new(),
+            presumed_past: 0,
+        }
+    }
+
+    fn moved(topic: &str, freed: u64, catch_up: u64) -> Way {
+        let action = WayAction::Move {
+            partition: partition(topic),
+            from: "/d1".into(),
+            to: "/d2".into(),
+            catch_up,
+        };
+        Way::new(action, freed)
+    }
+
+    fn room(dir: &str, bytes: u64) -> MoveDestination {
+        let dir = dir.into();
+        MoveDestination { dir, bytes }
+    }
+
+    fn file(name: &str, kind: OtherFileKind, freed: u64) -> Way {
+        let action = WayAction::Files {
+            dir: "/".into(),
+            names: vec![name.to_owned()],
+            kind,
+            modified: Timestamp(0),
+        };
+        Way::new(action, freed)
+    }
+
+    #[derive(Default)]
+    struct Volume {
+        logs: Vec<FreeableLog>,
+        uploaded: BTreeSet<TopicPartition>,
+        groups: GroupCommits,
+        others: OtherWays,
+    }
+
+    impl Volume {
+        fn candidates(&self) -> Candidates<'_> {
+            Candidates {
+                stale: &[],
+                logs: &self.logs,
+                uploaded: &self.uploaded,
+                groups: &self.groups,
+                others: &self.others,
+            }
+        }
+
+        /// Returns the names of the selected rows.
+        fn select(&self, target: u64, choices: &Choices) -> String {
+            let marks = self.candidates().marks(&choices.rows).unwrap();
+            let selected = self.candidates().select(target, choices, &marks);
+            let segments = selected.plan.segments().into_iter();
+            let segments =
+                segments.map(|(at, (count, _))| format!("{}:{count}", self.logs[at].dir_name));
+            let ways = selected.marked().map(|it| it.name().to_string());
+            segments.chain(ways).collect::<Vec<_>>().join(" ")
+        }
+    }
+
+    #[test]
+    fn read_records_go_first_and_sole_copies_last_whatever_their_age() {
+        let mut volume = Volume {
+            logs: vec![log("audit", 0, 0), log("unread", 50, 0), log("read", 90, 0)],
+            ..Volume::default()
+        };
+        volume.others.sole.insert(partition("audit"));
+        let commits = [
+            ("fast".to_owned(), Offset(30)),
+            ("slow".to_owned(), Offset(25)),
+        ];
+        (volume.groups.committed).insert(partition("read"), commits.into());
+        let select = |target| volume.select(target, &Choices::default());
+        assert_eq!(select(20), "read-0:2");
+        assert_eq!(select(30), "unread-0:1 read-0:2");
+        assert_eq!(select(60), "unread-0:3 read-0:3");
+        assert_eq!(select(61), "audit-0:1 unread-0:3 read-0:3");
+    }
+
+    #[test]
+    fn each_kind_is_used_up_before_the_next_and_files_are_never_selected() {
+        let backup = WayAction::Backup {
+            plan: "0123abcd99".to_owned(),
+            dir: "/q".into(),
+            at: Timestamp(0),
+        };
+        let replica = WayAction::Replica {
+            partition: partition("follower"),
+            log_dir: "/d1".into(),
+            leader: 2,
+            refetch: 25,
+        };
+        let mut volume = Volume {
+            logs: vec![log("a", 0, 1)],
+            ..Volume::default()
+        };
+        volume.others.ways = vec![
+            Way::new(backup, 5),
+            file("dump", OtherFileKind::HeapDump, 1000),
+            moved("m", 20, 0),
+            Way::new(replica, 30),
+        ];
+        volume.others.rooms = vec![room("/d2", 20)];
+        let select = |target| volume.select(target, &Choices::all(false));
+        assert_eq!(select(5), "backup:0123abcd");
+        assert_eq!(select(15), "a-0:1 backup:0123abcd");
+        assert_eq!(select(35), "a-0:1 backup:0123abcd move:m-0");
+        let ways = "backup:0123abcd move:m-0 replica:follower-0";
+        assert_eq!(select(40), format!("a-0:1 {ways}"));
+        // The replica counts with only the 5 bytes that do not come back.
+        assert_eq!(select(41), format!("a-0:2 {ways}"));
+        assert_eq!(
+            volume.select(999, &Choices::all(true)),
+            format!("a-0:1 {ways}")
+        );
+        assert_eq!(volume.select(15, &Choices::default()), "a-0:2");
+        let by_hand = Choices {
+            rows: vec!["file:/dump".parse().unwrap()],
+            ..Choices::all(false)
+        };
+        assert_eq!(volume.select(41, &by_hand), "file:/dump");
+    }
+
+    #[test]
+    fn moves_copy_little_and_fit_their_destinations() {
+        let mut volume = Volume {
+            logs: vec![log("a", 0, 1)],
+            ..Volume::default()
+        };
+        volume.others.ways = vec![
+            moved("huge", 500, 0),
+            moved("lagging", 10, 80),
+            moved("a", 40, 0),
+            moved("small", 8, 0),
+        ];
+        volume.others.rooms = vec![room("/d2", 50), room("/d3", 100)];
+        let select = |target| volume.select(target, &Choices::all(true));
+        assert_eq!(select(15), "a-0:1 move:small-0");
+        // A move takes the expired segment with it.
+        assert_eq!(select(40), "move:a-0");
+        assert_eq!(select(100), "a-0:1 move:lagging-0");
+        let all = (volume.candidates()).select(999, &Choices::all(true), &Marks::default());
+        assert_eq!((all.gain, all.plan.freed), (138, 58));
+        let to = all.marked().map(|it| match &it.action {
+            WayAction::Move { to, .. } => to.to_str().unwrap(),
+            _ => "",
+        });
+        assert_eq!(to.collect::<Vec<_>>(), ["/d3", "/d2", "/d3"]);
+    }
+
+    #[test]
+    fn the_operator_is_asked_about_files_before_a_record_is_proposed() {
+        let mut volume = Volume {
+            logs: vec![log("a", 0, 1)],
+            ..Volume::default()
+        };
+        let unknown = file("data.tar", OtherFileKind::Unknown, 15);
+        volume.others.ways = vec![unknown.clone()];
+        let propose = |volume: &Volume, needed| {
+            let it = volume
+                .candidates()
+                .propose(needed, 100, &Choices::all(false));
+            (it.target, it.choices.is_lossless, it.files)
+        };
+        assert_eq!(propose(&volume, 4), (10, true, vec![]));
+        assert_eq!(propose(&volume, 25), (25, true, vec![unknown]));
+        assert_eq!(propose(&volume, 26), (26, false, vec![]));
+        let dump = file("a.hprof", OtherFileKind::HeapDump, 1);
+        volume.others.ways.push(dump.clone());
+        assert_eq!(propose(&volume, 30), (30, true, vec![dump]));
+    }
+}

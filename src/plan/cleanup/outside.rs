@@ -1,0 +1,66 @@
+//! How a plan holds deletions outside the partitions: files that are not Kafka's, and krescue's own backups.
+//!
+//! Each directory is a [`PartitionPlan`] of the log dir on its volume. Its name is the directory's absolute path with a
+//! final `/`, which no partition can have. Other programs write to such a directory, so only the files that the steps
+//! name belong to the plan.
+
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::Path;
+
+use super::DeletionCost;
+use crate::log::UsageKind;
+use crate::plan::{PartitionPlan, RecoveryPlan, Verdict};
+
+/// Returns the name of `dir` in a plan.
+pub(crate) fn outside_name(dir: &Path) -> String {
+    format!("{}/", dir.display().to_string().trim_end_matches('/'))
+}
+
+/// Checks whether a log dir joined with the name in a plan leads outside the partitions.
+pub(crate) fn is_outside_dir(path: &Path) -> bool {
+    path.as_os_str().as_bytes().last() == Some(&b'/')
+}
+
+impl PartitionPlan {
+    /// Checks whether this is a directory outside the partitions.
+    pub(crate) fn is_outside(&self) -> bool {
+        is_outside_dir(Path::new(&self.dir_name))
+    }
+
+    /// Checks whether the file `name` of its directory belongs to the plan.
+    pub(crate) fn owns(&self, name: &str) -> bool {
+        !self.is_outside() || self.steps.iter().any(|step| step.file == name)
+    }
+
+    /// Returns the hash of the plan whose backup this deletes.
+    pub(crate) fn purged_plan(&self) -> Option<&str> {
+        let own = DeletionCost::Leftover(UsageKind::Own);
+        let is_backup = matches!(&self.verdict, Verdict::Delete(it) if it.cost == own);
+        let name = Path::new(&self.dir_name).file_name()?.to_str();
+        name.filter(|_| is_backup && self.is_outside())
+    }
+
+    /// Checks whether a cleanup empties this replica, so that Kafka fetches it again.
+    pub(crate) fn drops_replica(&self) -> bool {
+        matches!(&self.verdict, Verdict::Delete(it) if it.cost == DeletionCost::Stray && !it.removes_dir)
+    }
+}
+
+impl RecoveryPlan {
+    /// Checks whether the plan moves a partition to another log dir.
+    pub(crate) fn has_move(&self) -> bool {
+        self.partitions()
+            .any(|log| matches!(log.verdict, Verdict::Move(_)))
+    }
+
+    /// Checks whether a cleanup deletes something that only a backup can bring back and that Kafka would have kept.
+    pub(crate) fn deletes_kept_data(&self) -> bool {
+        self.partitions().any(|log| {
+            matches!(&log.verdict, Verdict::Delete(it) if match it.cost {
+                DeletionCost::Records | DeletionCost::Leftover(UsageKind::Foreign) => true,
+                DeletionCost::Stray => it.removes_dir,
+                _ => false,
+            })
+        })
+    }
+}

@@ -1,0 +1,112 @@
+//! The names by which the command line selects rows of a cleanup's list, such as `move:orders-1`.
+
+use std::fmt;
+use std::str::FromStr;
+
+use super::ways::{Way, WayAction};
+use crate::format::other_file::OtherFileKind;
+
+/// The digits of a plan's hash in the name of its backup.
+const HASH_DIGITS: usize = 8;
+
+/// The name of a row.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum RowName {
+    /// The stale files of a partition dir.
+    Stale(String),
+    /// The backup of the plan whose hash starts with these digits.
+    Backup(String),
+    /// The file with this path.
+    File(String),
+    /// The rotated logs in this directory.
+    Logs(String),
+    /// This many of the oldest segments of a partition.
+    Segments(String, usize),
+    Move(String),
+    Replica(String),
+}
+
+impl Way {
+    /// Returns the name that selects it.
+    pub(crate) fn name(&self) -> RowName {
+        match &self.action {
+            WayAction::Backup { plan, .. } => {
+                RowName::Backup(plan.chars().take(HASH_DIGITS).collect())
+            }
+            WayAction::Files {
+                dir, names, kind, ..
+            } => match (kind, names.first()) {
+                (OtherFileKind::OldLogs, _) | (_, None) => RowName::Logs(dir.display().to_string()),
+                (_, Some(name)) => RowName::File(dir.join(name).display().to_string()),
+            },
+            WayAction::Move { partition, .. } => RowName::Move(partition.to_string()),
+            WayAction::Replica { partition, .. } => RowName::Replica(partition.to_string()),
+        }
+    }
+}
+
+impl fmt::Display for RowName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Stale(name) => write!(f, "stale:{name}"),
+            Self::Backup(plan) => write!(f, "backup:{plan}"),
+            Self::File(path) => write!(f, "file:{path}"),
+            Self::Logs(dir) => write!(f, "logs:{dir}"),
+            Self::Segments(name, count) => write!(f, "segments:{name}:{count}"),
+            Self::Move(name) => write!(f, "move:{name}"),
+            Self::Replica(name) => write!(f, "replica:{name}"),
+        }
+    }
+}
+
+impl FromStr for RowName {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let parts = text.split_once(':').filter(|(_, name)| !name.is_empty());
+        let parsed = parts.and_then(|(kind, name)| {
+            let owned = name.to_owned();
+            Some(match kind {
+                "stale" => Self::Stale(owned),
+                "backup" => Self::Backup(name.chars().take(HASH_DIGITS).collect()),
+                "file" => Self::File(owned),
+                "logs" => Self::Logs(owned),
+                "move" => Self::Move(owned),
+                "replica" => Self::Replica(owned),
+                "segments" => {
+                    let (name, count) = name.rsplit_once(':')?;
+                    Self::Segments(name.to_owned(), count.parse().ok().filter(|it| *it > 0)?)
+                }
+                _ => return None,
+            })
+        });
+        parsed.ok_or_else(|| {
+            "expected a name from the ROW column of cleanup --free, such as move:orders-1, segments:orders-1:3 or \
+             file:/data1/java_pid7.hprof"
+                .to_owned()
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_printed_name_can_be_typed() {
+        for text in [
+            "stale:a-0",
+            "backup:0123abcd",
+            "file:/a b/c:d,e.hprof",
+            "logs:/var/log/kafka",
+            "segments:a.b-0:12",
+            "move:a-0",
+            "replica:a-0",
+        ] {
+            assert_eq!(text.parse::<RowName>().unwrap().to_string(), text);
+        }
+        for text in ["a-0", "move:", "segments:a-0", "segments:a-0:0", "x:a-0"] {
+            assert!(text.parse::<RowName>().is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,300 @@
+//! The list of everything that frees space on a volume, least loss first, as both front ends show it.
+
+use super::offer::FreeLine;
+use super::{contents, groups, loses, short_dir, startup_effect};
+use crate::format::file_name::DirName;
+use crate::format::other_file::OtherFileKind;
+use crate::plan::Class;
+use crate::plan::cleanup::{Candidates, DeletionCost, RecordRisk, RowName, Way, WayAction};
+use crate::present::command_line::short_hash;
+use crate::present::text::{age, bytes, plural};
+use crate::terms::{Timestamp, shell};
+
+/// A row, with its index among the lines or the ways.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Row<'a> {
+    Line(usize, &'a FreeLine),
+    Way(usize, &'a Way),
+}
+
+/// The rows of a volume, and the facts that describe them.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct List<'a> {
+    pub(crate) lines: &'a [FreeLine],
+    pub(crate) ways: &'a [Way],
+    pub(crate) candidates: Option<Candidates<'a>>,
+    pub(crate) now: Timestamp,
+}
+
+impl Row<'_> {
+    /// Returns its group, from 1 for the least loss to 6 for valid records.
+    pub(crate) fn order(self) -> u8 {
+        match self {
+            Self::Line(_, line) => match line.cost {
+                DeletionCost::Leftover(_) => 1,
+                DeletionCost::Uploaded | DeletionCost::PastRetention => 3,
+                DeletionCost::Stray | DeletionCost::Records => 6,
+            },
+            Self::Way(_, way) => match way.action {
+                WayAction::Backup { .. } => 1,
+                WayAction::Files { .. } => 2,
+                WayAction::Move { .. } => 4,
+                WayAction::Replica { .. } => 5,
+            },
+        }
+    }
+
+    pub(crate) fn is_marked(self) -> bool {
+        match self {
+            Self::Line(_, line) => line.marked > 0,
+            Self::Way(_, way) => way.is_marked,
+        }
+    }
+
+    /// Returns the bytes that its marked part frees, or all of it if it is not marked.
+    pub(crate) fn freed(self) -> u64 {
+        match self {
+            Self::Line(_, line) if line.marked > 0 => line.freed(),
+            Self::Line(_, line) => line.whole(),
+            Self::Way(_, way) => way.freed,
+        }
+    }
+
+    /// Returns what it costs in few enough words for a column, and how serious that is.
+    pub(crate) fn risk(self) -> (&'static str, Class) {
+        const LOSSLESS: (&str, Class) = ("no data loss", Class::A);
+        match self {
+            Self::Line(_, line) => match line.cost.class() {
+                Class::A => LOSSLESS,
+                Class::B => ("same as Kafka", Class::B),
+                Class::C => ("DATA LOSS", Class::C),
+            },
+            Self::Way(_, way) => match way.action {
+                WayAction::Backup { .. } => ("ends an undo", Class::B),
+                WayAction::Files { .. } => ("not Kafka's", Class::B),
+                WayAction::Move { .. } => LOSSLESS,
+                WayAction::Replica { .. } => ("fetched again", Class::B),
+            },
+        }
+    }
+
+    /// Returns what it deletes or moves.
+    pub(crate) fn what(self) -> String {
+        let way = match self {
+            Self::Line(_, line) => return contents(line),
+            Self::Way(_, way) => way,
+        };
+        match &way.action {
+            WayAction::Backup { .. } => "krescue's backup".to_owned(),
+            WayAction::Files { kind, names, .. } => kind_text(*kind, names.len()),
+            WayAction::Move { .. } => "move the partition".to_owned(),
+            WayAction::Replica { .. } => "follower replica".to_owned(),
+        }
+    }
+
+    /// Returns the partition, the file or the plan that it is about.
+    #[cfg(feature = "tui")]
+    pub(crate) fn place(self) -> String {
+        let way = match self {
+            Self::Line(_, line) => return short_dir(&line.dir_name),
+            Self::Way(_, way) => way,
+        };
+        match &way.action {
+            WayAction::Backup { plan, .. } => format!("plan {}", short_hash(plan)),
+            WayAction::Files {
+                dir, names, kind, ..
+            } => match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
+                Some(name) => name.clone(),
+                None => dir.display().to_string(),
+            },
+            WayAction::Move { partition, .. } | WayAction::Replica { partition, .. } => {
+                partition.to_string()
+            }
+        }
+    }
+}
+
+impl<'a> List<'a> {
+    /// Returns the rows, least loss first.
+    pub(crate) fn rows(&self) -> Vec<Row<'a>> {
+        let lines = self
+            .lines
+            .iter()
+            .enumerate()
+            .map(|(at, it)| Row::Line(at, it));
+        let ways = self
+            .ways
+            .iter()
+            .enumerate()
+            .map(|(at, it)| Row::Way(at, it));
+        let mut rows: Vec<Row<'a>> = lines.chain(ways).collect();
+        rows.sort_by_key(|row| row.order());
+        rows
+    }
+
+    /// Returns the name that selects the marked part of a row, or all of it if it is not marked.
+    pub(crate) fn name(&self, row: Row<'_>) -> RowName {
+        let line = match row {
+            Row::Way(_, way) => return way.name(),
+            Row::Line(_, line) => line,
+        };
+        if line.log_start.is_none() {
+            return RowName::Stale(line.dir_name.clone());
+        }
+        let own = Some(line.marked).filter(|it| *it > 0);
+        let before = self.lines.iter();
+        let before = before.filter(|it| it.is_same_partition(line) && it.log_start.is_some());
+        let before = before
+            .filter(|it| it.cost < line.cost)
+            .map(|it| it.pieces.len());
+        let count = before.sum::<usize>() + own.unwrap_or(line.pieces.len());
+        RowName::Segments(line.dir_name.clone(), count)
+    }
+
+    /// Returns the one fact about a row that matters most beside its name, in two or three words.
+    pub(crate) fn remark(&self, row: Row<'_>) -> Option<String> {
+        let way = match row {
+            Row::Line(_, line) => return self.line_remark(line).map(str::to_owned),
+            Row::Way(_, way) => way,
+        };
+        Some(match &way.action {
+            WayAction::Backup { at, .. } | WayAction::Files { modified: at, .. } => {
+                age(*at, self.now)
+            }
+            WayAction::Move { to, .. } => {
+                let from = way.partition().and_then(|(from, _)| from.file_name());
+                let name = to.file_name().filter(|it| Some(*it) != from);
+                format!("to {}", name.unwrap_or(to.as_os_str()).display())
+            }
+            WayAction::Replica { leader, .. } => format!("broker {leader} has it"),
+        })
+    }
+
+    fn line_remark(&self, line: &FreeLine) -> Option<&'static str> {
+        match (line.cost, record_risk(&self.candidates?, line)) {
+            (DeletionCost::PastRetention, _) if self.is_deleted_by_leader(line) => {
+                Some("gone on the leader")
+            }
+            (_, Some(RecordRisk::Read)) => Some("read"),
+            (_, Some(RecordRisk::SoleCopyRead)) => Some("only copy, read"),
+            (_, Some(RecordRisk::SoleCopyUnread)) => Some("only copy"),
+            _ => None,
+        }
+    }
+
+    fn is_deleted_by_leader(&self, line: &FreeLine) -> bool {
+        let name = DirName::parse(&line.dir_name);
+        let known = self.candidates.zip(name.partition());
+        known.is_some_and(|(all, it)| all.others.deleted_by_leader.contains(it))
+    }
+
+    /// Returns what a row costs and what follows from it, as labelled phrases. The first one is the cost.
+    pub(crate) fn details(&self, row: Row<'_>) -> Vec<(&'static str, String)> {
+        let line = match row {
+            Row::Way(_, way) => return way_details(way, self.now),
+            Row::Line(_, line) if line.marked == 0 => &line.whole_line(),
+            Row::Line(_, line) => line,
+        };
+        let loss = match line.cost {
+            DeletionCost::PastRetention if self.is_deleted_by_leader(line) => {
+                "only records that the leader has already deleted".to_owned()
+            }
+            _ => loses(line),
+        };
+        let mut facts = vec![("Loses", format!("{}: {loss}", short_dir(&line.dir_name)))];
+        if let Some(groups) = groups(line) {
+            let replicas = line.elsewhere.as_deref();
+            let replicas = replicas.unwrap_or("unknown, because this host has no metadata");
+            facts.extend([("Replicas", replicas.to_owned()), ("Consumers", groups)]);
+        }
+        facts.push(("After", startup_effect(line)));
+        facts
+    }
+}
+
+/// Ranks the marked segments of a line of valid records, or its first segment if none is marked.
+pub(super) fn record_risk(candidates: &Candidates<'_>, line: &FreeLine) -> Option<RecordRisk> {
+    let end = line
+        .next_start()
+        .or_else(|| line.pieces.first()?.next_offset)?;
+    let name = DirName::parse(&line.dir_name);
+    let partition = name
+        .partition()
+        .filter(|_| line.cost == DeletionCost::Records)?;
+    Some(candidates.risk(partition, end))
+}
+
+fn kind_text(kind: OtherFileKind, count: usize) -> String {
+    match kind {
+        OtherFileKind::HeapDump => "heap dump".to_owned(),
+        OtherFileKind::CoreDump => "crash dump".to_owned(),
+        OtherFileKind::OldLogs => plural(count as u64, "old log", "old logs"),
+        OtherFileKind::Unknown => "unknown file".to_owned(),
+    }
+}
+
+/// Names files that are not Kafka's, with their kind, size and age.
+pub(crate) fn files_text(way: &Way, now: Timestamp) -> String {
+    let WayAction::Files {
+        dir,
+        names,
+        kind,
+        modified,
+    } = &way.action
+    else {
+        return way.name().to_string();
+    };
+    let path = match names.first().filter(|_| *kind != OtherFileKind::OldLogs) {
+        Some(name) => dir.join(name),
+        None => dir.clone(),
+    };
+    format!(
+        "{} ({}, {}, written {})",
+        shell::quote(path),
+        kind_text(*kind, names.len()),
+        bytes(way.freed),
+        age(*modified, now)
+    )
+}
+
+fn way_details(way: &Way, now: Timestamp) -> Vec<(&'static str, String)> {
+    let (loses, after) = match &way.action {
+        WayAction::Backup { plan, .. } => (
+            format!(
+                "the undo of plan {}, and the bytes that it removed",
+                short_hash(plan)
+            ),
+            "Kafka starts as usual".to_owned(),
+        ),
+        WayAction::Files { kind, .. } => (
+            format!("no record, only {}", files_text(way, now)),
+            format!(
+                "{}a backup moves it to the quarantine, and without one it is deleted",
+                match kind {
+                    OtherFileKind::Unknown =>
+                        "krescue does not know whether another program needs it; ",
+                    _ => "",
+                }
+            ),
+        ),
+        WayAction::Move { partition, to, .. } => (
+            "nothing, because the copy is compared before the original is deleted".to_owned(),
+            format!("Kafka serves {partition} from {}", to.display()),
+        ),
+        WayAction::Replica {
+            partition,
+            leader,
+            refetch,
+            ..
+        } => (
+            format!(
+                "this broker's copy of {partition}; its leader, broker {leader}, has every record"
+            ),
+            format!(
+                "Kafka fetches it again, which takes back {} of the freed space",
+                bytes(*refetch)
+            ),
+        ),
+    };
+    vec![("Loses", loses), ("After", after)]
+}
