@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use super::args::{
     AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, Invocation, MetadataArgs,
-    MetadataCommand, QuarantineCommand, ReferenceCommand, StatusArgs, WatchArgs,
+    MetadataCommand, QuarantineCommand, RecoverDonorArgs, ReferenceCommand, StatusArgs, WatchArgs,
 };
 use super::command;
 use super::command::DumpDepth;
@@ -129,7 +129,11 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
             let unreported = warn_of_hidden_settings(&invocation.args);
             let exit = match invocation.added {
                 Some(added) => dispatch_added(added, &invocation.args.global, out),
-                None => dispatch(invocation.args, &invocation.cleanup, out),
+                None => dispatch(
+                    invocation.args,
+                    (&invocation.cleanup, &invocation.recover),
+                    out,
+                ),
             };
             exit.inspect_err(|_| unreported.iter().for_each(warn))?
         }
@@ -248,7 +252,11 @@ fn dispatch_added(
     command::accept_loss(&Context::read(global, flags)?, &args, out)
 }
 
-fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn dispatch(
+    args: Args,
+    (choices, donor): (&CleanupChoiceArgs, &RecoverDonorArgs),
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
     let global = &args.global;
     let context = |flags| Context::read(global, flags);
     let plain = || context(Flags::default());
@@ -271,9 +279,11 @@ fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Res
             };
             command::scan(&context(flags)?, &args, out)
         }
-        Some(Command::Recover(args)) => {
-            command::recover(&with_quarantine(args.quarantine.clone())?, &args, out)
-        }
+        Some(Command::Recover(args)) => command::recover(
+            &with_quarantine(args.quarantine.clone())?,
+            (&args, donor),
+            out,
+        ),
         Some(Command::Salvage(args)) => {
             command::salvage(&with_quarantine(args.quarantine.clone())?, &args, out)
         }

@@ -1,11 +1,14 @@
 //! Derives damaged ranges from a scan: their positions, the offsets that they covered, and where consumers can resume.
 
+use std::collections::HashMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::offset_order::{Jump, OffsetOrder};
+use super::producer_event::ProducerEvent;
 use super::segment_scan::{ScanStop, SegmentScan};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
-use crate::terms::{Offset, Position};
+use crate::terms::{Offset, Position, ProducerId};
 
 /// The offsets that a damaged part of a segment covered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,7 +43,16 @@ pub struct DamageSigns {
     pub(super) ranges: Vec<BadRange>,
     /// The header of the batch whose checksum stopped the scan.
     pub(super) rejected: Option<BatchHeader>,
+    /// Whether a batch that Kafka's loader accepts has an unknown magic, or a lower leader epoch than an earlier one.
+    pub(crate) has_odd_header: bool,
+    /// The offset after the batch before each of [`SegmentScan::epochs`].
+    pub(crate) before_epochs: Vec<Offset>,
+    /// The aborted transactions, in a scan that keeps no producer events; `None` if they are unknown.
+    pub(crate) aborts: Option<Vec<ScannedAbort>>,
 }
+
+/// The producer of an ABORT marker, the offset of its first batch in the segment, and the offset of the marker.
+pub(crate) type ScannedAbort = (ProducerId, Option<Offset>, Offset);
 
 /// A stretch of a segment that holds no valid batch.
 #[derive(Debug, Clone, Copy)]
@@ -67,6 +79,14 @@ pub(crate) enum DamageCause {
     Invalid,
     /// The header has this base offset, which contradicts the neighbors.
     BaseOffset(Offset),
+    /// The checksum is valid, but the magic or the length is wrong.
+    Header,
+    /// The leader epoch contradicts the neighbors.
+    LeaderEpoch,
+    /// Valid batches are not this log's.
+    Foreign,
+    /// Intact batches may not be this log's, or may have other offsets.
+    Ambiguous,
 }
 
 /// One damaged place of a segment.
@@ -107,6 +127,33 @@ impl SegmentScan {
             .chain(self.raised_last_batch(around))
             .chain(ranges.filter_map(|range| self.corrupt_place(range, around)))
             .collect()
+    }
+
+    /// Checks whether the segment is anything but whole batches with consecutive offsets, which its index fits.
+    pub(crate) fn is_irregular(&self) -> bool {
+        let order = &self.signs.order;
+        self.stop != ScanStop::EndOfFile
+            || self.index_fault.is_some()
+            || order.gaps > 0
+            || !order.misplaced.is_empty()
+    }
+
+    /// Drops the producer events, and keeps only the aborted transactions.
+    pub(crate) fn keep_only_aborts(&mut self) {
+        let mut open = HashMap::new();
+        let abort = |event| match event {
+            ProducerEvent::Data(run) if run.transactional => {
+                open.entry(run.producer_id).or_insert(run.first_base_offset);
+                None
+            }
+            ProducerEvent::Marker(it) => {
+                let first = open.remove(&it.producer_id);
+                it.aborts.then_some((it.producer_id, first, it.offset))
+            }
+            _ => None,
+        };
+        let events = self.producers.take();
+        self.signs.aborts = events.map(|it| it.into_iter().filter_map(abort).collect());
     }
 
     /// Returns how many gaps between batches no overlap explains.

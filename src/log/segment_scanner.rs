@@ -15,7 +15,7 @@ use crate::format::compression::Compression;
 use crate::format::control_record::ControlError;
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::offset_index::OffsetEntry;
-use crate::format::record_batch::{BatchHeader, HEADER_LEN};
+use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::terms::{LeaderEpoch, Offset, Position, Timestamp};
 
 /// Larger batches are checksummed in pieces, to stay in the CPU cache and never allocate a corrupt length.
@@ -279,18 +279,21 @@ impl SegmentScanner {
         if !self.index_batch(last_offset, header.max_timestamp) {
             return;
         }
+        let epoch = header.partition_leader_epoch;
+        self.signs.has_odd_header |= epoch < self.highest_epoch || header.magic != MAGIC;
+        if epoch > self.highest_epoch {
+            self.highest_epoch = epoch;
+            self.signs.before_epochs.push(self.next_offset);
+            self.epochs.push(EpochStart {
+                epoch,
+                start_offset: header.base_offset,
+            });
+        }
         self.accept(
             size,
             last_offset,
             u64::try_from(header.records_count).unwrap_or(0),
         );
-        if header.partition_leader_epoch > self.highest_epoch {
-            self.highest_epoch = header.partition_leader_epoch;
-            self.epochs.push(EpochStart {
-                epoch: header.partition_leader_epoch,
-                start_offset: header.base_offset,
-            });
-        }
         if header.producer_id.is_some() {
             match self.producers.on_batch(header, bytes) {
                 Ok(()) => {}

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Subcommand as _};
 
-use super::{AddedCommand, Args, CleanupChoiceArgs, Command, OutputArgs, ReferenceCommand};
+use super::{
+    AddedCommand, Args, CleanupChoiceArgs, Command, OutputArgs, RecoverDonorArgs, ReferenceCommand,
+};
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
@@ -23,6 +25,8 @@ pub(in crate::cli) struct Invocation {
     pub(in crate::cli) added: Option<AddedCommand>,
     /// The options that `cleanup` has gained since the release.
     pub(in crate::cli) cleanup: CleanupChoiceArgs,
+    /// The options that `recover` has gained since the release.
+    pub(in crate::cli) recover: RecoverDonorArgs,
     /// The command's name, or an empty string if none was given.
     pub(in crate::cli) name: String,
     /// The partitions that were named by the path of their dir.
@@ -50,7 +54,10 @@ impl Invocation {
         let cleanup = cleanup
             .map(CleanupChoiceArgs::from_arg_matches)
             .transpose()?;
+        let recover = matches.subcommand_matches("recover");
+        let recover = recover.map(RecoverDonorArgs::from_arg_matches);
         Ok(Self {
+            recover: recover.transpose()?.unwrap_or_default(),
             cleanup: cleanup.unwrap_or_default(),
             added,
             args: Args::from_arg_matches(&matches)?,

@@ -61,6 +61,7 @@ pub(super) use output::OutputArgs;
 pub use preflight::{FailOn, PreflightArgs};
 pub use quarantine::{LsArgs, PurgeArgs, QuarantineArgs, QuarantineCommand};
 pub use recover::RecoverArgs;
+pub(super) use recover::RecoverDonorArgs;
 pub(super) use reference::ReferenceCommand;
 pub use replay::ReplayArgs;
 pub use replicas::ReplicasArgs;

@@ -33,6 +33,9 @@ pub struct SalvageArgs {
     /// Correct a flipped bit in a batch above 1 MiB too, although other damage can look like one
     #[arg(long)]
     pub accept_large_correction: bool,
+    /// Drop intact batches that may be another log's, or may have other offsets
+    #[arg(long)]
+    pub drop_ambiguous: bool,
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use super::plan_run::PlanRun;
-use crate::cli::args::{AcceptLossArgs, RecoverArgs, SalvageArgs, TruncateArgs, UndoArgs};
+use crate::cli::args::{
+    AcceptLossArgs, RecoverArgs, RecoverDonorArgs, SalvageArgs, TruncateArgs, UndoArgs,
+};
 use crate::engine::plan_undo;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Draft;
@@ -14,7 +16,7 @@ use crate::ops::{Context, Exit, OpError};
 
 pub(in crate::cli) fn recover(
     context: &Context,
-    args: &RecoverArgs,
+    (args, donor): (&RecoverArgs, &RecoverDonorArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let request = Request::Recover(Recovery {
@@ -23,6 +25,7 @@ pub(in crate::cli) fn recover(
         decisions: args.decide.clone(),
         like_kafka: args.like_kafka,
         distrusts_marker: args.distrust_marker,
+        from: donor.from.clone(),
     });
     PlanRun::new(context, request, (&args.answers, args.json), out).run()
 }
@@ -60,6 +63,7 @@ pub(in crate::cli) fn salvage(
         from: args.from.clone(),
         no_other_copy: args.no_other_copy,
         accepts_large_correction: args.accept_large_correction,
+        drops_ambiguous: args.drop_ambiguous,
         transactions,
     };
     let request = Request::Salvage(args.partition.clone(), choices);

@@ -157,6 +157,9 @@ fn next_step(
 
 fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {
     let mut report = JsonReport::new(out);
+    for (dir, finding) in &result.unread_dirs {
+        report.dir_finding(dir, finding)?;
+    }
     for log in &result.logs {
         write_json_log(&mut report, log)?;
     }

@@ -8,7 +8,9 @@ mod overview;
 use clap::builder::{StyledStr, Styles};
 use clap::{Arg, ArgAction, Args as _, Command, CommandFactory as _, Subcommand as _};
 
-use super::args::{AddedCommand, Args, CleanupChoiceArgs, OutputArgs, ReferenceCommand};
+use super::args::{
+    AddedCommand, Args, CleanupChoiceArgs, OutputArgs, RecoverDonorArgs, ReferenceCommand,
+};
 
 const PAGES: &str = include_str!("pages.txt");
 const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
@@ -28,6 +30,7 @@ pub(super) fn documented() -> Command {
     let about = root.get_about().cloned().unwrap_or_default();
     let root =
         ReferenceCommand::augment_subcommands(AddedCommand::augment_subcommands(root)).about(about);
+    let root = root.mut_subcommand("recover", RecoverDonorArgs::add_to);
     with_pages(
         root.mut_subcommand("cleanup", CleanupChoiceArgs::add_to),
         "",

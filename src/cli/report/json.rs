@@ -311,6 +311,11 @@ impl JsonReport<'_> {
         self.line(&Line::Finding(line))
     }
 
+    /// Prints a finding about a whole log dir.
+    pub(crate) fn dir_finding(&mut self, log_dir: &Path, finding: &Finding) -> io::Result<()> {
+        self.line(&Line::Finding(finding_line(Some(log_dir), None, finding)))
+    }
+
     /// Prints the summary of a check whose answer is a sentence, and no verdict on a start.
     pub(crate) fn end_with_headline(&mut self, exit: Exit, text: &str) -> io::Result<()> {
         let mut summary = Summary {

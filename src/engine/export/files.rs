@@ -1,9 +1,11 @@
 //! Lists the segments to export: those of a partition dir, or the backups in its folder of the quarantine.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::disk::{DiskError, EntryKind, Storage};
 use crate::engine::read::dir_facts::read_whole;
+use crate::engine::read::evidence::leftovers;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, PartitionFile,
     RECOVERY_POINT_CHECKPOINT,
@@ -79,7 +81,9 @@ pub(crate) struct ExportSource {
     pub(super) log_start: Option<Offset>,
     pub(super) high_watermark: Option<Offset>,
     pub(super) recovery_point: Option<Offset>,
-    pub(super) is_compacted: bool,
+    /// The cleaner's checkpoint; `None` if nothing shows that the log is compacted.
+    pub(super) dirty_from: Option<Offset>,
+    pub(super) leftovers: Arc<[Offset]>,
 }
 
 impl ExportSource {
@@ -91,7 +95,8 @@ impl ExportSource {
     ) -> Result<Self, DiskError> {
         let mut pieces = Vec::new();
         let mut first_cleaned = Offset(i64::MAX);
-        for entry in storage.list(dir)? {
+        let listed = storage.list(dir)?;
+        for entry in &listed {
             // A backup is named `FILE~STATE`, or `FILE~STATE~FROM-TO` if it is a part of the file.
             let mut parts = entry.name.split('~');
             let name = PartitionFile::parse(parts.next().unwrap_or_default());
@@ -150,7 +155,8 @@ impl ExportSource {
             log_start: checkpoints.log_start.get(&partition),
             high_watermark: checkpoints.high_watermark.get(&partition),
             recovery_point: checkpoints.recovery_point.get(&partition),
-            is_compacted: checkpoints.cleaner.get(&partition).is_some(),
+            dirty_from: checkpoints.cleaner.get(&partition),
+            leftovers: leftovers(listed.iter().map(|it| (&*it.name, it.stat.len))),
             partition,
         })
     }

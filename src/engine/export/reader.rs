@@ -2,16 +2,18 @@
 
 use std::io;
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 use super::files::{ExportSource, Piece, PieceKind};
 use super::{SkipReason, Skipped};
 use crate::disk::{DiskError, ReadRateLimiter, Storage};
+use crate::engine::read::evidence::{lacks_end, missing_start};
 use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_context};
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::zeros::are_zeros;
 use crate::log::{
-    BatchWalk, DamagedRange, Found, SegmentContext, SegmentSource as _, shows_compaction,
+    BatchWalk, DamagedRange, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction,
 };
 use crate::terms::Offset;
 
@@ -96,13 +98,15 @@ impl<'a> Reader<'a> {
             log: SegmentContext {
                 epochs: read_epochs(storage, &source.dir),
                 // The last piece of a stray dir or a backup need not be the active segment, which is never compacted.
-                is_gapless: !source.is_compacted && source.high_watermark.is_some(),
+                dirty_from: source.dirty_from,
+                leftovers: Arc::clone(&source.leftovers),
+                is_gapless: source.dirty_from.is_none() && source.high_watermark.is_some(),
                 checkpoints: [source.recovery_point, source.high_watermark],
                 ..SegmentContext::default()
             },
             next: first,
             next_offset: None,
-            is_dense: !source.is_compacted,
+            is_dense: source.dirty_from.is_none(),
             overlapping: source
                 .pieces
                 .iter()
@@ -177,6 +181,9 @@ impl<'a> Reader<'a> {
             Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, Part::Gap)?,
             _ => {}
         }
+        if let Some(lost) = self.missing_start(piece) {
+            pass(visit, lost)?;
+        }
         if piece.has_start() {
             self.next_offset = already_read.max(Some(piece.base_offset));
         }
@@ -184,7 +191,7 @@ impl<'a> Reader<'a> {
         bounds.extend(next_base.map(|base| (base, 0)));
         let mut segment = segment_context(self.storage, &self.source.dir, &bounds, &self.log);
         if piece.kind != PieceKind::Segment {
-            segment.index.clear();
+            (segment.index, segment.witnesses) = Default::default();
         }
         let mut file = SegmentFile::open(self.storage, &piece.path, piece.len)?;
         let mut walk = BatchWalk::new(&segment);
@@ -240,11 +247,51 @@ impl<'a> Reader<'a> {
                 reported = end;
             }
         }
+        self.end_piece(&walk, visit)
+    }
+
+    /// Reports the offsets that were lost between the segment of a finished walk and the next one.
+    fn end_piece(&mut self, walk: &BatchWalk<'_>, visit: &mut Visit<'_>) -> Result<(), Stop> {
+        let next = self.source.pieces.get(self.next);
+        if let Some(next) = next.filter(|_| self.overlapping == 0)
+            && lacks_end(
+                self.storage,
+                &self.source.dir,
+                walk,
+                (next.base_offset, next.len),
+            )
+            && let Some(lost) = self.missing_before(next.base_offset)
+        {
+            self.next_offset = Some(next.base_offset);
+            pass(visit, lost)?;
+        }
         Ok(())
+    }
+
+    /// Returns the loss of the offsets before `piece`, if that is the first segment of a broker's log.
+    fn missing_start(&self, piece: &Piece) -> Option<Part<'static>> {
+        let source = self.source;
+        if self.next != 1 || self.overlapping > 0 || source.high_watermark.is_none() {
+            return None;
+        }
+        let log_start = source.log_start.unwrap_or_default();
+        let gap = missing_start(&self.log, piece.base_offset, log_start, false)?;
+        // Kafka checkpoints the log start offset of every tiered partition.
+        let cause = source
+            .log_start
+            .map(|_| "they may be in tiered storage".to_owned());
+        Some(Part::Lost {
+            skipped: Skipped {
+                cause,
+                ..Skipped::offsets(SkipReason::Missing, Some(gap.from), Some(gap.to))
+            },
+            may_hide_marker: false,
+        })
     }
 
     fn advance(&mut self, header: &BatchHeader) {
         self.is_dense &= !shows_compaction(header, self.next_offset.unwrap_or(header.base_offset));
+        self.log.is_gapless &= self.is_dense;
         self.next_offset = Some(header.next_offset());
         self.log.previous_epoch = Some(header.partition_leader_epoch);
     }
@@ -274,6 +321,9 @@ impl<'a> Reader<'a> {
                     && range.len != MARKER_LEN
                     && !it.attributes.is_control()
                     && it.base_offset == range.first_offset
+                    && !range.starts_foreign()
+                    && (!range.is_dense
+                        || range.resume_offset.is_none_or(|at| at == it.next_offset()))
             });
         let first_offset =
             Some(range.first_offset).filter(|_| piece.has_start() || range.position > 0);
@@ -284,16 +334,18 @@ impl<'a> Reader<'a> {
             SkipReason::Corrupt
         };
         let cause = if range.gave_up {
-            Some("the search for the next valid batch reached its limit")
+            Some("the search for the next valid batch reached its limit".to_owned())
+        } else if is_readable {
+            range.doubt.map(Doubt::readings)
         } else {
-            (!is_readable).then_some("the disk has unreadable sectors here")
+            Some("the disk has unreadable sectors here".to_owned())
         };
         Some(Part::Lost {
             skipped: Skipped {
                 file: Some(piece.path.clone()),
                 position: Some(range.position),
                 bytes: Some(range.len),
-                cause: cause.map(str::to_owned),
+                cause,
                 ..Skipped::offsets(reason, first_offset, range.resume_offset)
             },
             may_hide_marker: !(is_torn || loses_no_offset || is_one_data_batch),

@@ -114,14 +114,16 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         quarantine: spec.quarantine.clone(),
         topic_partition,
     };
+    let cleaned = facts.cleaner_offsets.get(&inputs.topic_partition);
     let is_gapless = UsageKind::of_dir(&sub_dir.parsed) == UsageKind::Topics
         && !inputs.config.compact
-        && facts.cleaner_offsets.get(&inputs.topic_partition).is_none();
+        && cleaned.is_none();
     // Kafka checkpoints the log start offset of every tiered partition.
     let is_tiered = (spec.tiered_topics)(&inputs.topic_partition.topic);
     let is_tiered = is_tiered.unwrap_or(inputs.log_start_offset.is_some());
     LogTarget {
         is_gapless,
+        dirty_from: (!is_gapless).then(|| cleaned.unwrap_or_default()),
         protects_acknowledged: spec.salvage.acknowledged != AcknowledgedCut::Trim,
         accepted_end: facts.accepted_end(&sub_dir.name),
         is_tiered: is_tiered && !inputs.config.compact,

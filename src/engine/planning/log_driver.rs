@@ -192,7 +192,13 @@ impl LogDriver<'_> {
                     if epochs.is_none() || later.is_empty() {
                         epochs = log_verify::read_epochs(self.reader, self.target);
                     }
-                    log_verify::take_scan(self.reader, self.target, plan, &scan, epochs.as_deref());
+                    damage.has_signs |= log_verify::take_scan(
+                        self.reader,
+                        self.target,
+                        plan,
+                        &scan,
+                        epochs.as_deref(),
+                    );
                 }
                 Err(failure) => {
                     let file = &request.log.file;

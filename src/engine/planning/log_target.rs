@@ -2,10 +2,13 @@
 
 use std::path::PathBuf;
 
-use crate::disk::{EntryKind, FileStat, Listed};
+use crate::disk::{EntryKind, FileStat, Listed, Storage};
+use crate::engine::read::evidence::leftovers;
 use crate::engine::read::file_stamp::stamp;
+use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_risk::BrokerUser;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::log::SegmentContext;
 use crate::plan::recovery::{LogPart, ScanRequest};
 use crate::plan::{
     DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict,
@@ -52,6 +55,8 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) temp_files: Vec<FileStamp>,
     /// Whether nothing suggests that it was ever compacted, so that its offsets should be contiguous.
     pub(in crate::engine) is_gapless: bool,
+    /// The offset from which this broker's cleaner has not compacted it; `None` if it is gapless.
+    pub(in crate::engine) dirty_from: Option<Offset>,
     /// Whether its topic uses tiered storage, or may.
     pub(in crate::engine) is_tiered: bool,
     /// Whether cutting acknowledged records needs a decision, even if none of them is valid.
@@ -80,6 +85,22 @@ impl LogTarget {
         self.entries
             .get(place)
             .filter(|entry| entry.stamp.name == name)
+    }
+
+    /// Returns what is known about all its segments.
+    pub(in crate::engine) fn log_context(&self, storage: &dyn Storage) -> SegmentContext {
+        let files = self
+            .entries
+            .iter()
+            .map(|it| (&*it.stamp.name, it.stamp.len));
+        SegmentContext {
+            epochs: read_epochs(storage, &self.path()),
+            is_gapless: self.is_gapless,
+            dirty_from: self.dirty_from,
+            leftovers: leftovers(files),
+            checkpoints: [self.inputs.recovery_point, self.inputs.high_watermark],
+            ..SegmentContext::default()
+        }
     }
 
     /// Returns a request to scan a whole segment without comparing its indexes with the disk.

@@ -10,11 +10,11 @@ use crate::engine::read::log_reader::LogReader;
 use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::zeros::len_before_zeros;
-use crate::format::{leader_epoch_checkpoint, offset_index, time_index};
+use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
 use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{PartitionPlan, SegmentSummary};
-use crate::terms::{Offset, Position, limits};
+use crate::terms::{Offset, Position, Timestamp, limits};
 
 const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
@@ -37,14 +37,15 @@ pub(in crate::engine) fn requests(target: &LogTarget, plan: &PartitionPlan) -> V
         .collect()
 }
 
-/// Adds a verification scan's summary and findings to the plan.
+/// Adds a verification scan's summary and findings to the plan. Returns whether the other files give a reason to
+/// assess the log.
 pub(in crate::engine) fn take_scan(
     reader: &LogReader<'_>,
     target: &LogTarget,
     plan: &mut PartitionPlan,
     scan: &SegmentScan,
     epochs: Option<&[EpochEntry]>,
-) {
+) -> bool {
     let summary = SegmentSummary {
         base_offset: scan.base_offset,
         next_offset: Some(scan.next_offset),
@@ -67,9 +68,34 @@ pub(in crate::engine) fn take_scan(
         Err(place) => plan.segments.insert(place, summary),
     }
     plan.findings.extend(log_finding(scan));
-    plan.findings.extend(index_findings(reader, target, scan));
+    let mut last_time = None;
+    plan.findings
+        .extend(index_findings(reader, target, scan, &mut last_time));
     plan.findings
         .extend(epochs.and_then(|known| epoch_finding(known, target, scan)));
+    // Kafka ends the time index with the largest timestamp when it closes a segment.
+    let is_closed = target.segments.last().map(|(base, _)| *base) != Some(scan.base_offset);
+    let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
+    (is_closed || target.inputs.is_clean()) && last_time != largest
+        || !lists_aborts(reader, target, scan)
+}
+
+/// Checks whether the `.txnindex` has exactly one entry for each ABORT marker.
+fn lists_aborts(reader: &LogReader<'_>, target: &LogTarget, scan: &SegmentScan) -> bool {
+    let name = segment_file_name(scan.base_offset, FileKind::TxnIndex);
+    let bytes = target.entry(&name).map(|_| {
+        let limit = limits::PRODUCER_SNAPSHOT.bytes();
+        read_whole(reader.storage, &target.path().join(&name), limit).unwrap_or_default()
+    });
+    let bytes = bytes.unwrap_or_default();
+    let entries = txn_index::decode(&bytes);
+    scan.signs.aborts.as_ref().is_some_and(|aborts| {
+        aborts.len() == bytes.len() / txn_index::ENTRY_LEN
+            && entries.zip(aborts).all(|(entry, &(id, first, last))| {
+                (entry.producer_id, entry.last_offset) == (id, last)
+                    && (Some(entry.first_offset) == first || entry.first_offset < scan.base_offset)
+            })
+    })
 }
 
 /// Returns the finding for a segment that does not scan to its end.
@@ -139,7 +165,7 @@ pub(in crate::engine) fn read_epochs(
 /// Compares the batches' leader epochs with the checkpoint, which followers use to find where their logs diverge.
 fn epoch_finding(known: &[EpochEntry], target: &LogTarget, scan: &SegmentScan) -> Option<Finding> {
     let log_start = target.inputs.log_start_or_zero();
-    let later = scan.epochs.iter().skip(1).map(|next| next.start_offset);
+    let later = scan.signs.before_epochs.iter().skip(1).copied();
     let mut runs = scan.epochs.iter().zip(later.chain([scan.next_offset]));
     let (differs, _) = runs.find(|(start, end)| {
         // Kafka drops the epochs below the log start offset at once, and a crash can lose that offset's checkpoint.
@@ -171,6 +197,7 @@ fn index_findings(
     reader: &LogReader<'_>,
     target: &LogTarget,
     scan: &SegmentScan,
+    last_time: &mut Option<Timestamp>,
 ) -> impl Iterator<Item = Finding> {
     // A crash leaves the active segment's indexes at full size, with zeros after the last entry.
     let last_base = target.segments.last().map(|(base, _)| *base);
@@ -190,7 +217,9 @@ fn index_findings(
                     })
                 }
                 Ok(bytes) => {
-                    time_index_problem(entries(&bytes, is_active, time_index::ENTRY_LEN), scan)
+                    let bytes = entries(&bytes, is_active, time_index::ENTRY_LEN);
+                    *last_time = time_index::decode(bytes).next_back().map(|it| it.timestamp);
+                    time_index_problem(bytes, scan)
                 }
                 Err(error) if error.is_not_found() => return None,
                 Err(error) => Some((0, error.message())),

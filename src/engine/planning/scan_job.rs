@@ -317,7 +317,8 @@ tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan
         } else if target.inputs.on_loss == OnLoss::Salvage {
             plan_salvage(driver, &self.spec.salvage, &mut damage, buffer)?
         } else {
-            let plan = driver.plan(&mut damage, buffer)?;
+            let mut plan = driver.plan(&mut damage, buffer)?;
+            damage.assess(driver, &mut plan)?;
             keep_acknowledged(driver, &self.spec.salvage, plan, buffer)?
         };
         finish(self.spec, target, &mut plan);

@@ -112,7 +112,7 @@ impl LogReader<'_> {
         let mut scan = scanner.finish();
         scan.offset_index = RebuiltIndex::Bytes(Vec::new());
         scan.time_index = RebuiltIndex::Bytes(Vec::new());
-        scan.producers = None;
+        scan.keep_only_aborts();
         Ok(scan)
     }
 

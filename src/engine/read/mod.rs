@@ -1,6 +1,7 @@
 //! Reads log dirs: checkpoints, metadata and other small files, and segments through the parsers in [`crate::log`].
 
 pub(in crate::engine) mod dir_facts;
+pub(in crate::engine) mod evidence;
 pub(in crate::engine) mod file_bytes;
 pub(in crate::engine) mod file_owner;
 pub(in crate::engine) mod file_stamp;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::dir_facts::read_whole;
+use super::evidence::read_witnesses;
 use crate::disk::{DiskAction, DiskError, ReadAt, Storage, WINDOW};
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
@@ -173,7 +174,7 @@ pub(in crate::engine) fn read_epochs(storage: &dyn Storage, dir: &Path) -> Arc<[
 
 /// Returns the context of the first of `segments`, which are base offsets and lengths in ascending order.
 ///
-/// `log` has the fields that describe the whole log: `epochs`, `previous_epoch`, `is_gapless` and `checkpoints`.
+/// `log` has the fields that describe the whole log, and `previous_epoch`.
 pub(in crate::engine) fn segment_context(
     storage: &dyn Storage,
     dir: &Path,
@@ -198,6 +199,7 @@ pub(in crate::engine) fn segment_context(
         next_base,
         next_epoch: next_header.map(|it| it.partition_leader_epoch),
         index: offset_index::decode(&bytes).take_while(rises).collect(),
+        witnesses: read_witnesses(storage, dir, base_offset, next_base.or(log.checkpoints[0])),
         ..log.clone()
     }
 }

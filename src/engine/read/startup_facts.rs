@@ -10,7 +10,7 @@ use super::dir_facts::read_whole;
 use crate::disk::{
     EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
 };
-use crate::engine::segments::offset_gaps;
+use crate::engine::segments::{compacted_gaps, offset_gaps};
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK,
     LOG_START_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE,
@@ -179,15 +179,23 @@ fn read_dir(
                 .partition()
                 .and_then(|partition| points.get(partition));
             let point = point.unwrap_or(Offset::ZERO);
-            // Compacted logs have gaps by design, and logs that a broker is writing are not read.
+            // Logs that a broker is writing are not read.
             let is_still = matches!(facts.lock, LockFacts::Free | LockFacts::Absent);
-            let may_have_gaps = match (&parsed, &cleaned) {
+            let gaps = match (&parsed, &cleaned) {
                 (DirName::Normal(partition), Some(cleaned)) if is_still => {
-                    cleaned.get(partition).is_none() && !partition.topic.starts_with("__")
+                    let is_internal = partition.topic.starts_with("__");
+                    let dirty_from = cleaned.get(partition);
+                    let dirty_from = dirty_from.or(is_internal.then_some(Offset::ZERO));
+                    dirty_from.map_or(Gaps::Any, Gaps::NotByCleaner)
                 }
-                _ => false,
+                _ => Gaps::None,
             };
-            let log = read_partition(storage, path, &entry, parsed, point, may_have_gaps, read);
+            let gaps = if parsed.is_cluster_metadata() {
+                Gaps::None
+            } else {
+                gaps
+            };
+            let log = read_partition(storage, path, &entry, parsed, point, gaps, read);
             facts.partitions.push(log);
             read.logs_done.fetch_add(1, Ordering::Relaxed);
         } else if is_dir && parsed == DirName::Invalid {
@@ -217,13 +225,22 @@ fn checkpointed(facts: &LogDirFacts, name: &str) -> Option<OffsetCheckpoint> {
     }
 }
 
+/// Which gaps between the segments of a partition are looked for.
+#[derive(Clone, Copy)]
+enum Gaps {
+    None,
+    Any,
+    /// The log is compacted up to this offset.
+    NotByCleaner(Offset),
+}
+
 fn read_partition(
     storage: &dyn Storage,
     log_dir: &Path,
     entry: &Listed,
     parsed: DirName,
     recovery_point: Offset,
-    may_have_gaps: bool,
+    gaps: Gaps,
     read: &StartupReadProgress,
 ) -> PartitionFacts {
     let path = log_dir.join(&entry.name);
@@ -242,9 +259,14 @@ fn read_partition(
     match storage.list(&path) {
         Ok(listed) => {
             facts.entries = listed.iter().map(entry_facts).collect();
-            if may_have_gaps {
-                facts.gaps = offset_gaps(storage, &path, &listed, &|| !read.is_stopped());
-            }
+            let is_wanted = || !read.is_stopped();
+            facts.gaps = match gaps {
+                Gaps::None => GapSearch::default(),
+                Gaps::Any => offset_gaps(storage, &path, &listed, &is_wanted),
+                Gaps::NotByCleaner(until) => {
+                    compacted_gaps(storage, &path, (&listed, until), &is_wanted)
+                }
+            };
         }
         Err(error) => {
             facts.unreadable = Some(error.message());

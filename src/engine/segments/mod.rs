@@ -10,5 +10,5 @@ mod open_transactions;
 mod read_logs;
 
 pub(in crate::engine) use index_end::last_written_time;
-pub(in crate::engine) use offset_gaps::offset_gaps;
+pub(in crate::engine) use offset_gaps::{compacted_gaps, offset_gaps};
 pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};

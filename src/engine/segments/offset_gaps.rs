@@ -5,12 +5,14 @@ use std::path::Path;
 
 use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{Listed, ReadRateLimiter, Storage};
+use crate::engine::read::evidence::{has_lost_end, leftovers};
+use crate::engine::read::segment_file::segment_context;
 use crate::format::file_name::PartitionFile;
-use crate::log::{GapSearch, HeaderTimes, OffsetGap, TimeWalk, gap_suspects};
+use crate::log::{GapSearch, HeaderTimes, OffsetGap, SegmentContext, TimeWalk, gap_suspects};
 use crate::terms::{Offset, Position};
 
 /// Finds gaps between a partition's segments by reading the ends of those that span too many offsets for their size, or
-/// that files of a missing segment follow. Do not use this on a compacted log or while a broker writes to it. Once
+/// that files of a missing segment follow. Use [`compacted_gaps`] on a compacted log, and neither while a broker writes to it. Once
 /// `is_wanted` returns `false`, the remaining segments count as unread.
 pub(in crate::engine) fn offset_gaps(
     storage: &dyn Storage,
@@ -29,6 +31,41 @@ pub(in crate::engine) fn offset_gaps(
     LogRead::new(&files, dir).gaps(listed, &groups, Gaps::Suspects)
 }
 
+/// Finds the gaps between the segments of a compacted log that its cleaner, which has reached `dirty_from`, did not make.
+///
+/// Only a segment that is followed by a gap and by some sign of a loss is read.
+pub(in crate::engine) fn compacted_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    (listed, dirty_from): (&[Listed], Offset),
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> GapSearch {
+    let log = SegmentContext {
+        dirty_from: Some(dirty_from),
+        leftovers: leftovers(listed.iter().map(|it| (&*it.name, it.stat.len))),
+        ..SegmentContext::default()
+    };
+    let (groups, _) = group(listed);
+    let with_len = |base: Offset| {
+        let at = groups.binary_search_by_key(&base, |it| it.base_offset);
+        let log = at.ok().and_then(|at| groups.get(at)?.log);
+        (base, log.map_or(0, |it| it.len))
+    };
+    let is_swap =
+        |it: &Listed| matches!(PartitionFile::parse(&it.name), PartitionFile::Swap { .. });
+    if listed.iter().any(is_swap) {
+        return GapSearch::default();
+    }
+    let mut gaps = offset_gaps(storage, dir, listed, is_wanted).gaps;
+    gaps.retain(|gap| {
+        let segments = [gap.after, gap.to].map(with_len);
+        gap.after == gap.from
+            || segment_context(storage, dir, &segments, &log).names_offset_from(gap.from)
+            || gap.to >= dirty_from && has_lost_end(storage, dir, segments, &log, is_wanted)
+    });
+    GapSearch { gaps, unread: 0 }
+}
+
 /// Returns the closed segments that have an index or a producer snapshot of another offset in their range. Kafka writes
 /// these files at the base offset of each segment, so they can be what is left of a missing one.
 fn with_orphans(listed: &[Listed], groups: &[Files]) -> impl Iterator<Item = usize> {
@@ -45,27 +82,8 @@ fn with_orphans(listed: &[Listed], groups: &[Files]) -> impl Iterator<Item = usi
 /// deletes a segment, it renames the indexes with it, and an interrupted deletion leaves a renamed file.
 fn gap_at_start(listed: &[Listed], groups: &[Files]) -> Option<OffsetGap> {
     let to = groups.first()?.base_offset;
-    let orphans = listed
-        .iter()
-        .filter_map(|entry| match PartitionFile::parse(&entry.name) {
-            PartitionFile::Segment { offset, kind }
-                if offset < to && kind.is_index() && entry.stat.len > 0 =>
-            {
-                Some(offset)
-            }
-            _ => None,
-        });
-    let is_being_replaced = |offset: &Offset| {
-        let name = format!("{:020}.", offset.0);
-        let mut files = listed.iter().filter(|it| it.name.starts_with(&name));
-        files.any(|it| {
-            !matches!(
-                PartitionFile::parse(&it.name),
-                PartitionFile::Segment { .. }
-            )
-        })
-    };
-    let from = orphans.filter(|it| !is_being_replaced(it)).min()?;
+    let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
+    let from = *left.first().filter(|it| **it < to)?;
     Some(OffsetGap {
         after: from,
         from,

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::placement::{Placed, Placement};
 use super::source::{SegmentSource, crc_of, fits, header_at};
 use super::{DamagedRange, Defect, SegmentContext, is_one_bit_from, span};
 use crate::format::batch::{HEADER_UP_TO_MAGIC, LOG_OVERHEAD_I64};
@@ -60,7 +61,10 @@ pub(crate) fn correct(
     range: &DamagedRange,
 ) -> Option<Corrected> {
     let position = range.position;
-    let stored = header_at(source, position).filter(|_| range.defect != Defect::Overlap)?;
+    if matches!(range.defect, Defect::Overlap | Defect::Unplaced) || range.starts_foreign() {
+        return None;
+    }
+    let stored = header_at(source, position)?;
     let limit = range.end().min(position + limits::CORRECTED_BATCH.bytes());
     let (size, flipped) = if let Some(size) = checked_size(source, &stored, position..limit) {
         (size, None)
@@ -152,6 +156,9 @@ fn base_offset(
     header: &BatchHeader,
 ) -> Option<Offset> {
     let (stored, first) = (header.base_offset, range.first_offset);
+    if let Defect::Moved(right) = range.defect {
+        return Some(right);
+    }
     let end = range.position + header.size();
     let following = if end == range.end() {
         range.resume_offset
@@ -163,17 +170,41 @@ fn base_offset(
         let is_inside = range.resume_offset.is_none_or(|it| expected_end <= it);
         return is_inside.then_some(first);
     }
+    let is_one_bit = is_one_bit_from(stored, first.0, first.0);
+    let has_room = range.resume_offset.is_none_or(|it| expected_end <= it);
+    if range.is_dense && is_one_bit && has_room {
+        return Some(first);
+    }
     if range.defect == Defect::BaseOffset {
-        let is_confirmed = is_one_bit_from(stored, first.0, first.0)
-            || segment.checkpoints.contains(&Some(expected_end));
+        let is_confirmed = is_one_bit || segment.checkpoints.contains(&Some(expected_end));
         return (range.resume_offset.is_none() && is_confirmed).then_some(first);
     }
+    let placed = Placed {
+        segment,
+        position: range.position,
+        header,
+        lowest: first,
+        shift_before: range.shift_before,
+    };
+    match placed.judge(source) {
+        Placement::Moved(right) => return Some(right),
+        Placement::Ambiguous { .. } => return None,
+        Placement::Confirmed | Placement::Unopposed => {}
+    }
+    // Where the leader epoch disagrees too, either field can be the wrong one.
+    let listed = segment.epoch_at(stored).map(|it| it.epoch);
+    let has_its_epoch =
+        |it| segment.epoch_at(it).map(|it| it.epoch) == Some(header.partition_leader_epoch);
     let is_between = stored >= first
         && segment.can_hold(header)
         && range
             .resume_offset
             .is_none_or(|it| header.last_offset() < it);
-    is_between.then_some(stored)
+    let may_have_moved = !range.is_dense
+        && range.defect == Defect::Invalid
+        && listed != Some(header.partition_leader_epoch)
+        && placed.alternatives(source).any(has_its_epoch);
+    (is_between && !may_have_moved).then_some(stored)
 }
 
 /// Returns the leader epoch that fits the neighbors.

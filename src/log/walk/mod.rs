@@ -2,151 +2,46 @@
 //!
 //! Kafka's recovery, which [`SegmentScanner`](crate::log::SegmentScanner) reproduces, checks only checksums and stops at
 //! the first bad one. A [`BatchWalk`] also checks the fields that no checksum covers: base offset, length, leader epoch
-//! and magic.
+//! and magic. It is the one judge of a segment's bytes for `verify`, `preflight`, `salvage` and `export`.
 
+mod context;
 mod correction;
 mod epochs;
+mod order;
+mod origin;
+mod placement;
+mod range;
 mod search;
 mod source;
 #[cfg(test)]
 mod tests;
+mod witnesses;
 
 use std::ops::Range;
-use std::sync::Arc;
 
+pub(crate) use context::SegmentContext;
 pub(crate) use correction::{Corrected, Correction, correct};
+use foldhash::HashMap;
+pub(crate) use range::{DamagedRange, Defect, Doubt, Found};
 pub(crate) use source::{SegmentSource, header_at, valid_at};
+pub(crate) use witnesses::Witnesses;
 
-use self::search::{Floor, Search};
+use self::placement::{Placed, Placement, shift};
+use self::search::{Floor, Search, next_legacy};
 use self::source::legacy_at;
-use crate::format::leader_epoch_checkpoint::EpochEntry;
-use crate::format::offset_index::OffsetEntry;
 use crate::format::record_batch::BatchHeader;
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
-/// What is known about a segment without reading its batches.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct SegmentContext {
-    pub(crate) base_offset: Offset,
-    /// The length of the `.log` file in bytes.
-    pub(crate) len: u64,
-    /// The base offset of the next segment; `None` for the active segment.
-    pub(crate) next_base: Option<Offset>,
-    /// The entries of `leader-epoch-checkpoint`, in ascending order.
-    pub(crate) epochs: Arc<[EpochEntry]>,
-    /// The leader epoch of the last valid batch before this segment.
-    pub(crate) previous_epoch: Option<LeaderEpoch>,
-    /// The leader epoch of the first batch of the next segment.
-    pub(crate) next_epoch: Option<LeaderEpoch>,
-    /// The entries of the segment's `.index`, in ascending order.
-    pub(crate) index: Vec<OffsetEntry>,
-    /// Whether nothing suggests that the log was ever compacted.
-    pub(crate) is_gapless: bool,
-    /// The checkpointed recovery point and high watermark.
-    pub(crate) checkpoints: [Option<Offset>; 2],
-}
+/// A batch's defect, the position up to which it reaches, and what is unsure about it.
+type Flaw = (Defect, u64, Option<Doubt>);
 
-impl SegmentContext {
-    /// Returns the checkpoint's entry for the epoch that contains `offset`.
-    pub(crate) fn epoch_at(&self, offset: Offset) -> Option<EpochEntry> {
-        let after = self.epochs.partition_point(|it| it.start_offset <= offset);
-        self.epochs.get(after.checked_sub(1)?).copied()
-    }
-
-    fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {
-        let found = self.epochs.binary_search_by_key(&epoch, |it| it.epoch);
-        found.is_ok()
-    }
-
-    /// Checks whether the index has an entry for this batch.
-    fn indexes(&self, position: u64, header: &BatchHeader) -> bool {
-        let found = i32::try_from(position).ok().and_then(|position| {
-            let at = self.index.binary_search_by_key(&position, |it| it.position);
-            self.index.get(at.ok()?)
-        });
-        // An entry can name the last offset of several batches that were appended together.
-        found.is_some_and(|it| {
-            self.base_offset.plus(i64::from(it.relative_offset)) >= header.base_offset
-        })
-    }
-
-    /// Checks whether this segment can hold the offsets of a batch.
-    fn can_hold(&self, header: &BatchHeader) -> bool {
-        let relative = header.base_offset.0.checked_sub(self.base_offset.0);
-        let last = relative.and_then(|it| it.checked_add(i64::from(header.last_offset_delta)));
-        last.is_some_and(|it| (0..=i64::from(i32::MAX)).contains(&it))
-            && self.next_base.is_none_or(|it| header.last_offset() < it)
-    }
-}
-
-/// The next part of a segment.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Found {
-    /// A valid batch of magic 2.
-    Batch { position: u64, header: BatchHeader },
-    /// A message of magic 0 or 1 with a valid checksum.
-    Legacy { position: u64, size: u64 },
-    /// The bytes up to the next valid batch, or up to the end of the file.
-    Damaged(DamagedRange),
-}
-
-/// What is wrong with the first batch of a damaged range.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Defect {
-    /// The bytes are not a batch with a valid checksum.
-    Invalid,
-    /// The checksum is valid, but the base offset contradicts the neighbors.
-    BaseOffset,
-    /// This batch overlaps the next valid one, and either base offset can be the wrong one. The range has both.
-    Overlap,
-    /// The checksum is valid, but the leader epoch should be this one.
-    Epoch(LeaderEpoch),
-}
-
-/// The bytes between two valid batches.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct DamagedRange {
-    pub(crate) position: u64,
-    pub(crate) len: u64,
-    /// The offset after the valid batch before the range, or the segment's base offset.
-    pub(crate) first_offset: Offset,
-    /// The base offset of the valid batch or the segment after the range; `None` at the end of the log.
-    pub(crate) resume_offset: Option<Offset>,
-    /// The leader epoch of the valid batch before the range.
-    pub(crate) epoch_before: Option<LeaderEpoch>,
-    /// The valid batch after the range, if this segment has one.
-    pub(crate) after: Option<BatchHeader>,
-    pub(crate) defect: Defect,
-    /// Whether the search hit its limit, so that the range may contain valid batches.
-    pub(crate) gave_up: bool,
-}
-
-impl DamagedRange {
-    /// Returns the position after the range.
-    pub(crate) fn end(&self) -> u64 {
-        self.position + self.len
-    }
-
-    /// Returns what is left after the range's first batch; `None` if that is nothing.
-    pub(crate) fn after_first(&self, first: &BatchHeader) -> Option<Self> {
-        let len = self.len.checked_sub(first.size()).filter(|it| *it > 0)?;
-        Some(Self {
-            position: self.position + first.size(),
-            len,
-            first_offset: first.next_offset(),
-            defect: Defect::Invalid,
-            ..*self
-        })
-    }
-
-    /// Checks whether this is what any crash can leave: an invalid end of the log that was never checkpointed.
-    pub(crate) fn is_torn_tail(&self, segment: &SegmentContext) -> bool {
-        let mut checkpoints = segment.checkpoints.into_iter().flatten();
-        self.resume_offset.is_none()
-            && self.defect == Defect::Invalid
-            && !self.gave_up
-            && checkpoints.all(|it| it <= self.first_offset)
-    }
+/// A producer after its latest batch in the segment.
+#[derive(Debug, Clone, Copy, Default)]
+struct Producer {
+    /// Its epoch, and the [`shift`] of its latest data batch.
+    shift: Option<(ProducerEpoch, i64)>,
+    /// The offset of a record of its open transaction.
+    open: Option<Offset>,
 }
 
 /// Walks one segment from its start. The work is linear in the length of the file.
@@ -157,6 +52,11 @@ pub(crate) struct BatchWalk<'a> {
     position: u64,
     next_offset: Offset,
     epoch: Option<LeaderEpoch>,
+    /// Whether neither the checkpoints nor a batch so far show compaction.
+    is_dense: bool,
+    has_legacy: bool,
+    /// Empty in a log that was never compacted, where the offsets alone show any damage.
+    producers: HashMap<ProducerId, Producer>,
 }
 
 impl<'a> BatchWalk<'a> {
@@ -167,6 +67,9 @@ impl<'a> BatchWalk<'a> {
             position: 0,
             next_offset: segment.base_offset,
             epoch: segment.previous_epoch,
+            is_dense: segment.is_dense_at(segment.base_offset),
+            has_legacy: false,
+            producers: HashMap::default(),
         }
     }
 
@@ -177,28 +80,84 @@ impl<'a> BatchWalk<'a> {
 
     /// Returns the next part; `None` at the end of the file. The parts cover the file without gaps or overlaps.
     pub(crate) fn next(&mut self, source: &mut impl SegmentSource) -> Option<Found> {
-        let position = self.position;
-        if position >= self.segment.len {
+        let (position, len) = (self.position, self.segment.len);
+        if position >= len {
             return None;
         }
-        let Some(header) = valid_at(source, position, self.segment.len) else {
-            if let Some((size, last_offset)) = legacy_at(source, position, self.segment.len) {
-                self.position += size;
-                self.next_offset = self.next_offset.max(last_offset.plus(1));
-                return Some(Found::Legacy { position, size });
-            }
-            let after = self.search.after_invalid(source, position, self.floor());
-            return Some(self.damaged(Defect::Invalid, after));
+        if position == 0 && legacy_at(source, 0, len).is_none() {
+            self.search.survey(source, 0, self.next_offset);
+        }
+        let is_excluded = position == 0 && self.search.is_excluded(0);
+        let Some(header) = valid_at(source, position, len).filter(|_| !is_excluded) else {
+            return Some(self.not_a_batch(source));
         };
         let end = position + header.size();
-        if let Some((defect, until)) = self.defect(source, &header, end) {
+        if let Some(flaw @ (_, until, _)) = self.flaw(source, &header) {
+            self.search.survey(source, position, self.next_offset);
             let after = self.search.at_boundary(source, until, self.floor());
-            return Some(self.damaged(defect, after));
+            return Some(Found::Damaged(self.damaged(source, flaw, after)));
         }
+        self.is_dense &= !shows_compaction(&header, self.next_offset);
+        self.note_producer(&header);
         self.position = end;
         self.next_offset = header.next_offset();
         self.epoch = Some(header.partition_leader_epoch);
         Some(Found::Batch { position, header })
+    }
+
+    /// Checks, after the last part, whether the offsets up to the next segment were lost and not compacted away.
+    ///
+    /// A follower also has gaps above its cleaner's checkpoint, if it copied a compacted leader. `is_next_dense` rules
+    /// that out: it checks that the next segment shows no compaction.
+    pub(crate) fn lacks_end(&self, is_next_dense: impl FnOnce() -> bool) -> bool {
+        let (segment, end) = (self.segment, self.next_offset);
+        let Some(next) = segment.next_base.filter(|it| end < *it) else {
+            return false;
+        };
+        // The cleaner keeps a marker as long as its transaction has records.
+        let lacks_marker = segment.witnesses.producers.as_ref().is_some_and(|later| {
+            let is_open = |id: &ProducerId, record: Offset| {
+                let mut entries = later.iter().filter(|it| it.producer_id == *id);
+                entries.any(|it| it.current_txn_first_offset.is_some_and(|it| it <= record))
+            };
+            let mut producers = self.producers.iter();
+            producers.any(|(id, it)| it.open.is_some_and(|record| !is_open(id, record)))
+        });
+        // The cleaner also keeps the batch that ends at its checkpoint.
+        let is_dirty = segment.dirty_from.is_some_and(|from| {
+            let is_known = from > Offset::ZERO;
+            is_known && (end..=next).contains(&from)
+                || self.is_dense && (is_known || segment.len > 0)
+        });
+        segment.names_offset_from(end) || lacks_marker || is_dirty && is_next_dense()
+    }
+
+    fn note_producer(&mut self, header: &BatchHeader) {
+        if self.segment.is_gapless || !header.producer_id.is_some() {
+            return;
+        }
+        let producer = self.producers.entry(header.producer_id).or_default();
+        if header.attributes.is_control() {
+            producer.open = None;
+        } else if header.attributes.is_transactional() && header.records_count > 0 {
+            producer.open = Some(header.base_offset);
+        }
+        if let Some(shift) = shift(header) {
+            producer.shift = Some((header.producer_epoch, shift));
+        }
+    }
+
+    fn placed<'h>(&'h self, position: u64, header: &'h BatchHeader) -> Placed<'h> {
+        let before = self.producers.get(&header.producer_id);
+        let before = before.and_then(|it| it.shift);
+        Placed {
+            segment: self.segment,
+            position,
+            header,
+            lowest: self.next_offset,
+            shift_before: before
+                .and_then(|(it, shift)| (it == header.producer_epoch).then_some(shift)),
+        }
     }
 
     fn floor(&self) -> Floor {
@@ -208,10 +167,41 @@ impl<'a> BatchWalk<'a> {
         }
     }
 
-    /// Moves to the batch `after` the damage.
-    fn damaged(&mut self, defect: Defect, after: Option<(u64, BatchHeader)>) -> Found {
+    fn not_a_batch(&mut self, source: &mut impl SegmentSource) -> Found {
+        let (position, floor) = (self.position, self.floor());
+        if let Some((size, last_offset)) = legacy_at(source, position, self.segment.len) {
+            self.has_legacy = true;
+            self.position += size;
+            self.next_offset = self.next_offset.max(last_offset.plus(1));
+            return Found::Legacy { position, size };
+        }
+        self.search.survey(source, position, floor.offset);
+        let after = self.search.after_invalid(source, position, floor);
+        let mut range = self.damaged(source, (Defect::Invalid, position, None), after);
+        if (self.has_legacy || position == 0)
+            && let Some((found, offset)) = next_legacy(source, self.segment, &range)
+        {
+            (range.len, range.resume_offset) = (found - position, Some(offset));
+            (range.after, range.doubt) = (None, None);
+            (self.position, self.next_offset) = (found, floor.offset);
+        }
+        Found::Damaged(range)
+    }
+
+    /// Moves to the batch `after` the damage, or past it if its base offset is wrong too.
+    fn damaged(
+        &mut self,
+        source: &mut impl SegmentSource,
+        (defect, _, doubt): Flaw,
+        mut after: Option<(u64, BatchHeader)>,
+    ) -> DamagedRange {
+        if let Some((at, header)) = after.filter(|(at, it)| self.is_loose(source, *at, it)) {
+            after = (self.search).at_boundary(source, at + header.size(), self.floor());
+        }
         let end = after.map_or(self.segment.len, |(position, _)| position);
         let after = after.map(|(_, header)| header);
+        let first = header_at(source, self.position);
+        let (foreign_from, ambiguous) = self.search.excluded_in(self.position..end);
         let range = DamagedRange {
             position: self.position,
             len: end - self.position,
@@ -221,105 +211,93 @@ impl<'a> BatchWalk<'a> {
             after,
             defect,
             gave_up: self.search.gave_up(),
+            foreign_from,
+            doubt: doubt.or(ambiguous.map(Doubt::Origin)),
+            is_dense: self.is_dense,
+            shift_before: first.and_then(|it| self.placed(self.position, &it).shift_before),
         };
         self.position = end;
         self.next_offset = range.resume_offset.unwrap_or(self.next_offset);
-        Found::Damaged(range)
+        // The range can hold the marker of any open transaction.
+        self.producers.values_mut().for_each(|it| it.open = None);
+        range
     }
 
-    /// Checks the fields outside the checksum of the batch that ends at `end`. A defect comes with its end position.
-    fn defect(
-        &mut self,
+    /// Checks the base offset of the first batch after damage, which no batch before it can contradict.
+    fn is_loose(
+        &self,
         source: &mut impl SegmentSource,
+        position: u64,
         header: &BatchHeader,
-        end: u64,
-    ) -> Option<(Defect, u64)> {
-        if header.base_offset != self.next_offset
-            && let Some(misplaced) = self.misplaced(source, header, end)
-        {
-            return Some(misplaced);
+    ) -> bool {
+        let segment = self.segment;
+        if !self.is_dense {
+            let placement = self.placed(position, header).judge(source);
+            return !matches!(placement, Placement::Confirmed | Placement::Unopposed);
+        }
+        let end = position + header.size();
+        let log_end = segment.checkpoints.into_iter().flatten().max();
+        let segment_end = segment.next_base.or(log_end);
+        let following = if end == segment.len {
+            segment_end
+        } else {
+            // The next batch counts only if its own successor confirms it.
+            valid_at(source, end, segment.len).and_then(|next| {
+                let third = header_at(source, end + next.size()).map(|it| it.base_offset);
+                let is_confirmed = third.or(segment_end) == Some(next.next_offset());
+                (is_confirmed && next.records_count > 0).then_some(next.base_offset)
+            })
+        };
+        let right = following.map(|it| it.plus(-span(header)));
+        right.is_some_and(|it| {
+            it >= self.next_offset && is_one_bit_from(header.base_offset, it.0, it.0)
+        })
+    }
+
+    /// Checks the fields outside the checksum of the batch at the walk's position.
+    fn flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
+        let (stored, end) = (header.base_offset, self.position + header.size());
+        let is_in_sequence = stored == self.next_offset;
+        let placement = if self.is_dense {
+            Placement::Unopposed
+        } else {
+            self.placed(self.position, header).judge(source)
+        };
+        match placement {
+            Placement::Moved(right) => return Some((Defect::Moved(right), end, None)),
+            Placement::Confirmed if stored >= self.next_offset => {}
+            _ if is_in_sequence => {}
+            _ => {
+                if let Some((defect, until)) = self.misplaced(source, header, end) {
+                    return Some((defect, until, None));
+                }
+            }
+        }
+        if let Placement::Ambiguous { other, until } = placement {
+            let doubt = Doubt::BaseOffset { stored, other };
+            return Some((Defect::Unplaced, until, Some(doubt)));
         }
         let epoch = epochs::right_epoch(source, self.segment, self.floor(), header, end)?;
-        Some((Defect::Epoch(epoch), end))
-    }
-
-    /// Judges a batch that does not start where the previous one ended. A gap alone proves nothing: compaction leaves gaps.
-    fn misplaced(
-        &mut self,
-        source: &mut impl SegmentSource,
-        header: &BatchHeader,
-        end: u64,
-    ) -> Option<(Defect, u64)> {
-        let len = self.segment.len;
-        let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
-        let direct = valid_at(source, end, len).filter(|it| self.segment.can_hold(it));
-        let is_continued = direct.is_some_and(|it| it.base_offset == header.next_offset());
-        if header.base_offset < self.next_offset {
-            // The first batch of a follower's log can start below the segment's base offset.
-            return wrong_if(
-                !(self.position == 0 && self.segment.can_hold(header) && is_continued),
-            );
-        }
-        if is_continued || !self.segment.can_hold(header) {
-            return wrong_if(!is_continued);
-        }
-        let successor = direct
-            .map(|it| (end, it))
-            .or_else(|| self.search.at_boundary(source, end, self.floor()));
-        match successor {
-            Some((_, next)) if next.base_offset >= header.next_offset() => None,
-            Some((position, next)) => {
-                let after_both = position + next.size();
-                let third = valid_at(source, after_both, len);
-                let limit = third.map(|it| it.base_offset).or(self.segment.next_base);
-                let is_raised = self.causes_overlap(header, &next, limit);
-                is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
-            }
-            None => wrong_if(self.segment.next_base.is_none() && self.raises_log_end(header)),
-        }
-    }
-
-    /// Decides whether this batch was raised, or the `next` one lowered; `None` if both fit equally well. `limit` is the
-    /// offset that follows both.
-    fn causes_overlap(
-        &self,
-        header: &BatchHeader,
-        next: &BatchHeader,
-        limit: Option<Offset>,
-    ) -> Option<bool> {
-        let room = next.base_offset.0.saturating_sub(span(header));
-        if room < self.next_offset.0 {
-            return Some(false);
-        }
-        let highest = limit.map_or(i64::MAX, |it| it.0.saturating_sub(span(next)));
-        if room == self.next_offset.0 || highest < header.next_offset().0 {
-            return Some(true);
-        }
-        let may_be_raised = is_one_bit_from(header.base_offset, self.next_offset.0, room);
-        let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
-        if may_be_raised == may_be_lowered {
-            // Without compaction, the gap before this batch speaks against it.
-            return self.segment.is_gapless.then_some(true);
-        }
-        Some(may_be_raised)
-    }
-
-    /// Judges a gap before the last batch of the log, which no later batch can contradict.
-    fn raises_log_end(&self, header: &BatchHeader) -> bool {
-        let checkpoints = || self.segment.checkpoints.into_iter().flatten();
-        let is_one_bit =
-            is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
-        let is_confirmed = checkpoints().any(|it| it == self.next_offset.plus(span(header)));
-        let is_real_gap = checkpoints().any(|it| it == header.next_offset());
-        // Salvage itself leaves a gap before an empty batch or a restored marker.
-        let is_data = header.records_count > 0 && !header.attributes.is_control();
-        let is_gapless = self.segment.is_gapless;
-        !is_real_gap
-            && if is_confirmed {
-                is_one_bit || is_gapless && is_data
-            } else {
-                is_one_bit && is_gapless && is_data
-            }
+        // Within a gap, the batch may as well have moved into the offsets of another epoch.
+        let has_its_epoch = |it: &Offset| {
+            let listed = self.segment.epoch_at(*it);
+            listed.is_some_and(|it| it.epoch == header.partition_leader_epoch)
+        };
+        let mut others = self.placed(self.position, header).alternatives(source);
+        let may_have_moved = !self.is_dense && placement != Placement::Confirmed;
+        Some(
+            match others.find(has_its_epoch).filter(|_| may_have_moved) {
+                Some(other) => {
+                    let doubt = Doubt::OffsetOrEpoch {
+                        stored,
+                        other,
+                        epoch,
+                    };
+                    (Defect::Unplaced, end, Some(doubt))
+                }
+                None => (Defect::Epoch(epoch), end, None),
+            },
+        )
     }
 }
 

@@ -1,11 +1,14 @@
 //! Searches for the next valid batch after damage.
 //!
 //! A valid checksum is not enough, because the value of a record can hold whole batches. A candidate must also fit the
-//! offsets and epochs around it, and must not follow a length field that makes it a value. A batch that was forged for
-//! this very place can still pass.
+//! offsets and epochs around it, must not follow a length field that makes it a value, and must not be excluded by the
+//! [`Survey`]. A batch that was forged for this very place can still pass.
 
-use super::SegmentContext;
-use super::source::{SegmentSource, fits, header_at, valid_at};
+use std::ops::Range;
+
+use super::origin::{Excluded, Survey};
+use super::source::{SegmentSource, fits, header_at, legacy_at, valid_at};
+use super::{DamagedRange, SegmentContext};
 use crate::format::Cursor;
 use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
@@ -18,6 +21,8 @@ const LONG_RUN: u64 = 8 << 20;
 /// How many runs that end in damage are compared with each other.
 const MAX_RUNS: usize = 8;
 const MAX_VARINT_LEN: u64 = 5;
+/// How many bytes after damage are searched for a message of magic 0 or 1.
+const LEGACY_SEARCH: u64 = 4 << 20;
 
 /// The lowest offset and epoch that the next batch can have.
 #[derive(Debug, Clone, Copy)]
@@ -45,6 +50,8 @@ pub(super) struct Search<'a> {
     segment: &'a SegmentContext,
     /// How many more bytes may be checksummed for candidates. The limit keeps the search linear; `None` once it is hit.
     budget: Option<u64>,
+    /// In ascending order; `None` until the rest of the segment is surveyed.
+    excluded: Option<Vec<Excluded>>,
 }
 
 impl<'a> Search<'a> {
@@ -53,7 +60,43 @@ impl<'a> Search<'a> {
         Self {
             segment,
             budget: Some(budget.saturating_add(8 << 20)),
+            excluded: None,
         }
+    }
+
+    /// Surveys the segment from `position`, where the log's batches end with `expected`, unless that is done already.
+    pub(super) fn survey(
+        &mut self,
+        source: &mut impl SegmentSource,
+        position: u64,
+        expected: Offset,
+    ) {
+        if self.excluded.is_none() {
+            self.excluded = Survey::new(self.segment).run(source, position, expected);
+        }
+    }
+
+    fn excluded_from(&self, position: u64) -> impl Iterator<Item = &Excluded> {
+        let all = self.excluded.as_deref().unwrap_or_default();
+        all.iter()
+            .skip(all.partition_point(|it| it.range.end <= position))
+    }
+
+    pub(super) fn is_excluded(&self, position: u64) -> bool {
+        let next = self.excluded_from(position).next();
+        next.is_some_and(|it| it.range.start <= position)
+    }
+
+    /// Returns the first excluded position in `range`, and the offsets of its first ambiguous batches.
+    pub(super) fn excluded_in(&self, range: Range<u64>) -> (Option<u64>, Option<[Offset; 2]>) {
+        let inside = || {
+            let later = self.excluded_from(range.start);
+            later.take_while(|it| it.range.start < range.end)
+        };
+        (
+            inside().next().map(|it| it.range.start),
+            inside().find_map(|it| it.ambiguous),
+        )
     }
 
     pub(super) fn gave_up(&self) -> bool {
@@ -128,7 +171,8 @@ impl<'a> Search<'a> {
         floor: Floor,
     ) -> Option<Run> {
         while !self.gave_up() {
-            let (found, header) = self.next_header(source, position, floor)?;
+            let is_plausible = |at, it: &BatchHeader| self.is_plausible(at, it, floor);
+            let (found, header) = next_header(source, position, self.segment.len, is_plausible)?;
             position = found + 1;
             if !self.is_candidate(source, found, &header, floor) {
                 continue;
@@ -147,35 +191,12 @@ impl<'a> Search<'a> {
         None
     }
 
-    /// Returns the first plausible header at or after `position`.
-    fn next_header(
-        &self,
-        source: &mut impl SegmentSource,
-        mut position: u64,
-        floor: Floor,
-    ) -> Option<(u64, BatchHeader)> {
-        loop {
-            let left = self.segment.len.checked_sub(position)?;
-            let bytes = source.read(position, left.min(CHUNK));
-            let starts = bytes.len().checked_sub(HEADER_LEN)? + 1;
-            let magics = bytes.get(HEADER_UP_TO_MAGIC - 1..)?.get(..starts)?;
-            let found = memchr::memchr_iter(MAGIC.cast_unsigned(), magics).find_map(|at| {
-                let (header, at) = (BatchHeader::decode(bytes.get(at..)?)?, position + at as u64);
-                self.is_plausible(at, &header, floor)
-                    .then_some((at, header))
-            });
-            if found.is_some() {
-                return found;
-            }
-            position += starts as u64;
-        }
-    }
-
     fn is_plausible(&self, position: u64, header: &BatchHeader, floor: Floor) -> bool {
         header.base_offset >= floor.offset
             && self.segment.can_hold(header)
             && fits(header, position, self.segment.len)
             && (0..=super::span(header)).contains(&i64::from(header.records_count))
+            && !self.is_excluded(position)
     }
 
     fn is_candidate(
@@ -256,8 +277,64 @@ impl<'a> Search<'a> {
     }
 }
 
+/// Returns the first plausible header at or after `position`, in a file of `len` bytes.
+pub(super) fn next_header(
+    source: &mut impl SegmentSource,
+    mut position: u64,
+    len: u64,
+    is_plausible: impl Fn(u64, &BatchHeader) -> bool,
+) -> Option<(u64, BatchHeader)> {
+    loop {
+        let bytes = source.read(position, len.checked_sub(position)?.min(CHUNK));
+        let starts = bytes.len().checked_sub(HEADER_LEN)? + 1;
+        let magics = bytes.get(HEADER_UP_TO_MAGIC - 1..)?.get(..starts)?;
+        let found = memchr::memchr_iter(MAGIC.cast_unsigned(), magics).find_map(|at| {
+            let (header, at) = (BatchHeader::decode(bytes.get(at..)?)?, position + at as u64);
+            is_plausible(at, &header).then_some((at, header))
+        });
+        if found.is_some() {
+            return found;
+        }
+        position += starts as u64;
+    }
+}
+
+/// Returns the position and the offset of the first message of magic 0 or 1 within a damaged range.
+///
+/// A compressed message can show the messages inside it. So a candidate must lead to a message with a higher offset, or
+/// to the end of the range.
+pub(super) fn next_legacy(
+    source: &mut impl SegmentSource,
+    segment: &SegmentContext,
+    range: &DamagedRange,
+) -> Option<(u64, Offset)> {
+    let offsets = range.first_offset..range.resume_offset.unwrap_or(Offset(i64::MAX));
+    let (end, mut budget) = (range.end(), LEGACY_SEARCH * 16);
+    let claimed = header_at(source, range.position).map(|it| range.position + it.size());
+    let searched = range.position + 1..end.min(range.position + LEGACY_SEARCH);
+    claimed.into_iter().chain(searched).find_map(|at| {
+        let mut start = Cursor::new(source.read(at, HEADER_UP_TO_MAGIC as u64));
+        let (offset, size) = (Offset(start.i64().ok()?), start.i32().ok()?);
+        let is_near = offset.0.saturating_sub(segment.base_offset.0) <= i64::from(i32::MAX);
+        let size = u64::try_from(size)
+            .ok()
+            .filter(|it| *it > 0 && at + it < end)?;
+        if !offsets.contains(&offset) || !is_near || !matches!(start.rest(), [_, _, _, _, 0 | 1]) {
+            return None;
+        }
+        budget = budget.checked_sub(size)?;
+        let (size, _) = legacy_at(source, at, end)?;
+        let is_followed = at + size == end
+            || Some(at) == claimed
+            || legacy_at(source, at + size, end).is_some_and(|(_, next)| next > offset);
+        let is_value =
+            source.read(at.saturating_sub(4), 4) == u32::try_from(size).ok()?.to_be_bytes();
+        (is_followed && !is_value).then_some((at, offset))
+    })
+}
+
 /// Returns the value of each varint that can end at `position`.
-fn lengths_before(source: &mut impl SegmentSource, position: u64) -> Vec<u64> {
+pub(super) fn lengths_before(source: &mut impl SegmentSource, position: u64) -> Vec<u64> {
     let count = position.min(MAX_VARINT_LEN);
     let bytes = source.read(position - count, count);
     let lengths = (0..bytes.len()).filter_map(|start| {

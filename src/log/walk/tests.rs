@@ -1,6 +1,7 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::record::NewRecord;
 use crate::format::record_batch::{Attributes, encode_batch};
 use crate::terms::{ProducerEpoch, ProducerId, Timestamp};

@@ -40,6 +40,7 @@ pub(crate) fn repair_options(
             partitions,
             like_kafka: false,
             distrusts_marker: base.distrusts_marker,
+            from: base.from.clone(),
         };
         tried.push((option, planner.recovery(&recovery)?.plan));
     }

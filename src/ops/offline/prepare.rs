@@ -8,7 +8,7 @@ use super::balance::plan_balance;
 use super::gate::{check_dirs_offline, check_stopped};
 use super::relocation::{check_movable, destination, plan_move};
 use super::request::{MetadataAction, Recovery, Request, SalvageChoices};
-use super::salvage::{check_salvageable, check_salvaged, donor_dir};
+use super::salvage::{check_salvageable, check_salvaged, donor_dir, donor_folder};
 use super::spec::{
     PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes,
     plan_spec, truncation_hand_over,
@@ -325,6 +325,10 @@ impl Planner<'_> {
         };
         let mut spec = plan_spec(self.context, self.inspection, options)?;
         spec.salvage.acknowledged = AcknowledgedCut::SalvageOrAsk;
+        let from = recovery.from.as_deref();
+        spec.salvage.from = from
+            .map(|it| donor_folder(it, self.inspection))
+            .transpose()?;
         self.scan(spec)
     }
 
@@ -349,6 +353,7 @@ impl Planner<'_> {
         spec.salvage.from = from.transpose()?;
         spec.salvage.no_other_copy = choices.no_other_copy;
         spec.salvage.accepts_large_correction = choices.accepts_large_correction;
+        spec.salvage.drops_ambiguous = choices.drops_ambiguous;
         spec.salvage.transactions = choices.transactions.clone();
         let made = self.scan(spec)?;
         check_selection(std::slice::from_ref(partition), &made.plan)?;

@@ -69,6 +69,8 @@ pub(crate) struct Recovery {
     pub(crate) like_kafka: bool,
     /// Whether to recover as after a crash, even where a clean shutdown marker exists.
     pub(crate) distrusts_marker: bool,
+    /// A copy of a partition or of the log dir, from which a salvage takes the damaged batches.
+    pub(crate) from: Option<PathBuf>,
 }
 
 /// The operator's choices for a salvage.
@@ -81,6 +83,7 @@ pub(crate) struct SalvageChoices {
     pub(crate) from: Option<PathBuf>,
     pub(crate) no_other_copy: bool,
     pub(crate) accepts_large_correction: bool,
+    pub(crate) drops_ambiguous: bool,
     pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
 }
 
@@ -206,6 +209,12 @@ impl Request {
             Self::Recover(recovery) => {
                 words.extend(hand_over(recovery.hand_over));
                 words.extend(switch("--like-kafka", recovery.like_kafka));
+                words.extend(
+                    recovery
+                        .from
+                        .iter()
+                        .flat_map(|it| option("--from", it.display())),
+                );
                 for (partition, choice) in &recovery.decisions {
                     words.extend(option(
                         "--decide",
@@ -228,6 +237,7 @@ impl Request {
                     "--accept-large-correction",
                     choices.accepts_large_correction,
                 ));
+                words.extend(switch("--drop-ambiguous", choices.drops_ambiguous));
                 for (first, outcome) in &choices.transactions {
                     let outcome = match outcome {
                         TransactionOutcome::Commit => "commit",

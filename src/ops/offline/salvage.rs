@@ -127,23 +127,33 @@ pub(crate) fn donor_dir(
     } else {
         from
     };
-    let invalid = |why: String| {
+    checked_donor(dir, inspection).map_err(|why| {
         OpError::usage(format!("--from {}: {why}", shell::quote(from))).hint(format!(
             "Name the directory {name} of another replica, or a copy of it."
         ))
-    };
-    let real = dir
-        .canonicalize()
-        .map_err(|error| invalid(error.to_string()))?;
+    })
+}
+
+/// Returns the partition dir or the log dir that `--from` names for a recovery.
+pub(crate) fn donor_folder(from: &Path, inspection: &Inspection) -> Result<PathBuf, OpError> {
+    checked_donor(from, inspection).map_err(|why| {
+        OpError::usage(format!("--from {}: {why}", shell::quote(from)))
+            .hint("Name a partition dir or a log dir of another broker, or a copy of one.")
+    })
+}
+
+/// Resolves a donor's path. The error says why it cannot be a donor.
+fn checked_donor(dir: &Path, inspection: &Inspection) -> Result<PathBuf, String> {
+    let real = dir.canonicalize().map_err(|error| error.to_string())?;
     if !real.is_dir() {
-        return Err(invalid("this is not a directory".to_owned()));
+        return Err("this is not a directory".to_owned());
     }
-    let mut own = inspection
-        .log_dirs
-        .iter()
-        .filter_map(|it| it.join(&name).canonicalize().ok());
-    if own.any(|it| it == real) {
-        return Err(invalid("this is the damaged replica itself".to_owned()));
+    let name = real.file_name().unwrap_or_default();
+    let is_replica = matches!(DirName::parse(&name.to_string_lossy()), DirName::Normal(_));
+    let is_it = |path: &Path| path.canonicalize().is_ok_and(|it| it == real);
+    let mut own = inspection.log_dirs.iter();
+    if own.any(|it| is_it(it) || is_replica && is_it(&it.join(name))) {
+        return Err("this is the damaged replica itself".to_owned());
     }
     Ok(real)
 }

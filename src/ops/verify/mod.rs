@@ -13,9 +13,9 @@ use crate::engine::{
     WrongIndex, is_wrong_index, plan_indexes, start_plan, verify_stamp,
 };
 use crate::format::file_name::DirName;
-use crate::log::{Finding, Severity};
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
-use crate::ops::broker::inspection::{check_selection, has_problems, overflow_dir};
+use crate::ops::broker::inspection::{broken_dir, check_selection, has_problems, overflow_dir};
 use crate::ops::next_step::drop_covered_advice;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::preflight::Problem;
@@ -49,6 +49,8 @@ pub(crate) struct Verification<'a> {
 pub(crate) struct VerifyResult {
     /// The verified partitions, ordered by log dir and name.
     pub(crate) logs: Vec<VerifiedLog>,
+    /// The log dirs that cannot be read, each with the reason.
+    pub(crate) unread_dirs: Vec<(PathBuf, Finding)>,
     /// How many partitions were selected.
     selected: u64,
     /// How many results come from an earlier run.
@@ -101,6 +103,7 @@ impl<'a> Verification<'a> {
         logs.extend(metadata);
         let result = VerifyResult {
             selected: (logs.len() + pending.len()) as u64,
+            unread_dirs: unread_dirs(inspection, listing),
             logs,
             reused,
             metadata_note,
@@ -204,7 +207,8 @@ impl VerifyResult {
 
     /// Returns the exit code.
     pub(crate) fn exit(&self) -> Exit {
-        match (self.is_stopped, self.with_problems()) {
+        let problems = self.with_problems() + self.unread_dirs.len() as u64;
+        match (self.is_stopped, problems) {
             (true, _) => Exit::Stopped,
             (false, 0) => Exit::Ok,
             (false, _) => Exit::Findings,
@@ -218,7 +222,19 @@ impl VerifyResult {
             return format!("The verification of {all} was stopped before it finished.");
         }
         let bytes = self.logs.iter().map(|log| log.bytes).sum();
-        summary(self.with_problems(), self.logs.len() as u64, bytes)
+        let (problems, read) = (self.with_problems(), self.logs.len() as u64);
+        let dirs = plural(self.unread_dirs.len() as u64, "log dir", "log dirs");
+        match (self.unread_dirs.len(), problems) {
+            (0, _) => summary(problems, read, bytes),
+            (_, 0) => format!(
+                "krescue cannot read {dirs}. It verified {} in the others.",
+                plural(read, "partition", "partitions")
+            ),
+            _ => format!(
+                "krescue cannot read {dirs}. {}",
+                summary(problems, read, bytes)
+            ),
+        }
     }
 
     /// Returns a sentence for each part that this run did not read.
@@ -233,11 +249,13 @@ impl VerifyResult {
             .collect()
     }
 
-    /// Returns the findings of all partitions.
+    /// Returns the findings of all log dirs and partitions.
     pub(crate) fn problems(&self) -> Vec<Problem> {
-        self.findings()
-            .map(|(log, finding)| problem_of(finding, &log.log_dir).partition(&log.dir_name))
-            .collect()
+        let dirs = self.unread_dirs.iter().map(|(dir, it)| problem_of(it, dir));
+        let logs = self.findings();
+        let logs =
+            logs.map(|(log, finding)| problem_of(finding, &log.log_dir).partition(&log.dir_name));
+        dirs.chain(logs).collect()
     }
 
     /// Returns the indexes that can be rebuilt.
@@ -279,6 +297,28 @@ pub(crate) fn plan_index_repair(
     spec.quarantine = context.quarantine(&inspection.log_dirs)?;
     spec.state_dir = overflow_dir(context);
     Ok(plan_indexes(&spec, wrong)?)
+}
+
+/// Returns the log dirs whose partitions are unknown, each with the reason.
+fn unread_dirs(inspection: &Inspection, listing: &RecoveryPlan) -> Vec<(PathBuf, Finding)> {
+    let broken = inspection.broken.iter().map(|error| {
+        let (dir, text) = broken_dir(error);
+        let finding = Finding::new(FindingCode::LogDir, Severity::Fatal, text);
+        (dir.unwrap_or_default(), finding)
+    });
+    let empty = listing
+        .log_dirs
+        .iter()
+        .filter(|it| it.partitions.is_empty());
+    let failed = empty.filter_map(|dir| {
+        let is_failure =
+            |it: &&Finding| (it.code, it.severity) == (FindingCode::LogDir, Severity::Fatal);
+        Some((
+            dir.path.clone(),
+            dir.findings.iter().find(is_failure)?.clone(),
+        ))
+    });
+    broken.chain(failed).collect()
 }
 
 fn open_store(

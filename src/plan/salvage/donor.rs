@@ -1,15 +1,83 @@
 //! Checks that the batches of another copy are the ones that a damaged range held.
 //!
-//! Replicas hold identical batches, except where they diverged or were compacted differently.
+//! Replicas hold identical batches, except where they diverged or were compacted differently. Each broker also
+//! stamps its own delete horizon on a batch with a tombstone, which changes the batch's bytes but not its records.
 
 use super::findings::offsets_text;
+use crate::format::checksum::crc32c_append;
 use crate::format::quantity::counted;
+use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::{Batch, BatchHeader, CHECKED_FROM, HEADER_LEN};
-use crate::log::{DamagedRange, SegmentContext, SegmentSource};
-use crate::terms::Offset;
+use crate::log::{DamagedRange, SegmentContext, SegmentSource, header_at, shows_compaction};
+use crate::terms::{Offset, limits};
 
 /// How many bytes are asked for at once past the end of a truncated file.
 const REFILL_READ: u64 = 1 << 20;
+
+/// How many bytes of a record's timestamp a delete horizon can add or save.
+const MAX_HORIZON_BYTES: u64 = 10;
+
+/// A valid batch next to a damaged range.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Neighbor {
+    pub(crate) header: BatchHeader,
+    /// The checksum of its decoded records; `None` if they were not read.
+    records: Option<u32>,
+}
+
+impl Neighbor {
+    /// Describes a batch. `bytes` are the whole batch, or empty.
+    pub(crate) fn new(header: BatchHeader, bytes: &[u8]) -> Self {
+        let records = records_checksum(&header, bytes);
+        Self { header, records }
+    }
+
+    fn has_records_of(&self, batch: Batch<'_>) -> bool {
+        let theirs = batch.header();
+        self.header == *theirs
+            || differ_in_horizon(&self.header, theirs)
+                && (self.records)
+                    .is_none_or(|it| Some(it) == records_checksum(theirs, batch.bytes()))
+    }
+}
+
+fn records_checksum(header: &BatchHeader, batch: &[u8]) -> Option<u32> {
+    let plain = plain_records(
+        header,
+        batch.get(HEADER_LEN..)?,
+        limits::CORRECTED_RECORDS.len(),
+    )
+    .ok()?;
+    Records::new(header, &plain).try_fold(0, |crc, record| {
+        let record = record.ok()?;
+        let numbers = [record.offset.0, record.timestamp.0].map(i64::to_be_bytes);
+        let headers = record
+            .headers()
+            .flat_map(|(name, value)| [Some(name), value]);
+        let fields = [Some(numbers.as_flattened()), record.key, record.value];
+        Some(fields.into_iter().chain(headers).fold(crc, |crc, field| {
+            let len = field.map_or(u64::MAX, |it| it.len() as u64);
+            crc32c_append(
+                crc32c_append(crc, &len.to_be_bytes()),
+                field.unwrap_or_default(),
+            )
+        }))
+    })
+}
+
+/// Checks whether two headers are equal apart from what a delete horizon changes.
+fn differ_in_horizon(ours: &BatchHeader, theirs: &BatchHeader) -> bool {
+    let restamped = BatchHeader {
+        batch_length: ours.batch_length,
+        crc: ours.crc,
+        attributes: ours.attributes,
+        base_timestamp: ours.base_timestamp,
+        ..*theirs
+    };
+    (ours.attributes.has_delete_horizon() || theirs.attributes.has_delete_horizon())
+        && matches!(ours.attributes.0 ^ theirs.attributes.0, 0 | 0x40)
+        && *ours == restamped
+}
 
 /// The role of one of the donor's batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,9 +97,12 @@ pub(crate) struct DonorCheck<'a> {
     segment: &'a SegmentContext,
     range: &'a DamagedRange,
     /// The valid batches before and after the range. They may be in other segments.
-    neighbors: [Option<BatchHeader>; 2],
+    neighbors: [Option<Neighbor>; 2],
     next_offset: Offset,
+    /// The bytes of the range that the copied batches replace.
     copied: u64,
+    /// By how many bytes the copied batches can differ from those, because of their delete horizons.
+    slack: u64,
     has_neighbor: bool,
     has_checksum: bool,
     /// Whether the copied batches have a gap, as where the donor's own damage was skipped.
@@ -42,7 +113,7 @@ impl<'a> DonorCheck<'a> {
     pub(crate) fn new(
         segment: &'a SegmentContext,
         range: &'a DamagedRange,
-        neighbors: [Option<BatchHeader>; 2],
+        neighbors: [Option<Neighbor>; 2],
     ) -> Self {
         Self {
             segment,
@@ -50,6 +121,7 @@ impl<'a> DonorCheck<'a> {
             neighbors,
             next_offset: range.first_offset,
             copied: 0,
+            slack: 0,
             has_neighbor: false,
             has_checksum: false,
             is_discontinuous: false,
@@ -58,7 +130,7 @@ impl<'a> DonorCheck<'a> {
 
     /// Returns how many bytes are still needed from `offset`: the rest of the range, and its neighbors.
     pub(crate) fn wanted_bytes(&self, offset: Offset) -> u64 {
-        let neighbors = self.neighbors.iter().flatten();
+        let neighbors = self.neighbors.iter().flatten().map(|it| &it.header);
         let ahead = neighbors.filter(|it| it.last_offset() >= offset);
         let refill = if self.is_short() { REFILL_READ } else { 0 };
         ahead.map(BatchHeader::size).sum::<u64>() + self.left().max(refill)
@@ -77,9 +149,9 @@ impl<'a> DonorCheck<'a> {
 
     /// Checks whether offsets are missing although the file ends, so that the copy may be longer than the range.
     ///
-    /// In a compacted log, only the length would show that a donor has other batches.
+    /// Where the log is compacted, only the length would show that a donor has other batches.
     fn is_short(&self) -> bool {
-        self.segment.is_gapless
+        self.segment.is_dense_at(self.range.first_offset)
             && self.range.after.is_none()
             && self.known_end().is_some_and(|it| self.next_offset < it)
     }
@@ -99,10 +171,11 @@ impl<'a> DonorCheck<'a> {
     ) -> Result<DonorBatch, String> {
         let header = batch.header();
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);
-        for ours in self.neighbors.iter().flatten() {
+        for neighbor in self.neighbors.iter().flatten() {
+            let ours = &neighbor.header;
             if ours.base_offset <= header.last_offset() && header.base_offset <= ours.last_offset()
             {
-                if ours != header {
+                if !neighbor.has_records_of(batch) {
                     return Err(format!(
                         "its batch at {} differs from the valid one here",
                         offsets()
@@ -120,22 +193,22 @@ impl<'a> DonorCheck<'a> {
         }) {
             return Ok(DonorBatch::After);
         }
-        match self.check_inside(local, batch) {
+        self.copied += match self.check_inside(local, batch) {
             Err(_) if self.is_at_tail() => return Ok(DonorBatch::After),
             checked => checked?,
-        }
-        self.copied += header.size();
-        self.is_discontinuous |= header.base_offset != self.next_offset;
+        };
+        self.is_discontinuous |=
+            header.base_offset != self.next_offset || shows_compaction(header, self.next_offset);
         self.next_offset = header.next_offset();
         Ok(DonorBatch::Inside)
     }
 
-    /// Checks that a batch fits the next place in the range.
+    /// Checks that a batch fits the next place in the range, and returns the size that it had here.
     fn check_inside(
         &mut self,
         local: &mut impl SegmentSource,
         batch: Batch<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<u64, String> {
         let (header, resume) = (batch.header(), self.range.resume_offset);
         let offsets = || offsets_text([header.base_offset, header.last_offset()]);
         if header.base_offset < self.next_offset
@@ -148,7 +221,16 @@ impl<'a> DonorCheck<'a> {
         }
         let end = self.range.position + self.copied + header.size();
         let may_refill = self.is_short() && i32::try_from(end).is_ok();
-        if header.size() > self.left() && !may_refill {
+        let remains = header_at(local, self.range.position + self.copied);
+        let restamped = remains.filter(|it| differ_in_horizon(it, header));
+        let slack = u64::from(header.records_count.unsigned_abs()) * MAX_HORIZON_BYTES;
+        if header.attributes.has_delete_horizon() || restamped.is_some() {
+            self.slack += slack;
+        }
+        let size = restamped.map(|it| it.size());
+        let size = size.filter(|it| it.abs_diff(header.size()) <= slack);
+        let size = size.unwrap_or(header.size());
+        if size > self.left() + self.slack && !may_refill {
             let len = counted(self.range.len, "byte");
             return Err(format!(
                 "its batches are longer than the {len} of the damaged range"
@@ -161,18 +243,23 @@ impl<'a> DonorCheck<'a> {
                 header.partition_leader_epoch
             ));
         }
-        if !self.matches_remains(local, batch) {
+        if !self.matches_remains(local, batch) && restamped.is_none() {
             return Err(format!(
                 "its batch at {} has other contents than the damaged one had, as after a different compaction",
                 offsets()
             ));
         }
-        Ok(())
+        Ok(size)
+    }
+
+    /// Returns the length of the torn tail after the copied batches.
+    pub(crate) fn tail(&self) -> u64 {
+        if self.is_at_tail() { self.left() } else { 0 }
     }
 
     /// Ends the comparison. Returns whether a damaged header still had the checksum of the donor's batch.
     pub(crate) fn finish(&self) -> Result<bool, String> {
-        if self.left() > 0 && !self.is_at_tail() {
+        if self.left() > self.slack && !self.is_at_tail() {
             return Err(format!(
                 "it has {} of valid batches where the damaged range has {}",
                 counted(self.copied, "byte"),
@@ -185,8 +272,13 @@ impl<'a> DonorCheck<'a> {
                 self.next_offset
             ));
         }
-        if self.is_discontinuous && self.copied > self.range.len {
+        if self.is_discontinuous && self.copied > self.range.len + self.slack {
             return Err("it lacks some of the missing offsets too".to_owned());
+        }
+        if self.copied == 0 {
+            return Err(
+                "the missing offsets are compacted here, so its batches can differ".to_owned(),
+            );
         }
         if !self.has_neighbor {
             return Err(
@@ -198,7 +290,9 @@ impl<'a> DonorCheck<'a> {
 
     fn has_right_epoch(&self, header: &BatchHeader) -> bool {
         let epoch = header.partition_leader_epoch;
-        let [before, after] = self.neighbors.map(|it| Some(it?.partition_leader_epoch));
+        let [before, after] = self
+            .neighbors
+            .map(|it| Some(it?.header.partition_leader_epoch));
         // A startup can have spoiled the checkpoint. Two equal neighbors leave no choice.
         if before.is_some() && before == after {
             return before == Some(epoch);
@@ -221,17 +315,7 @@ impl<'a> DonorCheck<'a> {
             self.has_checksum = true;
             return true;
         }
-        // The cleaner of each broker writes its own delete horizon in place of the base timestamp.
-        let has_horizon = [&ours, theirs]
-            .iter()
-            .any(|it| it.attributes.has_delete_horizon());
-        let mut expected = BatchHeader {
-            crc: ours.crc,
-            ..*theirs
-        };
-        if has_horizon && matches!(ours.attributes.0 ^ theirs.attributes.0, 0 | 0x40) {
-            (expected.attributes, expected.base_timestamp) = (ours.attributes, ours.base_timestamp);
-        }
-        ours != expected
+        let crc = ours.crc;
+        ours != BatchHeader { crc, ..*theirs }
     }
 }

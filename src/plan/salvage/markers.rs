@@ -18,7 +18,7 @@ use crate::format::record_batch::BatchHeader;
 use crate::format::txn_index::{self, AbortedTxn};
 use crate::terms::{Offset, ProducerEpoch, ProducerId};
 
-/// The `.txnindex` of one segment. A segment without that file has no entries.
+/// The `.txnindex` of one segment.
 #[derive(Debug, Clone)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct TxnIndex {
@@ -35,7 +35,7 @@ impl TxnIndex {
         let mut lowest = offsets.start;
         let is_valid = |it: &AbortedTxn| {
             let rises = std::mem::replace(&mut lowest, it.last_offset.plus(1)) <= it.last_offset;
-            rises && it.version == txn_index::VERSION && it.first_offset < it.last_offset
+            rises && it.version == txn_index::VERSION && it.first_offset <= it.last_offset
         };
         let entries = txn_index::decode(bytes.unwrap_or_default()).take_while(is_valid);
         let entries: Vec<_> = entries.collect();
@@ -72,7 +72,7 @@ impl TxnIndex {
 /// What the files and the operator say about the transactions.
 #[derive(Debug)]
 pub(crate) struct Evidence<'a> {
-    /// By base offset, from the segment of the first gap on.
+    /// By base offset.
     pub(crate) indexes: &'a BTreeMap<Offset, TxnIndex>,
     /// The outcomes that the operator chose, by the transaction's first offset.
     pub(crate) decisions: &'a BTreeMap<Offset, TransactionOutcome>,
@@ -100,18 +100,6 @@ enum Fate {
 }
 
 impl Transactions {
-    /// Returns the first ABORT among `offsets` that `index` lacks. Consumers would get its records.
-    pub(crate) fn unlisted_abort(
-        &self,
-        offsets: &Range<Offset>,
-        index: Option<&TxnIndex>,
-    ) -> Option<Offset> {
-        let first = self.aborts.partition_point(|it| *it < offsets.start);
-        let aborts = self.aborts.iter().skip(first).copied();
-        let mut inside = aborts.take_while(|it| *it < offsets.end);
-        inside.find(|it| !index.is_some_and(|index| index.lists(*it)))
-    }
-
     /// Returns the markers to write, by offset. Call this once, after the last batch.
     pub(crate) fn markers(
         &mut self,

@@ -3,6 +3,7 @@
 //! A range is copied from another replica, or corrected from its checksum, or dropped. The engine reads the files and
 //! the donors. This module holds the rules, and the result that a plan stores.
 
+mod aborts;
 mod donor;
 mod fill;
 mod findings;
@@ -17,11 +18,12 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use donor::{DonorBatch, DonorCheck};
+pub(crate) use aborts::Aborts;
+pub(crate) use donor::{DonorBatch, DonorCheck, Neighbor};
 pub(crate) use fill::{Gap, filling};
 pub(crate) use findings::{Effects, brokers_text, findings, runs_text};
 pub(crate) use markers::{Evidence, TxnIndex};
-pub(crate) use rules::{Refusal, check_drop, check_large_correction, check_offsets};
+pub(crate) use rules::{Refusal, check_ambiguous, check_drop, check_large_correction};
 pub(crate) use steps::{SideFile, append_recovery, repaired_epochs, steps};
 pub(crate) use transactions::Transactions;
 

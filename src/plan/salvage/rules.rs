@@ -14,6 +14,7 @@ const USE_DONOR: &str =
     "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
 const USE_BACKUP: &str =
     "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
+const DROP_AMBIGUOUS: &str = "To give these batches up, run krescue salvage with --drop-ambiguous.";
 
 /// One reason why a partition is not salvaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,16 +88,6 @@ impl Refusal {
         Self::without_donor(cause, "")
     }
 
-    pub(crate) fn unlisted_abort(offset: Offset) -> Self {
-        Self::new(
-            format!(
-                "the .txnindex that lists the aborted transaction at offset {offset} is lost, so consumers would get its records"
-            ),
-            "Refetch the replica from the leader, or copy the missing segment with all its files from a stopped replica.",
-        )
-        .if_sole("Restore the missing segment with all its files from a backup.")
-    }
-
     pub(super) fn unused_decision(first: Offset) -> Self {
         Self::new(
             format!("--transaction names offset {first}, where no transaction needs a decision"),
@@ -124,12 +115,24 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
     })
 }
 
-/// Refuses to drop intact batches for which there is no room, because their neighbor may be the wrong one.
-pub(crate) fn check_offsets(
+/// Refuses to drop intact batches that may be right. So are those for which there is no room, because their neighbor may
+/// be the wrong one.
+pub(crate) fn check_ambiguous(
     source: &mut impl SegmentSource,
     range: &DamagedRange,
     file: &str,
 ) -> Option<Refusal> {
+    if let Some(doubt) = range.doubt {
+        let cause = format!(
+            "near byte {} of {file}, {}",
+            range.position,
+            doubt.readings()
+        );
+        return Some(Refusal::without_donor(cause, DROP_AMBIGUOUS));
+    }
+    if range.starts_foreign() {
+        return None;
+    }
     let room = range.resume_offset?.0.saturating_sub(range.first_offset.0);
     let (mut position, mut offsets) = (range.position, 0_i64);
     while offsets <= room
@@ -143,7 +146,8 @@ pub(crate) fn check_offsets(
             "the offsets of intact batches overlap near byte {} of {file}, and no file shows which ones are right",
             range.position
         );
-        Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader.")).if_sole(USE_BACKUP)
+        Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
+            .if_sole(format!("{USE_BACKUP} {DROP_AMBIGUOUS}"))
     })
 }
 

@@ -60,7 +60,7 @@ pub(crate) fn steps(
                 );
             }
             (Some(FileKind::TxnIndex), len) => {
-                before.push(write(len, "lists the transaction that you abort"));
+                before.push(write(len, "lists the aborted transactions of its segment"));
             }
             (Some(_), len) => after.push(write(len, "rebuilt for the repaired segment")),
             (None, len) => after.push(write(len, "a startup added a corrupt leader epoch")),

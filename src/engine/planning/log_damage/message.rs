@@ -28,6 +28,22 @@ pub(super) fn finding(
 ) -> Finding {
     let (code, cause) = match place.cause {
         DamageCause::BaseOffset(stored) => return base_offset_finding(place, file, stored),
+        DamageCause::Header => {
+            let text = "has a corrupt magic or length. Consumers fail here.";
+            return intact_finding(FindingCode::CrcMismatch, place, file, text);
+        }
+        DamageCause::LeaderEpoch => {
+            let text = "has a corrupt leader epoch. A new follower stops here.";
+            return intact_finding(FindingCode::LeaderEpochsChanged, place, file, text);
+        }
+        DamageCause::Foreign => {
+            let text = "is from another log. Consumers get its records as this partition's.";
+            return intact_finding(FindingCode::BaseOffsetCorrupt, place, file, text);
+        }
+        DamageCause::Ambiguous => {
+            let text = "is ambiguous. Consumers may get wrong records or offsets without an error.";
+            return intact_finding(FindingCode::BaseOffsetCorrupt, place, file, text);
+        }
         DamageCause::Checksum => (FindingCode::CrcMismatch, "checksum mismatch"),
         DamageCause::Invalid => (FindingCode::CrcMismatch, "not a valid batch"),
         DamageCause::Length => (FindingCode::LengthTooSmall, "invalid length"),
@@ -78,6 +94,16 @@ pub(super) fn finding(
         NEXT.clone_into(&mut finding.next);
     }
     finding
+}
+
+/// Returns the finding for damage that no checksum shows, so that Kafka's startup keeps it.
+fn intact_finding(code: FindingCode, place: &DamagedPlace, file: &str, problem: &str) -> Finding {
+    let offsets = place.damage.offsets_text();
+    Finding {
+        text: format!("The data at {offsets} {problem} Kafka does not notice this at startup."),
+        damage: Some(place.damage),
+        ..located(code, place, file).loses(place.len, None).next(NEXT)
+    }
 }
 
 fn base_offset_finding(place: &DamagedPlace, file: &str, stored: Offset) -> Finding {

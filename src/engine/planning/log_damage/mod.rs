@@ -2,6 +2,7 @@
 //!
 //! This only adds and completes findings. It never changes a plan's steps.
 
+mod assessed;
 mod message;
 mod offer;
 
@@ -48,6 +49,12 @@ pub(in crate::engine) struct ScannedDamage {
     read: BTreeMap<Offset, ReadFor>,
     places: Vec<(Offset, DamagedPlace)>,
     gaps: u64,
+    /// Whether a scan saw something that only an assessment of the whole log can judge.
+    pub(in crate::engine) has_signs: bool,
+    /// Whether that is a header which consumers or followers reject.
+    has_odd_headers: bool,
+    /// The readings of each ambiguous place, by its segment and position.
+    readings: BTreeMap<(Offset, u64), String>,
     /// The [`Finding::file`] of each finding that reports a bad sector.
     bad_sectors: Vec<Option<String>>,
 }
@@ -86,6 +93,8 @@ impl ScannedDamage {
         }
         self.read.insert(base, purpose);
         self.gaps += scan.offset_gaps();
+        self.has_signs |= scan.is_irregular();
+        self.has_odd_headers |= scan.signs.has_odd_header;
         let places = scan.damaged_places(Surroundings {
             next_base: target.segments.get(index + 1).map(|(base, _)| *base),
             is_gapless: target.is_gapless,
@@ -254,7 +263,10 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
             continue;
         }
         let file = log_name(base);
-        let is_base_offset = matches!(place.cause, DamageCause::BaseOffset(_));
+        let is_base_offset = matches!(
+            place.cause,
+            DamageCause::BaseOffset(_) | DamageCause::Foreign
+        );
         if is_base_offset {
             plan.findings.retain(|it| {
                 !(BASE_OFFSET_SYMPTOMS.contains(&it.code) && segment_of(it) == Some(base))
@@ -277,6 +289,14 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
             None => plan
                 .findings
                 .push(message::finding(&place, &file, fate, None)),
+        }
+        if let Some(readings) = scanned.readings.get(&(base, place.position.0)) {
+            let mut findings = plan.findings.iter_mut();
+            let finding = findings
+                .rfind(|it| it.file.as_ref() == Some(&file) && it.position == Some(place.position));
+            if let Some(finding) = finding {
+                finding.text = format!("{} Here, {readings}.", finding.text);
+            }
         }
         added.push((base, place));
     }

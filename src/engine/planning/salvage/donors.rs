@@ -5,10 +5,10 @@ use super::spec::{Donor, DonorError, SalvageSpec};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::log_reader::LogReader;
 use crate::engine::read::segment_file::SegmentFile;
-use crate::format::record_batch::{BatchHeader, UncheckedBatch};
+use crate::format::record_batch::UncheckedBatch;
 use crate::log::{DamagedRange, SegmentContext};
 use crate::plan::Content;
-use crate::plan::salvage::{DonorBatch, DonorCheck, Refusal};
+use crate::plan::salvage::{DonorBatch, DonorCheck, Neighbor, Refusal};
 
 /// The most bytes that a donor is asked for at once.
 const MAX_READ: u64 = 4 << 20;
@@ -19,6 +19,8 @@ pub(super) struct Copied {
     /// Each has whole batches.
     pub(super) contents: Vec<Content>,
     pub(super) is_proven: bool,
+    /// The length of the torn tail that follows them.
+    pub(super) tail: u64,
 }
 
 /// A damaged range with its surroundings.
@@ -27,7 +29,7 @@ pub(super) struct Wanted<'a> {
     pub(super) segment: &'a SegmentContext,
     pub(super) range: &'a DamagedRange,
     /// The valid batches before and after it.
-    pub(super) neighbors: [Option<BatchHeader>; 2],
+    pub(super) neighbors: [Option<Neighbor>; 2],
 }
 
 /// The donors of one partition. They are opened when the first range needs them.
@@ -108,6 +110,9 @@ impl<'a> Donors<'a> {
         let storage = self.reader.storage;
         let mut donors: Vec<Box<dyn Donor + 'a>> = Vec::new();
         if let Some(dir) = &self.spec.from {
+            let inside = dir.join(self.target.inputs.topic_partition.to_string());
+            let is_log_dir = topic_id(storage, dir).is_none() && storage.stat(&inside).is_ok();
+            let dir = if is_log_dir { &inside } else { dir };
             match DirDonor::open(storage, dir) {
                 Ok(donor) => donors.push(Box::new(donor)),
                 Err(error) => errors.push((
@@ -146,7 +151,7 @@ impl<'a> Donors<'a> {
         let mut check = DonorCheck::new(wanted.segment, wanted.range, wanted.neighbors);
         let first = wanted.range.first_offset;
         let [before, _] = wanted.neighbors;
-        let mut offset = before.map_or(first, |it| it.base_offset);
+        let mut offset = before.map_or(first, |it| it.header.base_offset);
         let mut contents = Vec::new();
         let mut is_done = false;
         while !is_done && check.wanted_bytes(offset) > 0 && !self.reader.context.is_cancelled() {
@@ -178,6 +183,7 @@ impl<'a> Donors<'a> {
         }
         Ok(Copied {
             is_proven: check.finish().map_err(DonorError::Differs)?,
+            tail: check.tail(),
             donor: donor.name(),
             contents,
         })
@@ -191,6 +197,7 @@ mod tests {
     use super::*;
     use crate::disk::RealStorage;
     use crate::engine::{PlanSpec, plan_here};
+    use crate::format::record_batch::BatchHeader;
     use crate::plan::OnLoss;
     use crate::terms::{Offset, TopicPartition, Uuid};
 

@@ -1,21 +1,25 @@
 //! Plans the salvage of one partition, alone or followed by its recovery.
 
+mod assess;
 mod dir_donor;
 mod donors;
 mod inspect;
 mod repaired;
 pub(in crate::engine) mod spec;
+mod txn_indexes;
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
+pub(in crate::engine) use self::assess::{AssessedRange, assess};
 use self::repaired::{Planner, Repaired};
 use self::spec::{AcknowledgedCut, SalvageSpec};
 use super::log_damage::ScannedDamage;
 use super::log_driver::LogDriver;
 use super::log_target::LogTarget;
-use crate::disk::{DiskError, WindowBuffer};
+use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
+use crate::engine::read::evidence::missing_start;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::Finding;
@@ -65,8 +69,15 @@ pub(super) fn plan_salvage(
         target: &target,
         ..*driver
     };
+    let start = spec
+        .is_standalone
+        .then(|| missing_start_finding(driver.reader.storage, &target));
+    let start = start.flatten();
     let (refusals, notes) = match salvage(&driver, spec, buffer) {
-        Ok(Some(plan)) => return Ok(plan),
+        Ok(Some(mut plan)) => {
+            plan.findings.extend(start);
+            return Ok(plan);
+        }
         Ok(None) => (Vec::new(), Vec::new()),
         Err(Failure::Refused(refusals, notes)) => (refusals, notes),
         Err(Failure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
@@ -87,8 +98,34 @@ pub(super) fn plan_salvage(
     let others = spec.others_of(&target.inputs.topic_partition);
     let is_sole = spec.no_other_copy || others.is_some_and(|it| it.is_empty());
     let refusals = refusals.iter().map(|it| it.finding(is_sole));
-    plan.findings.extend(refusals.chain(notes));
+    plan.findings.extend(refusals.chain(notes).chain(start));
     Ok(plan)
+}
+
+/// Reports the offsets that are lost before the first segment. No repair can bring them back.
+pub(in crate::engine) fn missing_start_finding(
+    storage: &dyn Storage,
+    target: &LogTarget,
+) -> Option<Finding> {
+    let (first, _) = *target.segments.first().filter(|(base, _)| base.0 > 0)?;
+    let (log, log_start) = (
+        target.log_context(storage),
+        target.inputs.log_start_or_zero(),
+    );
+    let gap = missing_start(&log, first, log_start, target.is_tiered)?;
+    let text = format!(
+        "Offsets {} to {} are in no segment. An index or leader-epoch-checkpoint still has them, so Kafka did not \
+         delete them. Consumers start after the gap.",
+        gap.from,
+        gap.to.plus(-1)
+    );
+    Some(
+        Finding {
+            text,
+            ..gap.finding()
+        }
+        .next(gap.next()),
+    )
 }
 
 /// Returns a salvage in place of `plan`, if that plan would cut only damaged records below the high watermark and the

@@ -3,22 +3,21 @@
 use std::collections::BTreeMap;
 
 use super::inspect::{DamagedSegment, Inspection, Replacement};
-use super::{Failure, SalvageSpec};
+use super::{Failure, SalvageSpec, txn_indexes};
 use crate::disk::WindowBuffer;
 use crate::engine::planning::log_target::LogTarget;
-use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{LogReader, Source};
 use crate::engine::read::patched::PatchedStorage;
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint;
-use crate::format::txn_index::{self, AbortedTxn};
+use crate::format::txn_index;
 use crate::log::{Finding, FindingCode, RebuiltIndex, ScanStop, Severity};
 use crate::plan::Content;
 use crate::plan::salvage::{
     Effects, Evidence, Gap, Part, RangeRepair, Refusal, RestoredMarker, Rewrite, Salvage, SideFile,
-    TransactionOutcome, TxnIndex, check_drop, filling, findings, repaired_epochs,
+    check_drop, filling, findings, repaired_epochs,
 };
-use crate::terms::{Offset, limits};
+use crate::terms::Offset;
 
 type Markers = BTreeMap<Offset, RestoredMarker>;
 
@@ -55,11 +54,15 @@ impl<'a> Planner<'a> {
         let others = self.spec.others_of(&inputs.topic_partition);
         let is_only_copy = self.spec.no_other_copy || others.as_ref().is_some_and(Vec::is_empty);
         let mut found = Inspection::new(self.reader, self.target, self.spec, is_only_copy);
-        found.read_log(self.source)?;
+        let read = found.read_log(self.source);
+        if let Some(refusal) = found.legacy.take() {
+            return Err(refusal.into());
+        }
+        read?;
         if found.segments.is_empty() {
             return Ok(None);
         }
-        let indexes = self.txn_indexes(&found);
+        let indexes = txn_indexes::read(self.reader.storage, self.target, &found);
         let evidence = Evidence {
             indexes: &indexes,
             decisions: &self.spec.transactions,
@@ -72,11 +75,6 @@ impl<'a> Planner<'a> {
                 Markers::new()
             });
         let salvage = self.salvage(&mut found, &markers);
-        for (segment, offsets) in &found.refilled {
-            let index = indexes.get(segment);
-            let unlisted = found.transactions.unlisted_abort(offsets, index);
-            found.refusals.extend(unlisted.map(Refusal::unlisted_abort));
-        }
         if !is_only_copy {
             found.refusals.extend(check_drop(
                 &salvage.lost_offsets(),
@@ -93,7 +91,19 @@ impl<'a> Planner<'a> {
         }
         let mut findings = findings(&salvage, &self.effects(&found, others.as_deref()));
         findings.extend(notes);
-        let mut files = decided_aborts(&markers, &found.transactions.gaps, &indexes);
+        found.aborts.restore(&markers);
+        let is_rewritten = |base| {
+            found
+                .segments
+                .binary_search_by_key(&base, |it| it.base_offset)
+                .is_ok()
+        };
+        let corrected = txn_indexes::corrected(self.target, &found, &indexes, is_rewritten);
+        let txn_index = |(base, entries): (Offset, Vec<_>)| SideFile {
+            name: segment_file_name(base, FileKind::TxnIndex),
+            content: Content::new(txn_index::encode(&entries)),
+        };
+        let mut files: Vec<_> = corrected.into_iter().map(txn_index).collect();
         for (segment, rewrite) in found.segments.iter().zip(&salvage.rewrites) {
             files.extend(self.check_segment(segment, rewrite, buffer)?);
         }
@@ -123,41 +133,6 @@ impl<'a> Planner<'a> {
             files: files.collect(),
             contents: Some(self.reader.contents.lookup()),
         }
-    }
-
-    /// Reads the transaction indexes from the first segment with a gap or a refill on.
-    fn txn_indexes(&self, found: &Inspection<'_>) -> BTreeMap<Offset, TxnIndex> {
-        let gap = found.transactions.gaps.first().map(|it| it.segment);
-        let refilled = found.refilled.first().map(|(segment, _)| *segment);
-        let Some(first) = gap.into_iter().chain(refilled).min() else {
-            return BTreeMap::new();
-        };
-        let inputs = &self.target.inputs;
-        let bases = self.target.segments.iter().map(|(base, _)| *base);
-        let ends = bases.clone().skip(1).map(Some).chain([None]);
-        let wanted = bases.zip(ends).filter(|(base, _)| *base >= first);
-        let read = |(base, end): (Offset, Option<Offset>)| {
-            let path = self
-                .source
-                .dir
-                .join(segment_file_name(base, FileKind::TxnIndex));
-            let bytes = match read_whole(
-                self.reader.storage,
-                &path,
-                limits::PRODUCER_SNAPSHOT.bytes(),
-            ) {
-                Err(error) if error.is_not_found() => Some(Vec::new()),
-                // Kafka creates the file with its first entry, so an empty one has lost some.
-                read => read.ok().filter(|bytes| !bytes.is_empty()),
-            };
-            let is_flushed =
-                inputs.is_clean() || end.is_some_and(|it| it <= inputs.recovery_point_or_zero());
-            (
-                base,
-                TxnIndex::new(bytes.as_deref(), base..end.unwrap_or(found.end), is_flushed),
-            )
-        };
-        wanted.map(read).collect()
     }
 
     fn salvage(&self, found: &mut Inspection<'_>, markers: &Markers) -> Salvage {
@@ -299,46 +274,4 @@ fn rewrite(segment: &DamagedSegment, found: &Inspection<'_>, markers: &Markers) 
         parts,
         unreadable: segment.unreadable.clone(),
     }
-}
-
-/// Returns the transaction indexes that gain an entry. Consumers learn of an abort only from there.
-fn decided_aborts(
-    markers: &Markers,
-    gaps: &[Gap],
-    indexes: &BTreeMap<Offset, TxnIndex>,
-) -> Vec<SideFile> {
-    let mut changed: BTreeMap<Offset, Vec<AbortedTxn>> = BTreeMap::new();
-    let decided = markers
-        .values()
-        .filter(|it| it.is_decided && it.outcome == TransactionOutcome::Abort);
-    for marker in decided {
-        let Some(gap) = Gap::find(gaps, marker.offset).and_then(|at| gaps.get(at)) else {
-            continue;
-        };
-        let listed = || {
-            indexes
-                .get(&gap.segment)
-                .map(|it| it.entries.clone())
-                .unwrap_or_default()
-        };
-        changed
-            .entry(gap.segment)
-            .or_insert_with(listed)
-            .push(AbortedTxn {
-                version: txn_index::VERSION,
-                producer_id: marker.producer_id,
-                first_offset: marker.first_offset,
-                last_offset: marker.offset,
-                // Kafka stops its search at an entry whose value is high enough, so a low one is always safe.
-                last_stable_offset: Offset::ZERO,
-            });
-    }
-    let files = changed.into_iter().map(|(base, mut entries)| {
-        entries.sort_by_key(|it| it.last_offset);
-        SideFile {
-            name: segment_file_name(base, FileKind::TxnIndex),
-            content: Content::new(txn_index::encode(&entries)),
-        }
-    });
-    files.collect()
 }

@@ -15,7 +15,7 @@ use crate::terms::{Offset, TopicPartition, Uuid};
 pub struct SalvageSpec {
     /// Whether the plan only salvages. It then leaves recovery, the checkpoints and the clean shutdown marker alone.
     pub is_standalone: bool,
-    /// A partition dir with another copy of the log.
+    /// A partition dir with another copy of the log, or a log dir that has one.
     pub from: Option<PathBuf>,
     /// Whether the operator states that no replica has the records of the damaged ranges.
     pub no_other_copy: bool,
@@ -23,6 +23,8 @@ pub struct SalvageSpec {
     pub accepts_large_correction: bool,
     /// The outcomes of transactions that no file shows, by their first offset.
     pub transactions: BTreeMap<Offset, TransactionOutcome>,
+    /// Whether intact batches are dropped if no file shows that they are this log's, or which offsets they have.
+    pub drops_ambiguous: bool,
     pub(crate) acknowledged: AcknowledgedCut,
     pub(crate) other_replicas: Option<OtherReplicas>,
     pub(crate) live_donors: Option<LiveDonors>,

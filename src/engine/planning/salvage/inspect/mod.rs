@@ -5,22 +5,24 @@ mod repairs;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
+use super::assess::AssessedRange;
 use super::donors::Donors;
 use super::{Failure, SalvageSpec};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
+use crate::engine::read::evidence::lacks_end;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
-use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_context};
+use crate::engine::read::segment_file::{SegmentFile, segment_context};
 use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::producer_snapshot;
 use crate::format::record_batch::BatchHeader;
 use crate::log::{
-    BatchWalk, DamagedRange, Defect, Found, SegmentContext, SegmentSource as _, shows_compaction,
+    BatchWalk, DamagedRange, Found, SegmentContext, SegmentSource as _, shows_compaction,
 };
 use crate::plan::Content;
-use crate::plan::salvage::{RangeRepair, Refusal, SalvagedRange, Transactions};
+use crate::plan::salvage::{Aborts, RangeRepair, Refusal, SalvagedRange, Transactions};
 use crate::terms::{Offset, limits};
 
 /// Progress is counted, and cancellation is checked, after this many bytes.
@@ -68,8 +70,12 @@ pub(super) struct Inspection<'a> {
     min_bytes_per_offset: u64,
     /// Whether the replica is known to be the only copy.
     is_only_copy: bool,
-    /// The segments that a donor made longer, each with the offsets that it added.
-    pub(super) refilled: Vec<(Offset, Range<Offset>)>,
+    /// The segment and the position of `before`, unless it was repaired.
+    before_place: Option<(Offset, u64)>,
+    pub(super) assessed: Vec<AssessedRange>,
+    pub(super) aborts: Aborts,
+    /// Why the log is not salvaged, if it has a message of magic 0 or 1.
+    pub(super) legacy: Option<Refusal>,
     /// Whether the end of the log is dropped, so that `end` is from the checkpoints.
     pub(super) is_end_assumed: bool,
     pub(super) seen_epochs: Vec<EpochEntry>,
@@ -112,19 +118,17 @@ impl<'a> Inspection<'a> {
             target,
             spec,
             donors: Donors::new(reader, target, spec),
-            log: SegmentContext {
-                epochs: read_epochs(reader.storage, &target.path()),
-                is_gapless: target.is_gapless,
-                checkpoints: [target.inputs.recovery_point, target.inputs.high_watermark],
-                ..SegmentContext::default()
-            },
+            log: target.log_context(reader.storage),
             snapshots: snapshots.collect(),
             before: None,
             end: Offset::ZERO,
             is_dense: target.is_gapless,
             min_bytes_per_offset: u64::MAX,
             is_only_copy,
-            refilled: Vec::new(),
+            before_place: None,
+            assessed: Vec::new(),
+            aborts: Aborts::default(),
+            legacy: None,
             is_end_assumed: false,
             seen_epochs: Vec::new(),
             transactions: Transactions::default(),
@@ -142,6 +146,7 @@ impl<'a> Inspection<'a> {
                 self.read_snapshot(source, offset, offset == base);
             }
             self.end = base;
+            self.log.is_gapless = self.is_dense;
             self.log.previous_epoch = self.before.map(|it| it.partition_leader_epoch);
             let context = segment_context(self.reader.storage, source.dir, segments, &self.log);
             self.read_segment(source, &context, later.first().copied())?;
@@ -200,24 +205,29 @@ impl<'a> Inspection<'a> {
                         source
                             .counter
                             .fetch_add(position - counted, Ordering::Relaxed);
+                        self.reader.pace.acquire(position - counted);
                         counted = position;
                         self.check_cancelled()?;
                     }
                 }
                 Found::Legacy { position, .. } => {
-                    let cause = format!(
-                        "{name} has a message in a format from before Kafka 0.11 at byte {position}"
-                    );
-                    return Err(Refusal::beyond_repair(cause).into());
+                    let offset = segment.file.read(position, 8).first_chunk();
+                    self.end =
+                        offset.map_or(self.end, |it| Offset(i64::from_be_bytes(*it)).plus(1));
+                    self.legacy.get_or_insert_with(|| {
+                        Refusal::beyond_repair(format!(
+                            "{name} has a message in a format from before Kafka 0.11 at byte {position}"
+                        ))
+                    });
                 }
                 Found::Damaged(range) => self.on_damage(&mut segment, range, &name)?,
             }
             segment.file.check()?;
         }
-        if let Some(range) = self.missing_end(context) {
-            self.on_damage(&mut segment, range, &name)?;
-        }
+        let is_lost = next.is_some_and(|it| lacks_end(self.reader.storage, source.dir, &walk, it));
+        self.on_end(&mut segment, is_lost, &name)?;
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
+        self.reader.pace.acquire(len - counted);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
         if !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty() {
             self.segments.push(segment.damaged);
@@ -225,27 +235,35 @@ impl<'a> Inspection<'a> {
         self.check_cancelled()
     }
 
-    /// Returns a range without bytes for the offsets that are missing after a segment: its file is truncated at the end
-    /// of a batch, or the next one is deleted.
+    /// Repairs the offsets that are missing after a segment: its file is truncated at the end of a batch, or the next one
+    /// is deleted. `is_lost` says that other files prove a loss, even in a compacted log.
     ///
     /// At the end of the log, a replica fetches such offsets again. They are lost only if there is no other copy.
-    fn missing_end(&self, segment: &SegmentContext) -> Option<DamagedRange> {
-        let checkpointed = segment.checkpoints.into_iter().flatten().max();
-        let end = segment
-            .next_base
-            .or(checkpointed.filter(|_| self.is_only_copy))?;
-        let is_missing =
-            self.is_dense && self.end.max(self.target.inputs.log_start_or_zero()) < end;
-        is_missing.then(|| DamagedRange {
-            position: segment.len,
-            len: 0,
-            first_offset: self.end,
-            resume_offset: segment.next_base,
-            epoch_before: self.before.map(|it| it.partition_leader_epoch),
-            after: None,
-            defect: Defect::Invalid,
-            gave_up: false,
-        })
+    fn on_end(
+        &mut self,
+        segment: &mut Current<'_>,
+        is_lost: bool,
+        name: &str,
+    ) -> Result<(), Failure> {
+        let context = segment.context;
+        let checkpointed = context.checkpoints.into_iter().flatten().max();
+        let from = self.end.max(self.target.inputs.log_start_or_zero());
+        let epoch = self.before.map(|it| it.partition_leader_epoch);
+        let range = DamagedRange::missing(context, self.end, epoch);
+        match context.next_base {
+            Some(next) if self.end < next && (is_lost || self.is_dense && from < next) => {
+                self.on_damage(segment, range, name)
+            }
+            None if checkpointed > Some(from) && self.is_only_copy => {
+                self.on_damage(segment, range, name)
+            }
+            None if checkpointed > Some(from)
+                && (self.spec.is_standalone || self.spec.from.is_some()) =>
+            {
+                self.copy(segment, &range).map(drop)
+            }
+            _ => Ok(()),
+        }
     }
 
     fn check_cancelled(&self) -> Result<(), Failure> {
@@ -273,6 +291,7 @@ impl<'a> Inspection<'a> {
                 &[]
             },
         );
+        self.before_place = Some((segment.context.base_offset, position));
     }
 
     /// Adds a batch of the repaired log. `bytes` are needed only for a control batch.
@@ -280,6 +299,8 @@ impl<'a> Inspection<'a> {
         let is_control = header.attributes.is_control();
         let marker = is_control.then(|| decode_end_txn_marker(bytes).ok().flatten());
         self.transactions.on_batch(header, marker.flatten());
+        self.aborts.on_batch(header, marker.flatten());
+        self.before_place = None;
         let (epoch, start_offset) = (header.partition_leader_epoch, header.base_offset);
         if self
             .seen_epochs

@@ -4,19 +4,20 @@ use std::ops::Range;
 
 use super::{Current, Inspection, Replacement};
 use crate::engine::planning::salvage::Failure;
+use crate::engine::planning::salvage::assess::AssessedRange;
 use crate::engine::planning::salvage::donors::Wanted;
 use crate::engine::read::log_reader::ReadFailure;
 use crate::engine::read::segment_file::SegmentFile;
 use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{FileKind, segment_file_name};
-use crate::format::record_batch::{MAGIC, UncheckedBatch};
+use crate::format::record_batch::{BatchHeader, MAGIC, UncheckedBatch};
 use crate::log::{
     Corrected, Correction, DamagedRange, Defect, SegmentSource as _, correct, header_at, valid_at,
 };
 use crate::plan::Content;
 use crate::plan::salvage::{
-    Gap, RangeRepair, Refusal, SalvagedRange, check_large_correction, check_offsets,
+    Gap, Neighbor, RangeRepair, Refusal, SalvagedRange, check_ambiguous, check_large_correction,
 };
 use crate::terms::Offset;
 
@@ -40,11 +41,12 @@ impl Inspection<'_> {
         }
         // A startup can have indexed a wrong base offset.
         segment.damaged.needs_indexes |=
-            matches!(range.defect, Defect::BaseOffset | Defect::Overlap);
+            !matches!(range.defect, Defect::Invalid | Defect::Epoch(_));
         let has_offsets = range.resume_offset.is_none_or(|it| it > range.first_offset);
         if has_offsets && !range.is_torn_tail(segment.context) && self.copy(segment, &range)? {
             return Ok(());
         }
+        let (whole, mut is_repairable) = (range, true);
         let mut rest = Some(range);
         while let Some(range) = rest {
             if self.ranges.len() >= MAX_RANGES {
@@ -64,32 +66,64 @@ impl Inspection<'_> {
                         ..rest
                     })
             } else {
-                self.refusals
-                    .extend(check_offsets(&mut segment.file, &range, name));
+                if !self.spec.drops_ambiguous {
+                    let refusal = check_ambiguous(&mut segment.file, &range, name);
+                    if refusal.as_ref() != self.refusals.last() {
+                        self.refusals.extend(refusal);
+                    }
+                }
+                is_repairable = false;
                 self.drop_start(segment, &range)
             };
+        }
+        if !whole.is_torn_tail(segment.context) {
+            self.assessed.push(AssessedRange {
+                segment: segment.context.base_offset,
+                range: whole,
+                stored_offset: header_at(&mut segment.file, whole.position)
+                    .map(|it| it.base_offset),
+                next_offset: self.end,
+                is_repairable,
+            });
         }
         Ok(())
     }
 
     /// Repairs a range from a donor. Returns `false` if none can be asked.
-    fn copy(&mut self, segment: &mut Current<'_>, range: &DamagedRange) -> Result<bool, Failure> {
+    pub(super) fn copy(
+        &mut self,
+        segment: &mut Current<'_>,
+        range: &DamagedRange,
+    ) -> Result<bool, Failure> {
         if !self.donors.are_given() {
             return Ok(false);
         }
-        let first_of_next = || {
-            let (base, len) = segment.next?;
-            let path = self
-                .target
-                .path()
-                .join(segment_file_name(base, FileKind::Log));
-            let mut file = SegmentFile::open(self.reader.storage, &path, len).ok()?;
-            valid_at(&mut file, 0, len).filter(|it| it.base_offset >= base)
+        let neighbor = |base: Offset, position: u64| {
+            let at = self.target.segments.binary_search_by_key(&base, |it| it.0);
+            let (_, len) = *self.target.segments.get(at.ok()?)?;
+            let name = segment_file_name(base, FileKind::Log);
+            let mut file =
+                SegmentFile::open(self.reader.storage, &self.target.path().join(name), len).ok()?;
+            let header = valid_at(&mut file, position, len).filter(|it| it.base_offset >= base)?;
+            Some(Neighbor::new(header, file.read(position, header.size())))
         };
+        // Only in a compacted log are the records of a neighbor compared, and not just its header.
+        let known = |header: Option<BatchHeader>, place: Option<(Offset, u64)>| {
+            let place = place.filter(|_| !self.is_dense);
+            let read = place.and_then(|(base, position)| neighbor(base, position));
+            header.map(|header| read.unwrap_or_else(|| Neighbor::new(header, &[])))
+        };
+        let after = known(
+            range.after,
+            Some((segment.context.base_offset, range.end())),
+        );
         let wanted = Wanted {
             segment: segment.context,
             range,
-            neighbors: [self.before, range.after.or_else(first_of_next)],
+            neighbors: [
+                known(self.before, self.before_place),
+                after.or_else(|| neighbor(segment.next?.0, 0)),
+            ],
         };
         let copied = self.donors.copy(wanted, &mut segment.file);
         self.check_cancelled()?;
@@ -110,12 +144,8 @@ impl Inspection<'_> {
             }
         }
         let len: u64 = copied.contents.iter().map(|it| it.len).sum();
-        if len > range.len {
-            segment.damaged.needs_indexes = true;
-            let base = segment.context.base_offset;
-            self.refilled.push((base, range.first_offset..self.end));
-        }
-        segment.damaged.tail = range.len.saturating_sub(len);
+        segment.damaged.tail = copied.tail;
+        segment.damaged.needs_indexes |= len + copied.tail != range.len;
         let place = range.position..range.end() - segment.damaged.tail;
         let offsets = [range.first_offset, self.end.plus(-1)];
         let repair = RangeRepair::Copy {
@@ -167,11 +197,14 @@ impl Inspection<'_> {
         segment: &mut Current<'_>,
         whole: &DamagedRange,
     ) -> Option<DamagedRange> {
-        let header = header_at(&mut segment.file, whole.position);
+        let header =
+            header_at(&mut segment.file, whole.position).filter(|_| !whole.starts_foreign());
         let rest = header.and_then(|header| {
             let rest = whole.after_first(&header)?;
             let next = header_at(&mut segment.file, rest.position)?;
             let is_boundary = [header.magic, next.magic] == [MAGIC; 2]
+                && !rest.starts_foreign()
+                && whole.doubt.is_none()
                 && header.base_offset == whole.first_offset
                 && next.base_offset == rest.first_offset
                 && rest.first_offset > whole.first_offset

@@ -1,0 +1,200 @@
+//! Completes the result of the scans with the assessment of the whole log.
+//!
+//! A scan is fast and checks what Kafka's loader needs. It also notes every sign that consumers may get something else
+//! than was written. Only a log with such a sign is read again, by the pass that plans a salvage.
+
+use super::{ScannedDamage, log_name};
+use crate::engine::EngineError;
+use crate::engine::planning::log_driver::LogDriver;
+use crate::engine::planning::log_target::LogTarget;
+use crate::engine::planning::plan_spec::Reading;
+use crate::engine::planning::salvage::{AssessedRange, assess, missing_start_finding};
+use crate::engine::read::file_stamp::stamp;
+use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::log::{
+    Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, Severity,
+};
+use crate::plan::PartitionPlan;
+use crate::terms::{Offset, Position};
+
+impl ScannedDamage {
+    /// Assesses the log if its scans found a reason, and adds what they could not see.
+    pub(in crate::engine) fn assess(
+        &mut self,
+        driver: &LogDriver<'_>,
+        plan: &mut PartitionPlan,
+    ) -> Result<(), EngineError> {
+        let (reader, target) = (driver.reader, driver.target);
+        let is_replaced =
+            |name: &str| matches!(PartitionFile::parse(name), PartitionFile::Swap { .. });
+        if !matches!(target.parsed, DirName::Normal(_) | DirName::Future(_))
+            || target.parsed.is_cluster_metadata()
+            || target.entries.iter().any(|it| is_replaced(&it.stamp.name))
+        {
+            return Ok(());
+        }
+        let is_thorough = driver.reading == Reading::Everything;
+        let start = is_thorough.then(|| missing_start_finding(reader.storage, target));
+        let mut findings = Vec::from_iter(start.flatten());
+        // A failing disk is not read twice.
+        let is_readable = !plan
+            .findings
+            .iter()
+            .any(|it| it.code == FindingCode::Unreadable);
+        let is_suspect = is_thorough && (self.has_signs || has_signs(target, plan));
+        let mut ranges = Vec::new();
+        if is_readable && (self.has_odd_headers || is_suspect) {
+            match assess(reader, target)? {
+                Ok(found) => {
+                    findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
+                    ranges = found.ranges;
+                }
+                Err(cause) => findings.push(Finding::new(
+                    FindingCode::Unreadable,
+                    Severity::Fatal,
+                    cause,
+                )),
+            }
+        }
+        if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {
+            if has_changed(driver) {
+                return Ok(());
+            }
+            let active = target.segments.last().map(|(base, _)| *base);
+            ranges.retain(|it| Some(it.segment) != active || it.range.resume_offset.is_some());
+            findings.retain(|it| super::segment_of(it) != active);
+        }
+        let log_start = target.inputs.log_start_or_zero();
+        for it in ranges {
+            if it.range.len > 0 {
+                self.add_range(plan, &it);
+            } else if !target.is_gapless && it.next_offset > log_start {
+                findings.push(lost_segment_finding(&it));
+            }
+        }
+        let is_known = |new: &Finding| {
+            let mut known = plan.findings.iter();
+            new.file.is_some() && known.any(|it| (&it.file, it.code) == (&new.file, new.code))
+        };
+        findings.retain(|it| !is_known(it));
+        plan.findings.append(&mut findings);
+        Ok(())
+    }
+
+    /// Adds a range. Where a scan has found its start, the scan's place takes its length and offsets.
+    fn add_range(&mut self, plan: &mut PartitionPlan, found: &AssessedRange) {
+        let (range, file) = (&found.range, log_name(found.segment));
+        let (start, end) = (range.position, range.end());
+        let cause = match range.defect {
+            _ if found.doubt().is_some() => DamageCause::Ambiguous,
+            _ if range.starts_foreign() => DamageCause::Foreign,
+            Defect::Epoch(_) => DamageCause::LeaderEpoch,
+            Defect::Invalid if found.is_repairable => DamageCause::Header,
+            Defect::Invalid => DamageCause::Invalid,
+            _ => DamageCause::BaseOffset(found.stored_offset.unwrap_or(range.first_offset)),
+        };
+        let is_epoch_reported = |it: &Finding| {
+            (it.code, it.severity) == (FindingCode::LeaderEpochsChanged, Severity::Warning)
+                && it.file.as_ref() == Some(&file)
+        };
+        if cause == DamageCause::LeaderEpoch && plan.findings.iter().any(is_epoch_reported) {
+            return;
+        }
+        let damage = Damage {
+            first_offset: range.first_offset,
+            last_offset: Some(found.next_offset.plus(-1).max(range.first_offset)),
+            resume_offset: range.resume_offset,
+            survives_startup: true,
+        };
+        let in_segment = |base: &Offset| *base == found.segment;
+        let is_inside = |it: &DamagedPlace| (start + 1..end).contains(&it.position.0);
+        let covers = |it: &DamagedPlace| it.position.0 <= start && start < it.position.0 + it.len;
+        let known = self
+            .places
+            .iter_mut()
+            .find(|(base, it)| in_segment(base) && covers(it));
+        match known.map(|(_, it)| it) {
+            Some(place) if found.is_repairable || place.position.0 + place.len >= end => {
+                place.assumes_no_gaps = false;
+                return;
+            }
+            Some(place) => {
+                (place.len, place.assumes_no_gaps) = (end - place.position.0, false);
+                place.damage.resume_offset = range.resume_offset;
+                place.damage.last_offset = range
+                    .resume_offset
+                    .and(damage.last_offset)
+                    .or(place.damage.last_offset);
+            }
+            // Zeros after the last batch of a segment cover no offset.
+            None if found.next_offset <= range.first_offset && range.defect == Defect::Invalid => {
+                return;
+            }
+            None => {
+                let place = DamagedPlace {
+                    cause,
+                    position: Position(start),
+                    len: range.len,
+                    damage,
+                    assumes_no_gaps: false,
+                };
+                self.places.push((found.segment, place));
+            }
+        }
+        self.places
+            .retain(|(base, it)| !(in_segment(base) && is_inside(it)));
+        let readings = found
+            .doubt()
+            .map(|it| ((found.segment, start), it.readings()));
+        self.readings.extend(readings);
+    }
+}
+
+/// Checks whether the findings, the ends of the segments or the names of the files give a reason for an assessment.
+fn has_signs(target: &LogTarget, plan: &PartitionPlan) -> bool {
+    let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
+    let lacks = |base, kind| target.entry(&segment_file_name(base, kind)).is_none();
+    let is_sign =
+        |it: &Finding| it.severity > Severity::Routine || it.code == FindingCode::IndexRebuilt;
+    plan.findings.iter().any(is_sign)
+        || pairs.any(|(it, next)| it.next_offset != Some(next.base_offset))
+        || (target.segments.iter()).any(|(base, len)| *len > 0 && lacks(*base, FileKind::TimeIndex))
+}
+
+/// Checks whether a running broker has deleted or replaced one of the closed segments since they were listed.
+fn has_changed(driver: &LogDriver<'_>) -> bool {
+    let (target, storage) = (driver.target, driver.reader.storage);
+    let closed = target.segments.iter().rev().skip(1);
+    closed.map(|(base, _)| log_name(*base)).any(|name| {
+        let now = storage.stat(&target.path().join(&name)).ok();
+        let then = target.entry(&name).map(|it| &it.stamp);
+        now.map(|it| stamp(name, &it)).as_ref() != then
+    })
+}
+
+fn lost_segment_finding(found: &AssessedRange) -> Finding {
+    let gap = OffsetGap {
+        after: found.segment,
+        from: found.range.first_offset,
+        to: found.next_offset,
+    };
+    let text = format!(
+        "Offsets {} to {} are in no segment, and compaction did not remove them. A segment was deleted or \
+         truncated. Kafka loads the partition anyway, and consumers skip the gap without an error.",
+        gap.from,
+        gap.to.plus(-1)
+    );
+    Finding {
+        text,
+        ..gap.finding()
+    }
+    .next(gap.next())
+}
+
+fn txn_index_finding(base: Offset) -> Finding {
+    let text = "The transaction index is missing or does not match the ABORT markers of its segment. Consumers with \
+                read_committed get aborted records, or miss committed ones. Kafka does not check this at startup.";
+    Finding::new(FindingCode::IndexCorrupt, Severity::Warning, text)
+        .file(segment_file_name(base, FileKind::TxnIndex))
+        .next("Stop the broker and run krescue verify --fix to rebuild it.")
+}

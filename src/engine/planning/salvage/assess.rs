@@ -1,0 +1,80 @@
+//! Gives `verify`, `scan` and `preflight` the result of the pass that plans a salvage, so that they cannot disagree.
+
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use super::inspect::Inspection;
+use super::{Failure, SalvageSpec, txn_indexes};
+use crate::engine::EngineError;
+use crate::engine::planning::log_target::LogTarget;
+use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
+use crate::log::{DamagedRange, Doubt};
+use crate::plan::salvage::Evidence;
+use crate::terms::Offset;
+
+/// A damaged range, and what its first header says.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::engine) struct AssessedRange {
+    /// The base offset of its segment.
+    pub(in crate::engine) segment: Offset,
+    pub(in crate::engine) range: DamagedRange,
+    pub(in crate::engine) stored_offset: Option<Offset>,
+    /// The offset after it, also at the end of the log.
+    pub(in crate::engine) next_offset: Offset,
+    /// Whether checksums and neighbors restore all its bytes.
+    pub(in crate::engine) is_repairable: bool,
+}
+
+impl AssessedRange {
+    pub(in crate::engine) fn doubt(&self) -> Option<Doubt> {
+        self.range.doubt.filter(|_| !self.is_repairable)
+    }
+}
+
+/// Everything in a log that is not intact. A torn tail is not part of it.
+#[derive(Debug, Default)]
+pub(in crate::engine) struct Assessment {
+    pub(in crate::engine) ranges: Vec<AssessedRange>,
+    /// The segments whose `.txnindex` does not fit their markers, and is not rebuilt at startup.
+    pub(in crate::engine) wrong_txn_indexes: Vec<Offset>,
+}
+
+/// Reads the whole log. The inner error says why it could not be read.
+pub(in crate::engine) fn assess(
+    reader: &LogReader<'_>,
+    target: &LogTarget,
+) -> Result<Result<Assessment, String>, EngineError> {
+    let (spec, dir) = (SalvageSpec::default(), target.path());
+    let source = Source {
+        dir: &dir,
+        counter: &AtomicU64::new(0),
+        abandoned: &AtomicBool::new(false),
+    };
+    let mut found = Inspection::new(reader, target, &spec, false);
+    let is_complete = match found.read_log(source) {
+        Ok(()) => true,
+        Err(Failure::Refused(..)) => false,
+        Err(Failure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
+        Err(Failure::Read(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause))) => {
+            return Ok(Err(cause));
+        }
+    };
+    let mut wrong = Vec::new();
+    if is_complete {
+        let indexes = txn_indexes::read(reader.storage, target, &found);
+        let evidence = Evidence {
+            indexes: &indexes,
+            decisions: &spec.transactions,
+        };
+        let markers = found.transactions.markers(&evidence).unwrap_or_default();
+        found.aborts.restore(&markers);
+        wrong = txn_indexes::corrected(target, &found, &indexes, |_| false);
+    }
+    // The entries of a segment with lost offsets are the business of its salvage.
+    let gaps = &found.transactions.gaps;
+    let wrong = wrong.into_iter().map(|(base, _)| base);
+    let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |it| it.segment).is_err());
+    Ok(Ok(Assessment {
+        wrong_txn_indexes: wrong.collect(),
+        ranges: found.assessed,
+    }))
+}

@@ -1,0 +1,86 @@
+//! Reads the transaction indexes of a partition, and finds those that do not fit its markers.
+
+use std::collections::BTreeMap;
+
+use super::inspect::Inspection;
+use crate::disk::Storage;
+use crate::engine::planning::log_target::LogTarget;
+use crate::engine::read::dir_facts::read_whole;
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::format::txn_index::AbortedTxn;
+use crate::plan::salvage::TxnIndex;
+use crate::terms::{Offset, limits};
+
+/// By base offset. The index of a lost segment is among them.
+pub(super) type TxnIndexes = BTreeMap<Offset, TxnIndex>;
+
+fn has(target: &LogTarget, base: Offset, kind: FileKind) -> bool {
+    target.entry(&segment_file_name(base, kind)).is_some()
+}
+
+/// Checks whether Kafka's startup trusts the files of the segment that ends at `next`, instead of recovering it.
+fn is_flushed(target: &LogTarget, next: Option<Offset>) -> bool {
+    let inputs = &target.inputs;
+    inputs.is_clean() || next.is_some_and(|it| it <= inputs.recovery_point_or_zero())
+}
+
+/// Returns the base offset of each segment with that of the next one.
+fn bounds(target: &LogTarget) -> impl Iterator<Item = (Offset, Option<Offset>)> {
+    let bases = target.segments.iter().map(|(base, _)| *base);
+    bases.clone().zip(bases.skip(1).map(Some).chain([None]))
+}
+
+pub(super) fn read(
+    storage: &dyn Storage,
+    target: &LogTarget,
+    found: &Inspection<'_>,
+) -> TxnIndexes {
+    let lost = found.log.leftovers.iter().map(|base| (*base, None));
+    let all = || bounds(target).chain(lost.clone());
+    let has_any = all().any(|(base, _)| has(target, base, FileKind::TxnIndex));
+    let never_aborts = found.aborts.is_empty() && !has_any;
+    let read = |(base, next): (Offset, Option<Offset>)| {
+        let bytes = if has(target, base, FileKind::TxnIndex) {
+            let path = target
+                .path()
+                .join(segment_file_name(base, FileKind::TxnIndex));
+            let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
+            // Kafka creates the file with its first entry, so an empty one has lost some.
+            bytes.ok().filter(|bytes| !bytes.is_empty())
+        } else {
+            // A segment without aborts has no such file. But the file can be deleted too, usually with the others.
+            let has_others =
+                has(target, base, FileKind::Index) && has(target, base, FileKind::TimeIndex);
+            (never_aborts && has_others).then(Vec::new)
+        };
+        let offsets = base..next.unwrap_or(found.end);
+        (
+            base,
+            TxnIndex::new(bytes.as_deref(), offsets, is_flushed(target, next)),
+        )
+    };
+    all().map(read).collect()
+}
+
+/// Returns the right entries of each index that has others, unless Kafka's startup rebuilds it and `is_rewritten` is
+/// false for its segment.
+pub(super) fn corrected(
+    target: &LogTarget,
+    found: &Inspection<'_>,
+    indexes: &TxnIndexes,
+    is_rewritten: impl Fn(Offset) -> bool,
+) -> Vec<(Offset, Vec<AbortedTxn>)> {
+    let listed = indexes.values().flat_map(|it| &it.entries);
+    let listed: BTreeMap<_, _> = listed.map(|it| (it.last_offset, *it)).collect();
+    let is_kept = |base, next| is_flushed(target, next) && has(target, base, FileKind::Index);
+    let checked =
+        bounds(target).filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
+    let wrong = checked.filter_map(|(base, next)| {
+        let offsets = base..next.unwrap_or(found.end);
+        let right = found
+            .aborts
+            .entries(offsets, &listed, &found.transactions.gaps);
+        (indexes.get(&base)?.entries != right).then_some((base, right))
+    });
+    wrong.collect()
+}

@@ -1,0 +1,149 @@
+//! Reads the files that show which batches a log had: its indexes, its snapshots, and what is left of lost segments.
+//!
+//! A file that is missing or cannot be read is no evidence.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+
+use super::dir_facts::read_whole;
+use super::segment_file::{SegmentFile, segment_context};
+use crate::disk::Storage;
+use crate::format::file_name::{FileKind, PartitionFile, leading_offset, segment_file_name};
+use crate::format::time_index::TimeEntry;
+use crate::format::txn_index::AbortedTxn;
+use crate::format::{producer_snapshot, time_index, txn_index};
+use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compaction, valid_at};
+use crate::terms::{Offset, limits};
+
+/// How much of a segment is read to see whether it was compacted, in bytes.
+const DENSITY_SAMPLE: u64 = 1 << 20;
+
+/// Reads the witnesses of the segment `base`. `end` is the offset of the snapshot that follows it.
+pub(super) fn read_witnesses(
+    storage: &dyn Storage,
+    dir: &Path,
+    base: Offset,
+    end: Option<Offset>,
+) -> Witnesses {
+    let read = |offset, kind| {
+        let path = dir.join(segment_file_name(offset, kind));
+        read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes()).unwrap_or_default()
+    };
+    let mut before = (0, 0);
+    let rises = |it: &TimeEntry| {
+        let (time, offset) = std::mem::replace(&mut before, (it.timestamp.0, it.relative_offset));
+        time < it.timestamp.0 && offset <= it.relative_offset
+    };
+    let times = read(base, FileKind::TimeIndex);
+    let mut lowest = base;
+    let is_valid = |it: &AbortedTxn| {
+        std::mem::replace(&mut lowest, it.last_offset) <= it.last_offset
+            && it.version == txn_index::VERSION
+    };
+    let aborts = read(base, FileKind::TxnIndex);
+    let snapshot = end.map(|end| read(end, FileKind::Snapshot));
+    let mut producers = snapshot.and_then(|it| producer_snapshot::decode(&it).ok());
+    if let Some(entries) = &mut producers {
+        entries.sort_by_key(|it| it.last_offset);
+    }
+    Witnesses {
+        times: time_index::decode(&times).take_while(rises).collect(),
+        aborts: txn_index::decode(&aborts).take_while(is_valid).collect(),
+        producers,
+    }
+}
+
+/// Returns the base offsets of the segments of which only an index with entries is left. `files` are names and lengths.
+///
+/// Kafka renames the indexes with a segment that it deletes or replaces, so an interruption leaves a renamed file.
+pub(in crate::engine) fn leftovers<'a>(
+    files: impl Iterator<Item = (&'a str, u64)>,
+) -> Arc<[Offset]> {
+    let (mut indexed, mut explained) = (BTreeSet::new(), BTreeSet::new());
+    for (name, len) in files {
+        match PartitionFile::parse(name) {
+            PartitionFile::Segment { offset, kind } if kind.is_index() => {
+                indexed.extend((len > 0).then_some(offset));
+            }
+            PartitionFile::Segment {
+                kind: FileKind::Snapshot,
+                ..
+            } => {}
+            _ => explained.extend(leading_offset(name)),
+        }
+    }
+    indexed.difference(&explained).copied().collect()
+}
+
+/// Returns the offsets that are missing before the `first` segment.
+///
+/// Kafka trims `leader-epoch-checkpoint` when it deletes segments, unless they stay in tiered storage.
+pub(in crate::engine) fn missing_start(
+    log: &SegmentContext,
+    first: Offset,
+    log_start: Offset,
+    is_tiered: bool,
+) -> Option<OffsetGap> {
+    let listed = log.epochs.first().filter(|_| !is_tiered);
+    let known = log.leftovers.first().copied().into_iter();
+    let from = known.chain(listed.map(|it| it.start_offset)).min()?;
+    let from = from.max(log_start);
+    (from < first).then_some(OffsetGap {
+        after: from,
+        from,
+        to: first,
+    })
+}
+
+/// Checks whether offsets were lost between the segment of a finished `walk` and the `next` one, with its length.
+pub(in crate::engine) fn lacks_end(
+    storage: &dyn Storage,
+    dir: &Path,
+    walk: &BatchWalk<'_>,
+    (base, len): (Offset, u64),
+) -> bool {
+    walk.lacks_end(|| {
+        let path = dir.join(segment_file_name(base, FileKind::Log));
+        let Ok(mut file) = SegmentFile::open(storage, &path, len) else {
+            return true;
+        };
+        // One wrong base offset looks like one or two gaps, so the batch after it decides.
+        let (mut position, mut expected, mut was_in_sequence) = (0, base, true);
+        while position < DENSITY_SAMPLE
+            && let Some(header) = valid_at(&mut file, position, len)
+        {
+            let is_in_sequence = !shows_compaction(&header, expected);
+            if shows_compaction(&header, header.base_offset) || !is_in_sequence && !was_in_sequence
+            {
+                return false;
+            }
+            expected = expected.plus(i64::from(header.last_offset_delta) + 1);
+            (position, was_in_sequence) = (position + header.size(), is_in_sequence);
+        }
+        true
+    })
+}
+
+/// Walks the first of two `segments`, and checks whether offsets were lost between them.
+pub(in crate::engine) fn has_lost_end(
+    storage: &dyn Storage,
+    dir: &Path,
+    segments: [(Offset, u64); 2],
+    log: &SegmentContext,
+    is_wanted: &dyn Fn() -> bool,
+) -> bool {
+    let [(base, len), next] = segments;
+    let segment = segment_context(storage, dir, &segments, log);
+    let path = dir.join(segment_file_name(base, FileKind::Log));
+    let Ok(mut file) = SegmentFile::open(storage, &path, len) else {
+        return false;
+    };
+    let mut walk = BatchWalk::new(&segment);
+    while walk.next(&mut file).is_some() {
+        if !is_wanted() {
+            return false;
+        }
+    }
+    file.check().is_ok() && lacks_end(storage, dir, &walk, next)
+}

@@ -1,0 +1,109 @@
+//! Finds the batch whose base offset is wrong, where the offsets of neighbors contradict each other.
+
+use super::source::{SegmentSource, header_at, valid_at};
+use super::{BatchWalk, Defect, is_one_bit_from, span};
+use crate::format::record_batch::BatchHeader;
+use crate::terms::Offset;
+
+impl BatchWalk<'_> {
+    /// Judges a batch that does not start where the previous one ended. A gap alone proves nothing: compaction leaves gaps.
+    pub(super) fn misplaced(
+        &mut self,
+        source: &mut impl SegmentSource,
+        header: &BatchHeader,
+        end: u64,
+    ) -> Option<(Defect, u64)> {
+        let len = self.segment.len;
+        let wrong_if = |is_wrong: bool| is_wrong.then_some((Defect::BaseOffset, end));
+        let direct = valid_at(source, end, len).filter(|it| self.segment.can_hold(it));
+        let is_continued = direct.is_some_and(|it| it.base_offset == header.next_offset());
+        if header.base_offset < self.next_offset {
+            // The first batch of a follower's log can start below the segment's base offset.
+            return wrong_if(
+                !(self.position == 0 && self.segment.can_hold(header) && is_continued),
+            );
+        }
+        if is_continued || !self.segment.can_hold(header) {
+            return wrong_if(!is_continued);
+        }
+        if direct.is_none() && self.is_raised_before_damage(source, header, end) {
+            return wrong_if(true);
+        }
+        let successor = direct.map(|it| (end, it)).or_else(|| {
+            self.search.survey(source, self.position, self.next_offset);
+            self.search.at_boundary(source, end, self.floor())
+        });
+        match successor {
+            Some((_, next)) if next.base_offset >= header.next_offset() => None,
+            Some((position, next)) => {
+                let after_both = position + next.size();
+                let third = valid_at(source, after_both, len);
+                let limit = third.map(|it| it.base_offset).or(self.segment.next_base);
+                let is_raised = self.causes_overlap(header, &next, limit);
+                is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
+            }
+            None => wrong_if(self.segment.next_base.is_none() && self.raises_log_end(header)),
+        }
+    }
+
+    /// Judges a gap in a dense log before a batch that damage or missing offsets follow.
+    fn is_raised_before_damage(
+        &self,
+        source: &mut impl SegmentSource,
+        header: &BatchHeader,
+        end: u64,
+    ) -> bool {
+        let following = if end < self.segment.len {
+            Some(header_at(source, end).map(|it| it.base_offset))
+        } else {
+            self.segment.next_base.map(Some)
+        };
+        self.is_dense
+            && header.records_count > 0
+            && following.is_some_and(|it| it != Some(header.next_offset()))
+            && is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0)
+    }
+
+    /// Decides whether this batch was raised, or the `next` one lowered; `None` if both fit equally well. `limit` is the
+    /// offset that follows both.
+    fn causes_overlap(
+        &self,
+        header: &BatchHeader,
+        next: &BatchHeader,
+        limit: Option<Offset>,
+    ) -> Option<bool> {
+        let room = next.base_offset.0.saturating_sub(span(header));
+        if room < self.next_offset.0 {
+            return Some(false);
+        }
+        let highest = limit.map_or(i64::MAX, |it| it.0.saturating_sub(span(next)));
+        if room == self.next_offset.0 || highest < header.next_offset().0 {
+            return Some(true);
+        }
+        let may_be_raised = is_one_bit_from(header.base_offset, self.next_offset.0, room);
+        let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
+        if may_be_raised == may_be_lowered {
+            // Without compaction, the gap before this batch speaks against it.
+            return self.is_dense.then_some(true);
+        }
+        Some(may_be_raised)
+    }
+
+    /// Judges a gap before the last batch of the log, which no later batch can contradict.
+    fn raises_log_end(&self, header: &BatchHeader) -> bool {
+        let checkpoints = || self.segment.checkpoints.into_iter().flatten();
+        let is_one_bit =
+            is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0);
+        let is_confirmed = checkpoints().any(|it| it == self.next_offset.plus(span(header)));
+        let is_real_gap = checkpoints().any(|it| it == header.next_offset());
+        // Salvage itself leaves a gap before an empty batch or a restored marker.
+        let is_data = header.records_count > 0 && !header.attributes.is_control();
+        let is_gapless = self.is_dense;
+        !is_real_gap
+            && if is_confirmed {
+                is_one_bit || is_gapless && is_data
+            } else {
+                is_one_bit && is_gapless && is_data
+            }
+    }
+}

@@ -1,0 +1,295 @@
+//! Finds batches with a valid checksum that are not part of the log.
+//!
+//! They are the value of a damaged record, or a sector or a whole file of another partition. Such bytes start and end
+//! in the middle of a batch, so a *run* of consecutive valid batches is either all this log's or all foreign. The
+//! invalid bytes between two runs are a *seam*.
+//!
+//! | The other files | A seam beside the run is unexplained | Both are explained |
+//! |---|---|---|
+//! | Speak for the run | Kept | Kept |
+//! | Are silent | Ambiguous, unless the run is long, or starts or ends exactly as the segment does | Kept |
+//! | Speak against it | Foreign | Ambiguous |
+
+use std::ops::Range;
+
+use super::search::{lengths_before, next_header};
+use super::source::{SegmentSource, crc_of, fits, header_at, valid_at};
+use super::witnesses::Votes;
+use super::{SegmentContext, span};
+use crate::format::Cursor;
+use crate::format::compression::Compression;
+use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC};
+use crate::format::zeros::are_zeros;
+use crate::terms::{Offset, limits};
+
+/// A longer run is not taken for a misdirected write unless a file speaks against it.
+const LONG_RUN: u64 = 1 << 20;
+/// The smallest unit that a disk writes or loses.
+const SECTOR: u64 = 512;
+/// The most bytes that the varints at the start of a record have.
+const RECORD_START: u64 = 26;
+
+/// Bytes in which no batch counts as part of the log.
+#[derive(Debug, Clone)]
+pub(super) struct Excluded {
+    pub(super) range: Range<u64>,
+    /// The first and the last offset of the batches, if they may be this log's after all.
+    pub(super) ambiguous: Option<[Offset; 2]>,
+}
+
+/// The invalid bytes from the end of a run to the next one, or to the end of the file.
+#[derive(Debug, Clone, Copy)]
+struct Seam {
+    end: u64,
+    next: Option<BatchHeader>,
+    /// Whether the bytes are exactly one batch that continues the run and leads to the next one.
+    is_bridge: bool,
+    /// Whether the damage needs no foreign bytes as its cause: it is one batch, a zeroed sector or a torn end.
+    is_explained: bool,
+}
+
+struct Run {
+    range: Range<u64>,
+    first: BatchHeader,
+    next_offset: Offset,
+    votes: Votes,
+}
+
+/// One pass over a segment.
+pub(super) struct Survey<'a> {
+    segment: &'a SegmentContext,
+    excluded: Vec<Excluded>,
+    /// How many more bytes may be checksummed for false headers. The limit keeps the pass linear.
+    budget: u64,
+}
+
+impl<'a> Survey<'a> {
+    pub(super) fn new(segment: &'a SegmentContext) -> Self {
+        Self {
+            segment,
+            excluded: Vec::new(),
+            budget: segment.len.saturating_mul(4).saturating_add(8 << 20),
+        }
+    }
+
+    /// Returns what is excluded from `position` on, in order. The log's own batches end there with `expected`.
+    ///
+    /// At position 0, the result is `None` as soon as the first run is proven. A healthy segment is not read twice.
+    pub(super) fn run(
+        mut self,
+        source: &mut impl SegmentSource,
+        position: u64,
+        expected: Offset,
+    ) -> Option<Vec<Excluded>> {
+        let mut left = self.seam(source, position, expected);
+        let mut continues_log = position > 0 && left.is_bridge;
+        while let Some(first) = left.next {
+            let mut run = Run {
+                range: left.end..left.end,
+                first,
+                next_offset: first.base_offset,
+                votes: Votes::default(),
+            };
+            let known = self.excluded.len();
+            let right = self.follow(source, &mut run)?;
+            let is_suspect = !left.is_explained || !right.is_explained;
+            let is_own = std::mem::take(&mut continues_log);
+            if let Some(excluded) = self.judge(source, &run, is_suspect).filter(|_| !is_own) {
+                let mut later = self.excluded.split_off(known);
+                later.retain(|it| it.range.start >= run.range.end);
+                self.excluded.push(excluded);
+                self.excluded.append(&mut later);
+            }
+            left = right;
+        }
+        Some(self.excluded)
+    }
+
+    /// Extends a run across its bridges, and returns the seam after it. Returns `None` to end the pass early.
+    fn follow(&mut self, source: &mut impl SegmentSource, run: &mut Run) -> Option<Seam> {
+        let mut is_unbroken = run.range.start == 0;
+        loop {
+            while let Some(header) = valid_at(source, run.range.end, self.segment.len) {
+                run.votes.add(self.segment, run.range.end, &header);
+                run.range.end += header.size();
+                run.next_offset = header.next_offset();
+                let (pro, contra) = run.votes.result();
+                let is_long = run.range.end > LONG_RUN;
+                if is_unbroken && (pro >= contra + 2 || is_long && pro >= contra) {
+                    return None;
+                }
+            }
+            is_unbroken = false;
+            let seam = self.seam(source, run.range.end, run.next_offset);
+            if seam.is_bridge {
+                run.range.end = seam.end;
+            }
+            if !seam.is_bridge || seam.next.is_none() {
+                run.votes.end(self.segment, run.range.end);
+                return Some(seam);
+            }
+        }
+    }
+
+    fn judge(
+        &self,
+        source: &mut impl SegmentSource,
+        run: &Run,
+        is_suspect: bool,
+    ) -> Option<Excluded> {
+        let (segment, Range { start, end }) = (self.segment, run.range.clone());
+        let is_suspect = is_suspect && end - start <= LONG_RUN;
+        let starts_exactly = start == 0
+            && segment.base_offset > Offset::ZERO
+            && run.first.base_offset == segment.base_offset;
+        let ends_exactly = end == segment.len
+            && (!segment.is_dense_at(segment.base_offset)
+                || segment.next_base.is_none_or(|it| it == run.next_offset));
+        let is_foreign = match run.votes.result() {
+            (pro, contra) if pro > contra || pro == contra && !is_suspect => return None,
+            (0, 0) if lengths_before(source, start).contains(&(end - start)) => true,
+            (0, 0) if starts_exactly || ends_exactly => return None,
+            (pro, contra) => is_suspect && pro == 0 && contra > 0,
+        };
+        Some(Excluded {
+            range: start..end,
+            ambiguous: (!is_foreign).then(|| [run.first.base_offset, run.next_offset.plus(-1)]),
+        })
+    }
+
+    /// Returns the seam that starts at `start`, after a batch that ends with `expected`. It can be empty.
+    fn seam(&mut self, source: &mut impl SegmentSource, start: u64, expected: Offset) -> Seam {
+        let len = self.segment.len;
+        let bridge = |end, next| Seam {
+            end,
+            next,
+            is_bridge: true,
+            is_explained: true,
+        };
+        let here = valid_at(source, start, len);
+        if here.is_some() || start >= len {
+            return bridge(start, here);
+        }
+        let header = header_at(source, start);
+        if let Some(header) = header.filter(|it| fits(it, start, len)) {
+            let end = start + header.size();
+            let next = self.checked(source, end);
+            let following = next.map(|it| it.base_offset).or(self.segment.next_base);
+            let ends = [header.next_offset(), expected.plus(span(&header))];
+            if (next.is_some() || end == len) && following.is_none_or(|it| ends.contains(&it)) {
+                self.exclude(start + 1..end);
+                return bridge(end, next);
+            }
+        }
+        let records_end = header.map_or(start, |it| records_end(source, start, &it));
+        let (end, next) = self.next_run(source, start + 1, records_end);
+        let is_one_batch = header.is_some_and(|it| {
+            (HEADER_LEN as u64..=limits::CORRECTED_BATCH.bytes()).contains(&(end - start))
+                && crc_of(source, 0, start + CHECKED_FROM as u64..end) == it.crc
+        });
+        let is_torn =
+            next.is_none() && header.is_none_or(|it| it.magic == MAGIC && start + it.size() > len);
+        Seam {
+            end,
+            next,
+            is_bridge: is_one_batch,
+            is_explained: is_one_batch
+                || is_torn
+                || header.is_some_and(|it| start + it.size() == end)
+                || has_zeroed_sector(source, start..end),
+        }
+    }
+
+    /// Returns the next run from `position`. One that ends by `records_end` is a value, and is excluded.
+    fn next_run(
+        &mut self,
+        source: &mut impl SegmentSource,
+        mut position: u64,
+        records_end: u64,
+    ) -> (u64, Option<BatchHeader>) {
+        let len = self.segment.len;
+        let is_plausible = |at, it: &BatchHeader| {
+            fits(it, at, len) && (0..=span(it)).contains(&i64::from(it.records_count))
+        };
+        while self.budget > 0
+            && let Some((found, _)) = next_header(source, position, len, is_plausible)
+        {
+            position = found + 1;
+            let Some(first) = self.checked(source, found) else {
+                continue;
+            };
+            let mut end = found + first.size();
+            while end <= records_end
+                && let Some(header) = valid_at(source, end, len)
+            {
+                end += header.size();
+            }
+            if end > records_end || self.segment.indexes(found, &first) {
+                return (found, Some(first));
+            }
+            self.exclude(found..end);
+            position = end;
+        }
+        (len, None)
+    }
+
+    /// Returns the valid batch at `position`, and charges an invalid one to the budget.
+    fn checked(&mut self, source: &mut impl SegmentSource, position: u64) -> Option<BatchHeader> {
+        let len = self.segment.len;
+        let header = header_at(source, position).filter(|it| fits(it, position, len))?;
+        let valid = (self.budget > 0).then(|| valid_at(source, position, len))?;
+        if valid.is_none() {
+            self.budget = self.budget.saturating_sub(header.size());
+        }
+        valid
+    }
+
+    fn exclude(&mut self, range: Range<u64>) {
+        let ambiguous = None;
+        self.excluded.push(Excluded { range, ambiguous });
+    }
+}
+
+/// Returns the position up to which the records of the damaged batch at `start` still parse. The last can be torn.
+fn records_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> u64 {
+    let mut end = start + HEADER_LEN as u64;
+    if header.attributes.compression() != Ok(Compression::None) {
+        return end;
+    }
+    for _ in 0..header.records_count {
+        match record_end(source, end, header) {
+            Some(next) => end = next,
+            None => break,
+        }
+    }
+    end
+}
+
+/// Returns the end of the record at `start`, if its length agrees with those of its key and value.
+fn record_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> Option<u64> {
+    let field_len = |cursor: &mut Cursor<'_>| match cursor.varint().ok()? {
+        -1 => Some(0),
+        len => u64::try_from(len).ok(),
+    };
+    let mut cursor = Cursor::new(source.read(start, RECORD_START));
+    let end = u64::try_from(cursor.varint().ok()?).ok()? + start + cursor.position() as u64;
+    let (attributes, _) = (cursor.i8().ok()?, cursor.varlong().ok()?);
+    let is_inside = (0..=header.last_offset_delta).contains(&cursor.varint().ok()?);
+    let key_end = field_len(&mut cursor)? + start + cursor.position() as u64;
+    let mut cursor = Cursor::new(source.read(key_end, RECORD_START));
+    let value_end = field_len(&mut cursor)? + key_end + cursor.position() as u64;
+    (attributes == 0 && is_inside && value_end < end).then_some(end)
+}
+
+/// Checks whether `range` has a sector of zeros, which is also how an unreadable one reads.
+fn has_zeroed_sector(source: &mut impl SegmentSource, range: Range<u64>) -> bool {
+    let mut position = range.start.next_multiple_of(SECTOR);
+    while position < range.end {
+        let bytes = source.read(position, SECTOR);
+        if bytes.len() >= CHECKED_FROM && are_zeros(bytes) {
+            return true;
+        }
+        position += SECTOR;
+    }
+    false
+}

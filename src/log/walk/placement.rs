@@ -1,0 +1,197 @@
+//! Finds a wrong base offset that overlaps no other batch, because it stays within a gap of a compacted log.
+//!
+//! The evidence is the indexes, the snapshot, the cleaner's checkpoint and the producer's sequence numbers. An index has
+//! no checksum either, so one index against one base offset is ambiguous.
+
+use std::ops::RangeInclusive;
+
+use super::source::{SegmentSource, fits, header_at, valid_at};
+use super::witnesses::{describes, differ_in_one_bit};
+use super::{SegmentContext, span};
+use crate::format::record_batch::{BatchHeader, MAGIC};
+use crate::terms::Offset;
+
+/// How far the next batch of the same producer is looked for, in bytes.
+const LOOKAHEAD: u64 = 16 << 10;
+
+/// What the evidence says about a base offset.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Placement {
+    /// A file confirms it.
+    Confirmed,
+    /// Nothing contradicts it.
+    Unopposed,
+    /// It is proven to be this one.
+    Moved(Offset),
+    /// It may be `other`. The batches up to the position `until` are in doubt.
+    Ambiguous { other: Offset, until: u64 },
+}
+
+/// A batch with a valid checksum, and what came before it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Placed<'a> {
+    pub(super) segment: &'a SegmentContext,
+    pub(super) position: u64,
+    pub(super) header: &'a BatchHeader,
+    /// The offset after the previous batch.
+    pub(super) lowest: Offset,
+    /// The [`shift`] of the producer's previous batch.
+    pub(super) shift_before: Option<i64>,
+}
+
+/// Returns a batch's base offset minus its sequence number. That never falls within one producer epoch.
+pub(super) fn shift(header: &BatchHeader) -> Option<i64> {
+    let has_sequence = header.producer_id.is_some() && header.base_sequence >= 0;
+    has_sequence.then(|| (header.base_offset.0).saturating_sub(header.base_sequence.into()))
+}
+
+impl Placed<'_> {
+    fn end(&self) -> u64 {
+        self.position + self.header.size()
+    }
+
+    /// Returns the base offset of what follows, if that is not damaged.
+    fn following(&self, source: &mut impl SegmentSource) -> Option<Offset> {
+        let (segment, end) = (self.segment, self.end());
+        if end == segment.len {
+            return segment.next_base;
+        }
+        let next = header_at(source, end)
+            .filter(|it| it.magic == MAGIC && fits(it, end, segment.len) && segment.can_hold(it));
+        next.map(|it| it.base_offset)
+    }
+
+    /// Returns the base offsets with which the batch fits between its neighbors.
+    fn room(&self, following: Option<Offset>) -> RangeInclusive<Offset> {
+        let limit = following.or(self.segment.next_base);
+        self.lowest..=limit.map_or(Offset(i64::MAX), |it| it.plus(-span(self.header)))
+    }
+
+    /// Returns the other base offsets that fit, and differ in one bit.
+    pub(super) fn alternatives(
+        &self,
+        source: &mut impl SegmentSource,
+    ) -> impl Iterator<Item = Offset> + use<> {
+        self.flips(self.room(self.following(source)))
+    }
+
+    fn flips(&self, room: RangeInclusive<Offset>) -> impl Iterator<Item = Offset> + use<> {
+        let stored = self.header.base_offset.0;
+        let flips = (0..64).map(move |bit| Offset(stored ^ (1 << bit)));
+        flips.filter(move |it| room.contains(it))
+    }
+
+    pub(super) fn judge(&self, source: &mut impl SegmentSource) -> Placement {
+        let (stored, following) = (self.header.base_offset, self.following(source));
+        let room = self.room(following);
+        if room.is_empty() || room == (stored..=stored) {
+            return Placement::Unopposed;
+        }
+        let mut named = self.named_offsets(&room, following.is_some());
+        if named.contains(&stored) {
+            return Placement::Confirmed;
+        }
+        named.retain(|it| room.contains(it) && differ_in_one_bit(it.0, stored.0));
+        let by_sequence = self.by_sequence(source, room);
+        match (named.as_slice(), by_sequence) {
+            ([first, second, ..], _) if first == second => Placement::Moved(*first),
+            ([one], Placement::Moved(other) | Placement::Ambiguous { other, .. })
+                if *one == other =>
+            {
+                Placement::Moved(other)
+            }
+            ([other, ..], _) => Placement::Ambiguous {
+                other: *other,
+                until: self.end(),
+            },
+            ([], _) => by_sequence,
+        }
+    }
+
+    /// Returns the base offset that each file gives the batch. The snapshot has a checksum, so it counts twice.
+    fn named_offsets(&self, room: &RangeInclusive<Offset>, is_bounded: bool) -> Vec<Offset> {
+        let (segment, header) = (self.segment, self.header);
+        let delta = i64::from(header.last_offset_delta);
+        let [first, last] = [room.start(), room.end()].map(|it| it.plus(delta));
+        let mut entries = segment.last_batches(first, last);
+        let snapshot = entries.find(|it| describes(it, header));
+        let snapshot = snapshot.map(|it| it.last_offset);
+        // An entry names the last batch of an append, so it is about this batch only if it names no later one.
+        let is_before = |position: i32| u64::from(position.unsigned_abs()) <= self.position;
+        let entries = segment.index.partition_point(|it| is_before(it.position));
+        let indexed = entries.checked_sub(1).and_then(|at| segment.index.get(at));
+        let indexed = indexed.map(|it| segment.absolute(it.relative_offset));
+        let indexed = indexed.filter(|it| is_bounded || *it == header.last_offset());
+        let aborts = &segment.witnesses.aborts;
+        let abort = aborts.get(aborts.partition_point(|it| it.last_offset < first));
+        let abort = abort
+            .filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
+        // The cleaner keeps the last batch of each run. The time index usually names that batch too.
+        let cleaned = (segment.dirty_from)
+            .filter(|_| segment.witnesses.times.is_empty() && is_bounded)
+            .map(|it| it.plus(-1));
+        let last_offsets = [
+            snapshot,
+            snapshot,
+            indexed,
+            segment.timed_offset(header),
+            abort.map(|it| it.last_offset),
+            cleaned,
+        ];
+        let last_offsets = last_offsets.into_iter().flatten();
+        last_offsets.map(|it| it.plus(-delta)).collect()
+    }
+
+    /// Compares the batch with the producer's previous and next one.
+    fn by_sequence(
+        &self,
+        source: &mut impl SegmentSource,
+        room: RangeInclusive<Offset>,
+    ) -> Placement {
+        let Some(own) = shift(self.header) else {
+            return Placement::Unopposed;
+        };
+        let lowest = self.shift_before.unwrap_or(i64::MIN);
+        let later = self.next_of_producer(source);
+        let later = later.and_then(|(end, it)| Some((end, it, shift(&it)?)));
+        let later = later.filter(|(.., it)| *it >= lowest);
+        let shifts = lowest..=later.map_or(i64::MAX, |(.., it)| it);
+        if shifts.contains(&own) {
+            return Placement::Unopposed;
+        }
+        let sequence = i64::from(self.header.base_sequence);
+        let mut fitting = self.flips(room);
+        let Some(other) = fitting.find(|it| shifts.contains(&it.0.saturating_sub(sequence))) else {
+            return Placement::Unopposed;
+        };
+        if shifts.start() == shifts.end() {
+            return Placement::Moved(other);
+        }
+        // Instead of this batch being too high, the later one can be too low if a gap follows it.
+        let may_be_lowered = |(end, it, _): &(u64, BatchHeader, i64)| {
+            own > lowest && header_at(source, *end).is_none_or(|n| n.base_offset > it.next_offset())
+        };
+        let until = later.filter(may_be_lowered).map(|(end, ..)| end);
+        Placement::Ambiguous {
+            other,
+            until: until.unwrap_or(self.end()),
+        }
+    }
+
+    /// Returns the producer's next data batch of the same epoch with its end position, if that is near.
+    fn next_of_producer(&self, source: &mut impl SegmentSource) -> Option<(u64, BatchHeader)> {
+        let (len, mut position) = (self.segment.len, self.end());
+        while position <= self.end() + LOOKAHEAD {
+            let next = header_at(source, position).filter(|it| fits(it, position, len))?;
+            if next.producer_id == self.header.producer_id && next.base_sequence >= 0 {
+                let is_later = next.producer_epoch == self.header.producer_epoch
+                    && next.base_sequence > self.header.base_sequence
+                    && next.base_offset >= self.header.next_offset();
+                let valid = is_later.then(|| valid_at(source, position, len))??;
+                return Some((position + valid.size(), valid));
+            }
+            position += next.size();
+        }
+        None
+    }
+}

@@ -1,0 +1,190 @@
+//! Compares batches with what the other files of their segment recorded about them.
+//!
+//! A checksum shows that bytes are a batch, but not that the batch belongs here. The indexes and the producer snapshot
+//! were written when the batch was appended, so they can show that.
+
+use super::SegmentContext;
+use crate::format::producer_snapshot::SnapshotEntry;
+use crate::format::record_batch::BatchHeader;
+use crate::format::time_index::TimeEntry;
+use crate::format::txn_index::AbortedTxn;
+use crate::terms::Offset;
+
+/// The files that describe a segment, other than its `.index`.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Witnesses {
+    /// The entries of its `.timeindex`, in ascending order.
+    pub(crate) times: Vec<TimeEntry>,
+    /// The entries of its `.txnindex`, in ascending order.
+    pub(crate) aborts: Vec<AbortedTxn>,
+    /// The snapshot at its end, sorted by last offset; `None` if there is no valid one.
+    pub(crate) producers: Option<Vec<SnapshotEntry>>,
+}
+
+impl SegmentContext {
+    pub(super) fn absolute(&self, relative: i32) -> Offset {
+        self.base_offset.plus(i64::from(relative))
+    }
+
+    /// Returns the offset of the time index entry that has the largest timestamp of this batch.
+    pub(super) fn timed_offset(&self, header: &BatchHeader) -> Option<Offset> {
+        let times = &self.witnesses.times;
+        let at = times.binary_search_by_key(&header.max_timestamp, |it| it.timestamp);
+        Some(self.absolute(times.get(at.ok()?)?.relative_offset))
+    }
+
+    /// Returns the snapshot's entries whose last batch ends from `first` to `last`.
+    pub(super) fn last_batches(
+        &self,
+        first: Offset,
+        last: Offset,
+    ) -> impl Iterator<Item = &SnapshotEntry> {
+        let all = self.witnesses.producers.as_deref().unwrap_or_default();
+        let from = all.partition_point(|it| it.last_offset < first);
+        let later = all.iter().skip(from);
+        later.take_while(move |it| it.last_offset <= last)
+    }
+
+    /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
+    pub(crate) fn names_offset_from(&self, end: Offset) -> bool {
+        let missing = end..self.next_base.unwrap_or(end);
+        let Witnesses { times, aborts, .. } = &self.witnesses;
+        let is_past_end = |position: i32| u64::from(position.unsigned_abs()) >= self.len;
+        let indexed = self.index.last().filter(|it| is_past_end(it.position));
+        let named = [
+            indexed.map(|it| self.absolute(it.relative_offset)),
+            times.last().map(|it| self.absolute(it.relative_offset)),
+            aborts.last().map(|it| it.last_offset),
+        ];
+        let leftover = self.leftovers.partition_point(|it| *it < end);
+        let mut named = named.iter().flatten().chain(self.leftovers.get(leftover));
+        named.any(|it| missing.contains(it))
+    }
+}
+
+/// Checks whether a snapshot's entry has the producer and the sequence numbers of this batch.
+pub(super) fn describes(entry: &SnapshotEntry, header: &BatchHeader) -> bool {
+    entry.producer_id == header.producer_id
+        && entry.last_sequence == header.last_sequence()
+        && entry.offset_delta == header.last_offset_delta
+}
+
+pub(super) fn differ_in_one_bit(a: i64, b: i64) -> bool {
+    (a ^ b).count_ones() == 1
+}
+
+/// How often one file agrees with some batches, and how often it contradicts them.
+#[derive(Debug, Clone, Copy, Default)]
+struct Count {
+    hits: u32,
+    misses: u32,
+}
+
+/// What the files say about consecutive batches. Each file has one vote, because any one of them can be corrupt.
+#[derive(Debug, Default)]
+pub(super) struct Votes {
+    index: Count,
+    times: Count,
+    snapshot: Count,
+    /// Whether the offsets contradict the names of the segments in a way that one wrong base offset cannot.
+    is_out_of_place: bool,
+    /// The offset of the latest index entry. It can be that of a later batch of the same append.
+    indexed: Option<Offset>,
+    previous: Option<(u64, BatchHeader)>,
+}
+
+impl Votes {
+    pub(super) fn add(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
+        let after = match self.previous {
+            Some((_, previous)) => previous.next_offset(),
+            None if position == 0 => segment.base_offset,
+            None => header.base_offset,
+        };
+        self.add_index(segment, position, header);
+        self.add_times(segment, after.min(header.base_offset), header);
+        let is_data = header.records_count > 0 && !header.attributes.is_control();
+        for entry in segment.last_batches(header.base_offset, header.last_offset()) {
+            let ends_here = entry.last_offset == header.last_offset();
+            if describes(entry, header) {
+                self.snapshot.hits += u32::from(ends_here);
+            } else if is_data && !(ends_here && entry.producer_id == header.producer_id) {
+                self.snapshot.misses += 1;
+            }
+        }
+        if let Some((at, previous)) = self.previous.filter(|_| after == header.base_offset) {
+            // Kafka names a new segment after its first batch.
+            let starts_late = at == 0
+                && previous.base_offset > segment.base_offset
+                && !previous.attributes.is_control()
+                && previous.records_count > 0
+                && segment.previous_epoch.is_some()
+                && segment.is_dense_at(segment.base_offset);
+            self.is_out_of_place |=
+                starts_late || !segment.can_hold(&previous) && !segment.can_hold(header);
+        }
+        self.previous = Some((position, *header));
+    }
+
+    fn add_index(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
+        if let Some((at, offset)) = entry_from(segment, position) {
+            if at == position {
+                self.indexed = Some(offset);
+            } else if at < position + header.size() {
+                self.index.misses += 1;
+            }
+        }
+        if let Some(offset) = self.indexed.take_if(|it| *it <= header.last_offset()) {
+            self.index.hits += u32::from(offset == header.last_offset());
+            self.index.misses += u32::from(offset != header.last_offset());
+        }
+    }
+
+    /// Compares a batch with the entries for the offsets from `first` to its last one.
+    fn add_times(&mut self, segment: &SegmentContext, first: Offset, header: &BatchHeader) {
+        let last = header.last_offset();
+        if let Some(offset) = segment.timed_offset(header) {
+            self.times.hits += u32::from(offset == last);
+            let shift = offset.0.wrapping_sub(last.0);
+            // Older releases name the record instead of the batch. One flipped bit is no sign of another log.
+            if (header.base_offset..=last).contains(&offset)
+                || shift.unsigned_abs().is_power_of_two()
+            {
+                return;
+            }
+        }
+        let times = &segment.witnesses.times;
+        let at = times.partition_point(|it| segment.absolute(it.relative_offset) < first);
+        if let Some(entry) = times.get(at) {
+            let offset = segment.absolute(entry.relative_offset);
+            let is_flipped =
+                offset == last && differ_in_one_bit(entry.timestamp.0, header.max_timestamp.0);
+            self.times.misses += u32::from(offset <= last && !is_flipped);
+        }
+    }
+
+    /// Notes that the batches end at `position`. An index entry never points past the batch that it names.
+    pub(super) fn end(&mut self, segment: &SegmentContext, position: u64) {
+        if let Some(((_, offset), (_, last))) = entry_from(segment, position).zip(self.previous) {
+            self.index.misses += u32::from(offset <= last.last_offset());
+        }
+    }
+
+    /// Returns how many files speak for the batches, and how many against them.
+    pub(super) fn result(&self) -> (usize, usize) {
+        let counts = [self.index, self.times, self.snapshot];
+        let agrees = |it: &&Count| it.hits >= it.misses.max(1);
+        let against = counts.iter().filter(|it| it.misses > it.hits).count();
+        (
+            counts.iter().filter(agrees).count(),
+            against + usize::from(self.is_out_of_place),
+        )
+    }
+}
+
+/// Returns the position and the offset of the first index entry at or after `position`.
+fn entry_from(segment: &SegmentContext, position: u64) -> Option<(u64, Offset)> {
+    let at = |it: i32| u64::from(it.unsigned_abs());
+    let index = &segment.index;
+    let entry = index.get(index.partition_point(|it| at(it.position) < position))?;
+    Some((at(entry.position), segment.absolute(entry.relative_offset)))
+}
