@@ -203,7 +203,7 @@ fn base_offset(
     let may_have_moved = !range.is_dense
         && range.defect == Defect::Invalid
         && listed != Some(header.partition_leader_epoch)
-        && placed.alternatives(source).any(has_its_epoch);
+        && placed.alternatives(source).into_iter().any(has_its_epoch);
     (is_between && !may_have_moved).then_some(stored)
 }
 

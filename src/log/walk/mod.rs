@@ -283,7 +283,10 @@ impl<'a> BatchWalk<'a> {
             let listed = self.segment.epoch_at(*it);
             listed.is_some_and(|it| it.epoch == header.partition_leader_epoch)
         };
-        let mut others = self.placed(self.position, header).alternatives(source);
+        let mut others = self
+            .placed(self.position, header)
+            .alternatives(source)
+            .into_iter();
         let may_have_moved = !self.is_dense && placement != Placement::Confirmed;
         Some(
             match others.find(has_its_epoch).filter(|_| may_have_moved) {

@@ -68,11 +68,8 @@ impl Placed<'_> {
     }
 
     /// Returns the other base offsets that fit, and differ in one bit.
-    pub(super) fn alternatives(
-        &self,
-        source: &mut impl SegmentSource,
-    ) -> impl Iterator<Item = Offset> + use<> {
-        self.flips(self.room(self.following(source)))
+    pub(super) fn alternatives(&self, source: &mut impl SegmentSource) -> Vec<Offset> {
+        self.flips(self.room(self.following(source))).collect()
     }
 
     fn flips(&self, room: RangeInclusive<Offset>) -> impl Iterator<Item = Offset> + use<> {

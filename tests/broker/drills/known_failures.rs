@@ -45,11 +45,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: COMMIT_BEYOND_END,
     },
     KnownFailure {
-        drill: "damage::deleted_compacted_segments",
-        checks: &[VerdictIsTrue, LossIsAnnounced],
-        reason: "a segment that is missing inside a compacted partition is taken for the cleaner's work",
-    },
-    KnownFailure {
         drill: "disks::read_only_for_good",
         checks: &[Ends],
         reason: "krescue cannot copy a log dir off a read-only disk, and only advises a remount",

@@ -95,7 +95,10 @@ public final class ExportTraffic {
         List<NewTopic> topics = new ArrayList<>();
         for (String name : List.of("orders", "orders-restored", "text", "appended")) {
             String type = name.equals("appended") ? "LogAppendTime" : "CreateTime";
-            topics.add(new NewTopic(name, PARTITIONS, (short) 1).configs(Map.of("message.timestamp.type", type)));
+            // The large record of "orders" is compressed, and the recipe produces it as it is.
+            String segment = name.equals("orders-restored") ? "8000000" : "1048576";
+            topics.add(new NewTopic(name, PARTITIONS, (short) 1).configs(
+                Map.of("message.timestamp.type", type, "max.message.bytes", "4000000", "segment.bytes", segment)));
         }
         admin.createTopics(topics).all().get();
         for (String codec : List.of("none", "gzip", "snappy", "lz4", "zstd")) {
@@ -104,6 +107,9 @@ public final class ExportTraffic {
                 send(producer, "appended", 30);
                 send(producer, "text", 30);
             }
+        }
+        try (var producer = producer("max.request.size", "4000000", "compression.type", "gzip")) {
+            producer.send(new ProducerRecord<>("orders", 0, null, new byte[3_000_000])).get();
         }
         var first = producer("transactional.id", "first", "transaction.timeout.ms", "900000");
         var second = producer("transactional.id", "second", "compression.type", "lz4");

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::json;
 
-use super::{ranges, read, salvage};
+use super::{APPLY, krescue, ranges, read, salvage};
 use crate::support::apply::contents;
 use crate::support::fixture::{BATCH, BatchSpec, Tree, file_name, segment};
 
@@ -121,9 +121,8 @@ fn a_donor_whose_batch_contradicts_a_surviving_header_is_refused() {
     let tree = with_donor();
     tree.edit(&tree.path("d2/t-0").join(file_name(1000, "log")), |bytes| {
         let batch = &mut bytes[7 * BATCH..8 * BATCH];
-        // The cleaner has set a delete horizon.
-        batch[22] |= 0x40;
-        batch[30] ^= 1;
+        // The header stays as it is here, and the records differ.
+        batch[200] ^= 1;
         let crc = crc32c::crc32c(&batch[21..]);
         batch[17..21].copy_from_slice(&crc.to_be_bytes());
     });
@@ -165,5 +164,32 @@ fn a_torn_tail_after_the_damage_stays_and_does_not_disprove_the_donor() {
         });
         salvage(&tree, &["--from", "d2"]).exits(0);
         assert!(read(&tree, 3000) == [segment(3000), tail].concat());
+    }
+}
+
+#[test]
+fn a_donor_refills_a_short_tail_of_a_replica() {
+    let tree = Tree::t4();
+    tree.add_partition("d2", "t-0", 4);
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 4000\n");
+    tree.edit(&tree.t0(3000, "log"), |it| it.truncate(90 * BATCH));
+    let ran = salvage(&tree, &["--from", "d2"]).exits(0);
+    assert_eq!(ranges(&ran, "repair"), json!(["copy"]));
+    assert!(read(&tree, 3000) == segment(3000));
+}
+
+#[test]
+fn a_recovery_takes_a_log_dir_or_a_partition_dir_as_its_donor() {
+    for (from, exit) in [
+        ("d2", 0),
+        ("d2/t-0", 0),
+        ("d1", 2),
+        ("d1/t-0", 2),
+        ("none", 2),
+    ] {
+        let tree = with_donor();
+        let words = ["recover", "--decide", "t-0=salvage", "--from", from];
+        krescue(&tree, &[&words[..], &APPLY].concat()).exits(exit);
+        assert_eq!(read(&tree, 1000) == segment(1000), exit == 0, "{from}");
     }
 }

@@ -2,6 +2,7 @@
 
 mod commands;
 mod donors;
+mod evidence;
 mod offsets;
 mod properties;
 mod sectors;

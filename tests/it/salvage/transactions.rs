@@ -7,7 +7,7 @@ use krescue::format::txn_index::{self, AbortedTxn};
 use krescue::terms::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use serde_json::{Value, json};
 
-use super::{ranges, read, salvage};
+use super::{krescue, ranges, read, salvage};
 use crate::support::fixture::{Tree, aborted_transaction};
 use crate::support::program::RunOutput;
 
@@ -50,6 +50,9 @@ fn tree(letters: &str, lost: usize, aborts: &[[i64; 2]]) -> Tree {
     let mut bytes = log(letters);
     bytes[lost * SIZE + 17..(lost + 1) * SIZE].fill(0xee);
     fs::write(tree.t0(0, "log"), bytes).unwrap();
+    for index in ["index", "timeindex"] {
+        fs::write(tree.t0(0, index), "").unwrap();
+    }
     let entry = |&[first, last]: &[i64; 2]| AbortedTxn {
         version: 0,
         producer_id: ProducerId(7),
@@ -151,13 +154,18 @@ fn a_transaction_that_continues_gets_no_marker() {
 }
 
 #[test]
-fn an_index_that_is_unflushed_emptied_or_lacks_an_abort_proves_no_commit() {
+fn an_index_that_is_unflushed_emptied_deleted_or_lacks_an_abort_proves_no_commit() {
     let emptied = tree("daD", 1, &[]);
     fs::write(emptied.t0(0, "txnindex"), "").unwrap();
     let unflushed = tree("dcD", 1, &[]);
     fs::remove_file(unflushed.path("d1/.kafka_cleanshutdown")).unwrap();
+    let without_indexes = tree("daD", 1, &[]);
+    for index in ["index", "timeindex"] {
+        fs::remove_file(without_indexes.t0(0, index)).unwrap();
+    }
     for tree in [
         emptied,
+        without_indexes,
         unflushed,
         tree("daDa", 1, &[]),
         tree("dcd", 1, &[]),
@@ -229,16 +237,34 @@ fn an_abort_that_a_truncation_took_comes_back() {
 }
 
 #[test]
-fn a_donor_does_not_refill_an_abort_that_no_index_lists() {
+fn an_abort_that_a_donor_refills_is_listed_for_consumers() {
     let tree = tree("dadc", 1, &[]);
     fs::write(tree.t0(0, "log"), log("d")).unwrap();
     fs::write(tree.t0(2, "log"), &log("dadc")[2 * SIZE..]).unwrap();
     tree.add_partition("d2", "t-0", 0);
     tree.write("d2/t-0/00000000000000000000.log", log("dadc"));
-    let ran = salvage(&tree, &["--from", "d2"]).exits(4);
-    assert!(
-        ran.err.contains("aborted transaction at offset 1"),
-        "{}",
-        ran.err
+    salvage(&tree, &["--from", "d2"]).exits(0);
+    assert_eq!(read(&tree, 0), log("da"));
+    let index = fs::read(tree.t0(0, "txnindex")).unwrap();
+    let listed: Vec<_> = txn_index::decode(&index)
+        .map(|it| [it.producer_id.0, it.first_offset.0, it.last_offset.0])
+        .collect();
+    assert_eq!(listed, [[7, 0, 1]]);
+}
+
+#[test]
+fn verify_reports_a_lost_transaction_index_and_the_next_steps_rebuild_it() {
+    let tree = tree("dadc", 1, &[]);
+    fs::write(tree.t0(0, "log"), log("dadc")).unwrap();
+    let finding = krescue(&tree, &["verify"])
+        .exits(3)
+        .finding("index_corrupt");
+    assert_eq!(finding["file"], "00000000000000000000.txnindex");
+    krescue(&tree, &["verify", "--fix", "--apply", "--yes-to-all"]);
+    krescue(&tree, &["recover", "--apply", "--yes-to-all"]).exits(0);
+    assert_eq!(
+        fs::read(tree.t0(0, "txnindex")).unwrap().len(),
+        txn_index::ENTRY_LEN
     );
+    krescue(&tree, &["verify"]).exits(0);
 }

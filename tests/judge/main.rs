@@ -1,0 +1,177 @@
+//! Damages the logs of real brokers by a seed, and judges what `verify`, `export` and `salvage` make of them.
+//!
+//! The judge knows each log before its damage, and reads logs with code of its own. `KRESCUE_ROUNDS` is the number of
+//! damages, and `KRESCUE_SEED` the first seed.
+#![expect(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    clippy::print_stdout,
+    reason = "a test fails by panicking, and prints its counts"
+)]
+
+mod checks;
+mod corpus;
+mod damage;
+#[expect(dead_code, reason = "the judge uses one kind of fault")]
+#[path = "../it/support/faults.rs"]
+mod faults;
+#[path = "../it/support/golden_archive.rs"]
+mod golden_archive;
+mod kills;
+mod log;
+mod product;
+#[path = "../it/support/random.rs"]
+mod random;
+mod traces;
+
+use std::collections::BTreeMap;
+
+use self::corpus::{Partition, corpus};
+use self::damage::{Damage, damaged};
+use self::product::{Choices, Node, Salvaged};
+use self::random::Random;
+
+/// The damages of `cargo test`. `.ci/full` runs 2,000.
+const QUICK_ROUNDS: u64 = 120;
+const MAX_REFUSED_PERCENT: u64 = 15;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Outcome {
+    NothingLost,
+    LossReported,
+    /// Salvage asked for a donor or a decision, and was right once it had the decision.
+    Refused,
+    /// The damaged files are those of a healthy log.
+    NoTrace,
+    Wrong,
+}
+
+/// Runs the three commands on one damaged partition. Returns what they got wrong.
+fn try_case(partition: &Partition, damages: &[Damage], has_donor: bool) -> (Outcome, Vec<String>) {
+    let files = damaged(partition, damages);
+    let node = Node::new(
+        partition,
+        &files,
+        damages.iter().find_map(Damage::bad_sector),
+    );
+    let mut wrong = checks::verify(partition, &files, &node);
+    wrong.extend(checks::export(partition, &node.export()));
+    let mut choices = Choices {
+        has_donor,
+        ..Choices::default()
+    };
+    let mut is_refused = false;
+    let lost = loop {
+        match node.salvage(&choices) {
+            Salvaged::Done(lost) => break lost,
+            Salvaged::Failed(why) => return (Outcome::Wrong, vec![why]),
+            Salvaged::Refused(transactions, why) => {
+                is_refused = true;
+                if !choices.answer(partition, &transactions) {
+                    wrong.push(format!("salvage has no way on: {why}"));
+                    return (Outcome::Wrong, wrong);
+                }
+            }
+        }
+    };
+    let is_index_damaged = damages.iter().any(|it| !it.is_in_segment());
+    wrong.extend(checks::salvage(partition, &node, &lost, is_index_damaged));
+    let outcome = match () {
+        () if !wrong.is_empty() => Outcome::Wrong,
+        () if is_refused => Outcome::Refused,
+        () if lost.is_empty() => Outcome::NothingLost,
+        () => Outcome::LossReported,
+    };
+    (outcome, wrong)
+}
+
+fn judge(seed: u64) -> (Outcome, String) {
+    let mut random = Random::new(seed);
+    let partition = &corpus()[random.below(corpus().len())];
+    let has_donor = random.below(5) == 0;
+    let all = damage::choose(partition, &mut random);
+    let (mut outcome, mut wrong) = try_case(partition, &all, has_donor);
+    // Only the damage without a trace is excused. The rest of a pair must come out right by itself.
+    let mut visible = all.clone();
+    visible.retain(|it| traces::leaves_trace(partition, it, &all));
+    if outcome == Outcome::Wrong && visible.len() < all.len() {
+        (outcome, wrong) = try_case(partition, &visible, has_donor);
+        outcome = outcome.max(Outcome::NoTrace);
+    }
+    wrong.truncate(3);
+    let (version, name) = (partition.version, &partition.name);
+    let text = format!("KRESCUE_SEED={seed} {version} {name}, donor {has_donor}, {all:?}");
+    (outcome, [vec![text], wrong].concat().join("\n    "))
+}
+
+#[test]
+fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
+    let number = |name| {
+        std::env::var(name)
+            .ok()
+            .map(|it| it.parse::<u64>().unwrap())
+    };
+    let first = number("KRESCUE_SEED").unwrap_or(1);
+    let rounds = number("KRESCUE_ROUNDS").unwrap_or(QUICK_ROUNDS);
+    let mut counts = BTreeMap::<Outcome, u64>::new();
+    for seed in first..first + rounds {
+        let (outcome, text) = judge(seed);
+        *counts.entry(outcome).or_default() += 1;
+        if outcome >= Outcome::Refused {
+            println!("{outcome:?}: {text}");
+        }
+    }
+    println!("{rounds} damages: {counts:?}");
+    assert_eq!(counts.get(&Outcome::Wrong), None);
+    let refused = counts.get(&Outcome::Refused).unwrap_or(&0);
+    assert!(rounds < QUICK_ROUNDS || refused * 100 < rounds * MAX_REFUSED_PERCENT);
+}
+
+#[test]
+fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
+    for partition in corpus() {
+        let what = format!("{} {}", partition.version, partition.name);
+        assert_eq!(traces::of(partition, &partition.files), [""; 0], "{what}");
+        for files in [&partition.files, &partition.replica] {
+            let node = Node::new(partition, files, None);
+            assert_eq!(node.verify(), [], "{what}");
+            assert!(
+                matches!(node.salvage(&Choices::default()), Salvaged::Done(lost) if lost.is_empty())
+            );
+            assert!(node.files() == *files, "{what}");
+        }
+        let exported = Node::new(partition, &partition.files, None).export();
+        assert_eq!(exported.skipped, [], "{what}");
+        assert_eq!(checks::export(partition, &exported), [""; 0], "{what}");
+    }
+}
+
+/// Each broker stamps its own delete horizon on a batch with a tombstone.
+#[test]
+fn a_replica_with_other_delete_horizons_is_a_donor() {
+    let mut tried = 0;
+    for partition in corpus().iter().filter(|it| it.version == "4.4.0") {
+        let theirs = log::read(&partition.replica).unwrap();
+        let pairs = partition.batches.iter().zip(&theirs).enumerate();
+        let restamped =
+            pairs.filter(|(_, (a, b))| a.bytes != b.bytes && a.records() == b.records());
+        for (number, _) in restamped.take(2) {
+            for batch in &partition.batches[number.saturating_sub(1)..=number + 1] {
+                let (file, position) = (log::name(batch.segment, "log"), batch.position);
+                for (at, len) in [(position, batch.bytes.len()), (position + 61, 9)] {
+                    let zeros = [Damage::Zeros(file.clone(), at, len)];
+                    let result = try_case(partition, &zeros, true);
+                    assert_eq!(
+                        result,
+                        (Outcome::NothingLost, vec![]),
+                        "{} {zeros:?}",
+                        partition.name
+                    );
+                    tried += 1;
+                }
+            }
+        }
+    }
+    assert!(tried >= 20, "{tried}");
+}

@@ -1,0 +1,352 @@
+//! Runs krescue on a log dir with one partition. `export` is a process, and the rest runs in this one.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::Range;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::{Arc, OnceLock, RwLock};
+
+use base64::Engine as _;
+use krescue::disk::DiskAction;
+use krescue::engine::{
+    Confirmed, JobOutcome, JobSpec, PlanSpec, PlanStore, Reading, Who, apply_here, plan_here,
+};
+use krescue::log::{FindingCode, Severity};
+use krescue::plan::salvage::TransactionOutcome;
+use krescue::plan::{HandOver, LogConfig, OnLoss, Verdict};
+use krescue::terms::{Offset, Timestamp};
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::corpus::{CHECKPOINTS, Partition};
+use crate::faults::{Fault, FaultyStorage};
+use crate::log::{self, Files};
+
+/// Until it calls exec, a child process holds the files that this one has open, and an apply refuses such a log dir.
+pub(crate) static SPAWNING: RwLock<()> = RwLock::new(());
+
+/// A finding of `verify` that is more than a note.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Alarm {
+    pub(crate) code: String,
+    pub(crate) file: String,
+    text: String,
+}
+
+type Record = (i64, Option<Vec<u8>>, Option<Vec<u8>>);
+
+pub(crate) struct Exported {
+    pub(crate) records: Vec<(i64, Record)>,
+    pub(crate) skipped: Vec<Range<i64>>,
+}
+
+pub(crate) enum Salvaged {
+    /// The offsets that are reported as lost.
+    Done(Vec<Range<i64>>),
+    /// The first offsets of the transactions that need a decision, and the message.
+    Refused(Vec<i64>, String),
+    Failed(String),
+}
+
+#[derive(Default)]
+pub(crate) struct Choices {
+    pub(crate) has_donor: bool,
+    pub(crate) drops_ambiguous: bool,
+    pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
+}
+
+impl Choices {
+    /// Answers a refusal as an operator who knows the outcome of each transaction. Returns `false` if nothing is left.
+    pub(crate) fn answer(&mut self, partition: &Partition, transactions: &[i64]) -> bool {
+        if std::mem::take(&mut self.has_donor) {
+            return true;
+        }
+        let known = self.transactions.len();
+        for first in transactions {
+            let batches = &partition.batches;
+            let Some(batch) = batches.iter().find(|it| it.base == *first) else {
+                return false;
+            };
+            let mut later = batches
+                .iter()
+                .filter(|it| it.base > *first && it.producer == batch.producer);
+            let outcome = match later.find(|it| it.is_marker()) {
+                Some(marker) if marker.is_abort() => TransactionOutcome::Abort,
+                _ => TransactionOutcome::Commit,
+            };
+            self.transactions.insert(Offset(*first), outcome);
+        }
+        self.transactions.len() > known || !std::mem::replace(&mut self.drops_ambiguous, true)
+    }
+}
+
+pub(crate) struct Node<'a> {
+    partition: &'a Partition,
+    pub(crate) home: TempDir,
+    /// The path, the inode and the position of an unreadable page.
+    bad_sector: Option<(PathBuf, u64, u64)>,
+}
+
+fn write(dir: &Path, files: &Files) {
+    fs::create_dir_all(dir).unwrap();
+    for (name, bytes) in files {
+        fs::write(dir.join(name), bytes).unwrap();
+    }
+}
+
+/// Compiles a library to preload.
+pub(crate) fn library(source: &str, name: &str) -> PathBuf {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    let mut rustc = Command::new("rustc");
+    rustc
+        .args(["--edition=2024", "--crate-type=cdylib", "-o"])
+        .arg(&path);
+    assert!(
+        run(rustc.arg(Path::new(env!("CARGO_MANIFEST_DIR")).join(source)))
+            .status
+            .success()
+    );
+    path
+}
+
+pub(crate) fn run(command: &mut Command) -> std::process::Output {
+    let pipe = std::process::Stdio::piped;
+    let child = {
+        let _alone = SPAWNING.write().unwrap();
+        command.stdout(pipe()).stderr(pipe()).spawn().unwrap()
+    };
+    child.wait_with_output().unwrap()
+}
+
+impl<'a> Node<'a> {
+    pub(crate) fn new(
+        partition: &'a Partition,
+        files: &Files,
+        bad_sector: Option<(String, usize)>,
+    ) -> Self {
+        let _writing = SPAWNING.read().unwrap();
+        let home = tempfile::tempdir_in("/dev/shm")
+            .or_else(|_| tempfile::tempdir())
+            .unwrap();
+        let data = home.path().join("data");
+        write(&data.join(&partition.name), files);
+        let (topic, number) = partition.name.rsplit_once('-').unwrap();
+        for (file, offset) in CHECKPOINTS.iter().zip(partition.checkpoints) {
+            let entry = offset.map_or("0\n".to_owned(), |it| format!("1\n{topic} {number} {it}\n"));
+            fs::write(
+                data.join(format!("{file}-offset-checkpoint")),
+                format!("0\n{entry}"),
+            )
+            .unwrap();
+        }
+        if partition.is_clean {
+            fs::write(
+                data.join(".kafka_cleanshutdown"),
+                r#"{"version":0,"brokerEpoch":1}"#,
+            )
+            .unwrap();
+        }
+        let bad_sector = bad_sector.and_then(|(file, position)| {
+            let path = data.join(&partition.name).join(file).canonicalize().ok()?;
+            let stat = path
+                .metadata()
+                .ok()
+                .filter(|it| it.len() > position as u64)?;
+            Some((path, stat.ino(), position as u64))
+        });
+        Self {
+            partition,
+            home,
+            bad_sector,
+        }
+    }
+
+    pub(crate) fn has_bad_sector(&self) -> bool {
+        self.bad_sector.is_some()
+    }
+
+    fn dir(&self) -> PathBuf {
+        self.home.path().join("data").join(&self.partition.name)
+    }
+
+    pub(crate) fn files(&self) -> Files {
+        let paths = fs::read_dir(self.dir())
+            .unwrap()
+            .map(|it| it.unwrap().path());
+        let name = |path: &Path| path.file_name().unwrap().to_str().unwrap().to_owned();
+        paths
+            .map(|it| (name(&it), fs::read(&it).unwrap()))
+            .collect()
+    }
+
+    /// Returns the disk. The bad sector stays with its file, whatever that is called.
+    fn storage(&self) -> FaultyStorage {
+        let bad = self.bad_sector.clone();
+        FaultyStorage::new(move |call| match &bad {
+            Some((_, inode, position))
+                if call.action == DiskAction::Read
+                    && call.path.metadata().is_ok_and(|it| it.ino() == *inode) =>
+            {
+                Fault::BadPage(*position)
+            }
+            _ => Fault::None,
+        })
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp(self.partition.batches.last().unwrap().max_time + 60_000)
+    }
+
+    fn spec(&self) -> PlanSpec {
+        let version = self.partition.version.parse().unwrap();
+        let mut spec = PlanSpec::new(vec![self.home.path().join("data")], version, self.now());
+        let config = LogConfig {
+            compact: self.partition.is_compacted(),
+            ..LogConfig::default()
+        };
+        spec.topic_configs = Arc::new(move |_| config);
+        spec.tiered_topics = Arc::new(|_| Some(false));
+        spec.threads = std::num::NonZeroUsize::new(1);
+        spec.hand_over = HandOver::None;
+        spec
+    }
+
+    pub(crate) fn verify(&self) -> Vec<Alarm> {
+        let mut spec = self.spec();
+        (spec.reading, spec.verify) = (Reading::Everything, true);
+        let plan = plan_here(&self.storage(), &spec).unwrap().plan;
+        let findings = plan.partitions().flat_map(|it| &it.findings);
+        let alarms = findings
+            .filter(|it| it.severity > Severity::Routine)
+            .map(|it| Alarm {
+                code: serde_json::to_value(it.code)
+                    .unwrap()
+                    .as_str()
+                    .unwrap()
+                    .to_owned(),
+                file: it.file.clone().unwrap_or_default(),
+                text: it.text.clone(),
+            });
+        alarms.collect()
+    }
+
+    pub(crate) fn salvage(&self, choices: &Choices) -> Salvaged {
+        let _writing = SPAWNING.read().unwrap();
+        let (mut spec, storage, home) = (self.spec(), self.storage(), self.home.path());
+        spec.decisions.others = OnLoss::Salvage;
+        spec.quarantine = Some(home.join("quarantine"));
+        spec.salvage.is_standalone = true;
+        spec.salvage.no_other_copy = true;
+        spec.salvage.drops_ambiguous = choices.drops_ambiguous;
+        spec.salvage.transactions = choices.transactions.clone();
+        if choices.has_donor {
+            write(
+                spec.salvage.from.insert(home.join("donor")),
+                &self.partition.replica,
+            );
+        }
+        let made = plan_here(&storage, &spec).unwrap();
+        let plan = made.plan.partitions().next().unwrap().clone();
+        let with_code = |code| plan.findings.iter().filter(move |it| it.code == code);
+        let first = log::of_kind(&self.files(), "log")[0].0;
+        let at_start = with_code(FindingCode::SegmentMissing).map(|it| it.offset.unwrap().0..first);
+        let mut lost: Vec<_> = at_start.collect();
+        match &plan.verdict {
+            Verdict::Nothing => Salvaged::Done(lost),
+            Verdict::Refused { cause } => {
+                let open =
+                    with_code(FindingCode::DecisionRefused).filter_map(|it| Some(it.offset?.0));
+                Salvaged::Refused(open.collect(), cause.clone())
+            }
+            Verdict::Salvage(salvage) => {
+                lost.extend(
+                    salvage
+                        .lost_offsets()
+                        .iter()
+                        .map(|[first, last]| first.0..last.0 + 1),
+                );
+                let state = home.join("state");
+                let stored = PlanStore::new(&state).save(made).unwrap();
+                let job = JobSpec {
+                    threads: Some(1),
+                    ..JobSpec::of(
+                        &stored,
+                        self.now(),
+                        Who::named("the judge"),
+                        Confirmed::YesToAll,
+                    )
+                };
+                match apply_here(&storage, &state, &stored, &job, |_| ()) {
+                    JobOutcome::Done => Salvaged::Done(lost),
+                    other => Salvaged::Failed(format!("the apply ends with {other:?}")),
+                }
+            }
+            other => Salvaged::Failed(format!("the verdict is {other:?}")),
+        }
+    }
+
+    /// Returns the command line for this node, without a command.
+    pub(crate) fn command(&self) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
+        command
+            .env_clear()
+            .env("HOME", self.home.path())
+            .current_dir(self.home.path());
+        command.args(["--log-dirs", "data", "--state-dir", "state"]);
+        command.args([
+            "--kafka-version",
+            self.partition.version,
+            "--now",
+            &self.now().0.to_string(),
+        ]);
+        command
+    }
+
+    pub(crate) fn export(&self) -> Exported {
+        static FAILING: OnceLock<PathBuf> = OnceLock::new();
+        let mut command = self.command();
+        command
+            .args(["export", "--json", "--base64"])
+            .arg(self.dir());
+        if let Some((path, _, position)) = &self.bad_sector {
+            let failing = FAILING
+                .get_or_init(|| library("tests/it/support/failing_libc.rs", "judge-failing.so"));
+            command.env("LD_PRELOAD", failing).env("FAIL_BELOW", path);
+            command.env("FAIL_POSITION", position.to_string());
+        }
+        let output = run(&mut command);
+        let lines = |bytes: &[u8]| -> Vec<Value> {
+            let lines = std::str::from_utf8(bytes).unwrap().lines();
+            lines
+                .map(|it| serde_json::from_str(it).unwrap_or_else(|_| panic!("{it}")))
+                .collect()
+        };
+        let bytes = |it: &Value| {
+            Some(
+                base64::prelude::BASE64_STANDARD
+                    .decode(it.as_str()?)
+                    .unwrap(),
+            )
+        };
+        let record = |it: &Value| {
+            let fields = (
+                it["ts"].as_i64().unwrap(),
+                bytes(&it["key"]),
+                bytes(&it["payload"]),
+            );
+            (it["offset"].as_i64().unwrap(), fields)
+        };
+        let report = lines(&output.stderr);
+        assert_eq!(report.last().unwrap()["kind"], "summary");
+        let skipped = report.iter().filter(|it| it["kind"] == "skipped");
+        let range = |it: &Value| {
+            it["first_offset"].as_i64().unwrap_or(0)..it["next_offset"].as_i64().unwrap_or(i64::MAX)
+        };
+        Exported {
+            records: lines(&output.stdout).iter().map(record).collect(),
+            skipped: skipped.map(range).collect(),
+        }
+    }
+}

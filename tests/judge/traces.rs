@@ -1,0 +1,159 @@
+//! Decides whether a damage leaves a trace: whether the files break a rule that those of every healthy log keep.
+//!
+//! A snapshot without a segment of its offset is no trace, because each clean shutdown leaves one.
+
+use std::collections::BTreeMap;
+
+use crate::corpus::Partition;
+use crate::damage::{Damage, damaged};
+use crate::log::{self, Batch, Files, number, of_kind};
+
+/// Checks whether `damage` adds a trace to the log, with the indexes that `all` damages leave.
+pub(crate) fn leaves_trace(partition: &Partition, damage: &Damage, all: &[Damage]) -> bool {
+    if !damage.is_in_segment() || damage.bad_sector().is_some() {
+        return true;
+    }
+    let mut damages = all.to_vec();
+    damages.retain(|it| !it.is_in_segment());
+    let without = of(partition, &damaged(partition, &damages));
+    damages.push(damage.clone());
+    let with = of(partition, &damaged(partition, &damages));
+    with.iter().any(|it| !without.contains(it))
+}
+
+/// Returns each broken rule.
+pub(crate) fn of(partition: &Partition, files: &Files) -> Vec<String> {
+    let batches = match log::read(files) {
+        Ok(batches) => batches,
+        Err(invalid) => return vec![invalid],
+    };
+    let mut traces = Vec::new();
+    let mut check = |holds: bool, rule: &str, at: i64| {
+        traces.extend((!holds).then(|| format!("{rule} at {at}")));
+    };
+    offsets(partition, files, &batches, &mut check);
+    indexes(files, &batches, &mut check);
+    producers(files, &batches, &mut check);
+    traces
+}
+
+type Check<'a> = &'a mut dyn FnMut(bool, &str, i64);
+
+fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check<'_>) {
+    let text = std::str::from_utf8(&files["leader-epoch-checkpoint"]).unwrap();
+    let entries = text.lines().filter_map(|it| it.split_once(' '));
+    let epochs: BTreeMap<i64, i64> = entries
+        .map(|(epoch, start)| (start.parse().unwrap(), epoch.parse().unwrap()))
+        .collect();
+    let bases: Vec<i64> = of_kind(files, "log").iter().map(|it| it.0).collect();
+    let dirty = partition.checkpoints[3].unwrap_or(partition.log_start());
+    let mut next = bases.first().copied().unwrap_or(0);
+    check(
+        epochs.keys().all(|it| *it >= next),
+        "the first segment",
+        next,
+    );
+    for batch in batches {
+        let at = batch.base;
+        let is_inside = bases.iter().all(|it| {
+            if *it > batch.segment {
+                batch.last < *it
+            } else {
+                *it <= at
+            }
+        });
+        check(at >= next && is_inside, "the order", at);
+        check(
+            at == next || at <= dirty && next != dirty,
+            "a gap that the cleaner did not make",
+            at,
+        );
+        let listed = epochs.range(..=at).next_back().map(|(_, epoch)| *epoch);
+        // A killed broker may not have listed its newest epoch yet.
+        let is_new =
+            !partition.is_clean && batch.last + 1 == partition.end() && listed < Some(batch.epoch);
+        check(
+            is_new || listed.is_none_or(|it| it == batch.epoch),
+            "the epoch",
+            at,
+        );
+        next = batch.last.saturating_add(1);
+    }
+    check(
+        Some(next) >= partition.checkpoints[1],
+        "the high watermark",
+        next,
+    );
+    let is_kept = !partition.is_compacted() || batches.iter().any(|it| it.last == dirty - 1);
+    check(is_kept, "the last batch that was cleaned", dirty);
+}
+
+fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {
+    let ending = |segment: i64, last: i64| {
+        batches
+            .iter()
+            .find(|it| (it.segment, it.last) == (segment, last))
+    };
+    let is_used = |entry: &&[u8]| entry.iter().any(|it| *it != 0);
+    for (base, bytes) in of_kind(files, "index") {
+        for entry in bytes.chunks_exact(8).filter(is_used) {
+            let (last, position) = (base + number(entry, 0, 4), number(entry, 4, 4));
+            let position = usize::try_from(position).unwrap();
+            let starts = batches
+                .iter()
+                .any(|it| (it.segment, it.position) == (base, position));
+            let is_named = ending(base, last).is_some_and(|it| it.position >= position);
+            check(starts && is_named, "the index", last);
+        }
+    }
+    for (base, bytes) in of_kind(files, "timeindex") {
+        for entry in bytes.chunks_exact(12).filter(is_used) {
+            let last = base + number(entry, 8, 4);
+            let is_named = ending(base, last).is_some_and(|it| it.max_time == number(entry, 0, 8));
+            check(is_named, "the time index", last);
+        }
+    }
+    for (base, bytes) in of_kind(files, "txnindex") {
+        for [producer, first, last] in log::txn_entries(bytes) {
+            let is_named =
+                ending(base, last).is_some_and(|it| it.producer == producer && it.is_abort());
+            let mut inside = batches.iter().filter(|it| (first..last).contains(&it.base));
+            let has_marker = inside.any(|it| it.producer == producer && it.is_marker());
+            check(is_named && !has_marker, "the transaction index", last);
+        }
+    }
+}
+
+fn producers(files: &Files, batches: &[Batch], check: Check<'_>) {
+    let mut shifts = BTreeMap::new();
+    for batch in batches.iter().filter(|it| it.sequence >= 0) {
+        let shift = batch.base.saturating_sub(batch.sequence);
+        let before = shifts.insert((batch.producer, batch.producer_epoch), shift);
+        check(before <= Some(shift), "the sequence", batch.base);
+    }
+    for (base, outcome) in log::aborted(batches) {
+        check(outcome.is_some(), "a transaction without an end", base);
+    }
+    for (end, bytes) in of_kind(files, "snapshot") {
+        for entry in bytes[10..].chunks_exact(46) {
+            let (producer, last) = (number(entry, 0, 8), number(entry, 14, 8));
+            let own = || batches.iter().filter(|it| it.producer == producer);
+            let state = (number(entry, 8, 2), number(entry, 10, 4));
+            let described =
+                own().find(|it| (it.producer_epoch, it.sequence + it.last - it.base) == state);
+            check(
+                last < 0 || described.is_none_or(|it| it.last == last),
+                "the snapshot",
+                last,
+            );
+            let is_open = own()
+                .rfind(|it| it.base < end)
+                .is_some_and(Batch::is_in_transaction);
+            check(
+                !is_open || number(entry, 38, 8) >= 0,
+                "the snapshot's transaction",
+                end,
+            );
+        }
+    }
+}
