@@ -60,6 +60,7 @@ pub(super) fn advise(
             is_served: matches!(&inspection.presence, Presence::Running { locked, .. } if locked.contains(&path)),
             path,
         }),
+        asks_about_files: proposal.shown.code.as_deref() == Some(NextStep::OTHER_FILES),
         at: now(),
     };
     (advice, Offered::of(proposal))

@@ -43,6 +43,9 @@ pub(crate) struct NextFields {
 }
 
 impl NextStep {
+    /// The code of the step that asks whether files that are not Kafka's are still needed.
+    pub(crate) const OTHER_FILES: &str = "other_files";
+
     pub(crate) const NOTHING: Self = Self {
         kind: StepKind::Nothing,
         code: None,

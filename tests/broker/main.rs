@@ -38,6 +38,7 @@ mod half_truncated;
 mod hand_over;
 mod imaging;
 mod kills;
+mod least_loss;
 mod live;
 mod loading;
 mod logins;

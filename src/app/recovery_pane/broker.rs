@@ -213,6 +213,7 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
     let is_running = matches!(broker.presence, Presence::Running { .. });
     for dir in &world.logs.dirs {
         let stop = match dir.stop {
+            _ if world.is_offline(&dir.path) => "offline",
             _ if is_running => "in use",
             Some(StopState::Clean) => "clean shutdown",
             Some(StopState::Unclean) => "unclean shutdown",

@@ -31,6 +31,8 @@ pub struct Advice {
     /// Whether a recovery would spare Kafka some work and pass the gate, even if it is not the step.
     pub(crate) can_recover: bool,
     pub(crate) full_dir: Option<FullDir>,
+    /// Whether the step is to decide about files that are not Kafka's.
+    pub(crate) asks_about_files: bool,
     pub(crate) at: Timestamp,
 }
 

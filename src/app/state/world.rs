@@ -195,6 +195,12 @@ impl World {
         self.broker.as_ref().map(|broker| &broker.presence)
     }
 
+    /// Checks whether the running broker has taken a log dir offline.
+    pub(crate) fn is_offline(&self, dir: &std::path::Path) -> bool {
+        let row = (self.volumes.as_ref()).and_then(|it| super::row_of(&it.report, dir));
+        row.is_some_and(|it| it.state == crate::plan::volumes::DirState::Offline)
+    }
+
     /// Returns the newest plan of a partition.
     pub fn planned(&self, row: &LogRow) -> Option<&PartitionPlan> {
         self.logs.planned(row)

@@ -51,6 +51,10 @@ pub(super) fn advised(state: &State) -> Option<Next> {
             "to enter the broker's Kafka version. The repair depends on it.",
         ),
         (Some(offer), _) => press('R', &format!("to {}.", offer.action())),
+        (None, _) if advice.asks_about_files => press(
+            'F',
+            "to move or delete files that are not Kafka's. That loses no record.",
+        ),
         (None, StepKind::Outside(text)) => text.into(),
         (None, _) => return None,
     })

@@ -111,7 +111,7 @@ impl Scanned<'_> {
         }
         if args.partition.is_empty() {
             let dirs: Vec<StatusLogDir> = plan.log_dirs.iter().map(StatusLogDir::of).collect();
-            write_log_dirs(out, &dirs, &presence)?;
+            write_log_dirs(out, &dirs, &inspection.presence)?;
         }
         write_findings(out, &found, Occasion::Startup, layout())?;
         write_provenance(out, run)?;

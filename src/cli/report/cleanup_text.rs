@@ -140,8 +140,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
     if rows.is_empty() {
         return Ok(());
     }
-    let title =
-        "What can be freed, least loss first ([x] is in this plan, and --select ROW adds a row)";
+    let title = "Ways to free space, least loss first";
     writeln!(out)?;
     output::paragraph(out, 0, output::heading(title))?;
     let (left, right) = (Align::Left, Align::Right);
@@ -187,7 +186,9 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
             ));
         }
     }
-    table.write(out)
+    table.write(out)?;
+    let legend = "[x] is in this plan. Add another row with --select ROW.";
+    output::paragraph(out, 0, output::dim(legend))
 }
 
 /// Writes the stale dirs that are not deleted, grouped by the reason.

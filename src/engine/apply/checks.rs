@@ -10,9 +10,9 @@ use super::log_progress::{AppliedSteps, Identity, StepMatcher};
 use super::permission::{check_dir_permissions, check_log_permissions};
 use super::relocation::is_moved_name;
 use super::repair::{check_repairs, is_new_name};
-use super::run::is_failed_dir;
 use super::space::check_space;
 use super::stamps::{check_log_dir, check_names, check_partition};
+use super::unchanged::is_failed_dir;
 use crate::disk::{
     LockError, LockState, LogDirListing, LogDirLock, Storage, Volume, lock_state, users_in,
     writers_in,

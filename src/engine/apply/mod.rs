@@ -19,3 +19,4 @@ pub(in crate::engine) mod salvage;
 pub(in crate::engine) mod space;
 pub(in crate::engine) mod staging_dir;
 pub(in crate::engine) mod stamps;
+pub(in crate::engine) mod unchanged;

@@ -21,6 +21,7 @@ use super::dir_files::{
 use super::log_failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
 use super::staging_dir::{PARTITIONS_PER_STAGING_DIR, assign_staging_dirs};
+use super::unchanged::unchanged_count;
 use crate::disk::{DiskError, Storage};
 use crate::engine::audit::job_audit::Audit;
 use crate::engine::backup::journal::{Journal, JournalLine};
@@ -31,13 +32,10 @@ use crate::engine::job::context::JobContext;
 use crate::engine::job::job_spec::{Confirmed, JobSpec};
 use crate::engine::job::volumes::threads_or_default;
 use crate::engine::job::worker_pool::Work;
-use crate::engine::planning::dir_plan::needs_kafka_recovery;
 use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
-use crate::plan::{
-    HandOver, LogDirPlan, PartitionPlan, Policy, PolicyRequest, RecoveryPlan, Verdict,
-};
+use crate::plan::{LogDirPlan, PartitionPlan, Policy, PolicyRequest, RecoveryPlan, Verdict};
 
 /// A background sync starts after this many partitions.
 const LOGS_PER_EARLY_SYNC: usize = 128;
@@ -218,7 +216,7 @@ impl<'a> ApplyJob<'a> {
     /// Applies the checked plan. `ready` holds the locks until this returns.
     fn run(&self, ready: &CheckedPlan) -> JobOutcome {
         match self.run_phases(ready) {
-            Ok(()) => match self.unchanged_count() {
+            Ok(()) => match unchanged_count(self.plan()) {
                 0 => JobOutcome::Done,
                 left => JobOutcome::DoneButLeft { left },
             },
@@ -443,25 +441,6 @@ impl<'a> ApplyJob<'a> {
         Ok(())
     }
 
-    /// Counts the requested partitions that stay unchanged. A log dir that could not be listed counts as one.
-    fn unchanged_count(&self) -> u64 {
-        let plan = self.plan();
-        let in_dir = |dir: &LogDirPlan| {
-            if is_failed_dir(dir) {
-                return 1;
-            }
-            // An unselected partition counts too if it prevented the requested clean shutdown marker.
-            let lacks_marker =
-                plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify;
-            let logs = dir.partitions.iter();
-            let left = logs.filter(|log| {
-                log.verdict.is_unresolved() || lacks_marker && needs_kafka_recovery(log)
-            });
-            left.count()
-        };
-        plan.log_dirs.iter().map(in_dir).sum::<usize>() as u64
-    }
-
     fn emit_state(&self, dir: &LogDirPlan, plan: &PartitionPlan, state: LogState) {
         if matches!(state, LogState::Done | LogState::Left) {
             let dirs = &self.plan().log_dirs;
@@ -477,16 +456,6 @@ impl<'a> ApplyJob<'a> {
             verdict: Some(plan.verdict.clone()),
         });
     }
-}
-
-/// Checks whether a log dir could not be listed during planning.
-pub(in crate::engine) fn is_failed_dir(dir: &LogDirPlan) -> bool {
-    dir.partitions.is_empty()
-        && dir.stamps.is_empty()
-        && dir
-            .findings
-            .iter()
-            .any(|finding| finding.code == crate::log::FindingCode::LogDir)
 }
 
 /// Returns the paths of the plan's log dirs.

@@ -146,7 +146,7 @@ impl Undo<'_> {
     fn log_dirs(&self) -> Result<Vec<LogDirPlan>, EngineError> {
         let dirs = self.plan.log_dirs.iter();
         // The apply did not touch a log dir that could not be listed.
-        let listed = dirs.filter(|dir| !crate::engine::apply::run::is_failed_dir(dir));
+        let listed = dirs.filter(|dir| !crate::engine::apply::unchanged::is_failed_dir(dir));
         listed.map(|dir| self.log_dir(dir)).collect()
     }
 

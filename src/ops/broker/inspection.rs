@@ -191,14 +191,11 @@ impl Inspection {
         self.cluster_error.as_ref()
     }
 
-    /// Returns the log dirs that a running broker does not serve. Kafka releases the lock of a log dir that it takes offline.
+    /// Returns the log dirs that a running broker does not serve.
     pub(crate) fn offline_dirs(&self) -> impl Iterator<Item = &PathBuf> {
-        let locked = match &self.presence {
-            Presence::Running { locked, .. } => locked.as_slice(),
-            _ => &[],
-        };
-        let dirs = self.log_dirs.iter();
-        dirs.filter(move |dir| !locked.is_empty() && !locked.contains(dir))
+        self.log_dirs
+            .iter()
+            .filter(|dir| self.presence.is_offline(dir))
     }
 
     /// Returns the findings that the inspection itself made, each with its log dir if it has one.

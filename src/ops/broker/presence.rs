@@ -38,6 +38,11 @@ pub enum Presence {
 }
 
 impl Presence {
+    /// Checks whether a running broker does not serve `dir`. Kafka releases the lock of a log dir that it takes offline.
+    pub(crate) fn is_offline(&self, dir: &Path) -> bool {
+        matches!(self, Self::Running { locked, .. } if !locked.is_empty() && locked.iter().all(|it| it != dir))
+    }
+
     /// Returns the value for JSON: `down`, `running` or `unknown`.
     pub fn label(&self) -> &'static str {
         match self {

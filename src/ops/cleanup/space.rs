@@ -147,7 +147,7 @@ pub(crate) fn still_missing(
         need.text()
     );
     let next = format!(
-        "Enlarge the volume, or free more: krescue{options} cleanup --free {missing} --on {}",
+        "Enlarge the volume, or free more: krescue{options} cleanup --free {missing} --on {} --also backups,moves,replicas",
         shell::quote(dir)
     );
     Some(Finding::new(FindingCode::SpaceStillMissing, Severity::Warning, text).next(next))

@@ -150,7 +150,7 @@ impl Advisor<'_> {
             largest.unwrap_or_default(),
             command(choices)
         );
-        NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into()
+        NextStep::outside(Some(NextStep::OTHER_FILES), text).into()
     }
 }
 

@@ -46,12 +46,10 @@ impl VolumeRow {
     pub(crate) fn full_finding(&self) -> Option<Finding> {
         let space = self.facts.space.filter(|_| self.is_full())?;
         let text = format!(
-            "The volume is full: the broker has {} free, and startup needs at least {}.",
-            size_text(space.free),
-            size_text(MIN_STARTUP_BYTES)
+            "The volume is full: the broker has {} free.",
+            size_text(space.free)
         );
-        let next =
-            "Run krescue cleanup --free SIZE --on DIR to list what can be deleted, safest first.";
+        let next = "Run krescue cleanup --free SIZE --on DIR to list the ways to free space, least loss first.";
         Some(Finding::new(FindingCode::Volume, Severity::Fatal, text).next(next))
     }
 

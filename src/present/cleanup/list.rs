@@ -114,6 +114,42 @@ impl Row<'_> {
     }
 }
 
+/// Chooses `count` of `rows` for a short list, and returns their indexes. Every group has a row before any has two.
+#[cfg(feature = "tui")]
+pub(crate) fn digest(rows: &[Row<'_>], count: usize) -> Vec<usize> {
+    let indexed: Vec<(usize, Row<'_>)> = rows.iter().copied().enumerate().collect();
+    let mut ranked = Vec::new();
+    for group in indexed.chunk_by(|a, b| a.1.order() == b.1.order()) {
+        let (marked, others): (Vec<_>, Vec<_>) = group.iter().partition(|it| it.1.is_marked());
+        let places = marked.into_iter().chain(others).enumerate();
+        ranked.extend(places.map(|(place, it): (_, &(usize, Row<'_>))| {
+            (place > 0, !it.1.is_marked(), place, it.0)
+        }));
+    }
+    ranked.sort_unstable();
+    let mut chosen: Vec<usize> = ranked.iter().take(count).map(|it| it.3).collect();
+    chosen.sort_unstable();
+    chosen
+}
+
+/// Counts rows by their group: `2 moves, 5 with data loss`.
+#[cfg(feature = "tui")]
+pub(crate) fn counts_text(rows: &[Row<'_>]) -> String {
+    let groups = rows.chunk_by(|a, b| a.order() == b.order());
+    let counts = groups.map(|group| {
+        let (one, several) = match group.first().map(|it| it.order()) {
+            Some(1) => ("stale", "stale"),
+            Some(2) => ("not Kafka's", "not Kafka's"),
+            Some(3) => ("expired", "expired"),
+            Some(4) => ("move", "moves"),
+            Some(5) => ("replica", "replicas"),
+            _ => ("with data loss", "with data loss"),
+        };
+        plural(group.len() as u64, one, several)
+    });
+    counts.collect::<Vec<_>>().join(", ")
+}
+
 impl<'a> List<'a> {
     /// Returns the rows, least loss first.
     pub(crate) fn rows(&self) -> Vec<Row<'a>> {
@@ -176,8 +212,8 @@ impl<'a> List<'a> {
                 Some("gone on the leader")
             }
             (_, Some(RecordRisk::Read)) => Some("read"),
-            (_, Some(RecordRisk::SoleCopyRead)) => Some("only copy, read"),
-            (_, Some(RecordRisk::SoleCopyUnread)) => Some("only copy"),
+            (_, Some(RecordRisk::SoleCopyRead)) => Some("only known copy, read"),
+            (_, Some(RecordRisk::SoleCopyUnread)) => Some("only known copy"),
             _ => None,
         }
     }

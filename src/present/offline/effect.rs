@@ -8,6 +8,7 @@ use crate::format::file_name::PartitionFile;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::present::balance::move_text;
+use crate::present::cleanup::short_dir;
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::{MAX_NAMES, names_text};
@@ -38,6 +39,8 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
 
 fn cleanup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let names = names_where(plan, |log| !log.is_outside());
+    let names: Vec<String> = names.into_iter().map(short_dir).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let freed = text::bytes(PlanSummary::of(plan).freed_bytes);
     let freed = match names.as_slice() {
         [] => with_period(&freed),

@@ -27,8 +27,7 @@ use crate::app::state::{FreeDialog, FreeStage, State, row_of};
 use crate::app::{Action, volume_pane};
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
-use crate::plan::volumes::DirState;
-use crate::present::cleanup::list::{List, Row};
+use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::Copies;
 use crate::present::confirm::class_word;
@@ -43,8 +42,10 @@ use crate::tui::theme::Theme;
 const MAX_WIDTH: u16 = 116;
 /// The rows that a page key moves.
 const PAGE: u16 = 10;
-/// The rows of the screen that are not used for the lines of the offer.
-const OTHER_ROWS: u16 = 19;
+/// The lines of the form that are not used for the rows of the list.
+const OTHER_LINES: u16 = 13;
+/// The lines for the details of the row that has the focus.
+const DETAIL_LINES: u16 = 4;
 /// A name is not shortened below this width. A row that is then too long wraps.
 const MIN_NAME_WIDTH: u16 = 12;
 
@@ -64,14 +65,17 @@ pub(super) fn on_key(dialog: &FreeDialog, key: KeyEvent) -> Option<Action> {
     }
 }
 
-/// Draws the form over `screen`.
+/// Draws the form over `screen`, or over `tall` if its list needs the room.
 pub(super) fn render(
     form: &FreeDialog,
     state: &State,
     theme: &Theme,
-    screen: Rect,
+    (screen, tall): (Rect, Rect),
     buf: &mut Buffer,
 ) {
+    let fits =
+        form.row_count() + usize::from(OTHER_LINES + DETAIL_LINES) <= usize::from(screen.height);
+    let screen = if fits { screen } else { tall };
     let mut page = Page {
         dialog: Dialog::new("Free space", MAX_WIDTH),
         form,
@@ -245,24 +249,32 @@ impl Page<'_> {
             self.dialog.body.text(text, theme.warn);
             return;
         }
-        let height = usize::from(screen.height.saturating_sub(OTHER_ROWS).clamp(5, 14));
-        // Until the list has the focus, it shows where the selection ends, which is its highest cost.
-        let last = focused.or_else(|| all.iter().rposition(|row| row.is_marked()));
-        let first = last.map_or(0, |it| (it + 1).saturating_sub(height));
+        let other = OTHER_LINES + focused.map_or(0, |_| DETAIL_LINES);
+        let height = usize::from(screen.height.saturating_sub(other).clamp(5, 24));
+        let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
+        let shown: Vec<usize> = match focused {
+            Some(_) => (first..all.len()).take(height).collect(),
+            None => digest(&all, height),
+        };
         let mut header = format!("{:>14}  {:<13}  {:<18}  WHERE", "FREES", "RISK", "WHAT");
         if first > 0 {
             header = format!("{header}  (↑ {first} more)");
         }
         self.dialog.body.text(header, theme.heading());
         let available = self.dialog.inner_width(screen);
-        for (index, row) in all.iter().enumerate().skip(first).take(height) {
-            let spans = self.row(&list, *row, focused == Some(index), available);
-            self.dialog.body.line(spans);
+        let mut hidden = Vec::new();
+        for (index, row) in all.iter().enumerate().skip(first) {
+            if shown.contains(&index) {
+                let spans = self.row(&list, *row, focused == Some(index), available);
+                self.dialog.body.line(spans);
+            } else {
+                hidden.push(*row);
+            }
         }
-        let after = all.get(first + height..).unwrap_or_default();
-        if !after.is_empty() {
-            let selected = after.iter().filter(|row| row.is_marked()).count();
-            let text = format!("      ↓ {} more, {selected} of them selected", after.len());
+        if !hidden.is_empty() {
+            let selected = hidden.iter().filter(|row| row.is_marked()).count();
+            let (count, kinds) = (hidden.len(), counts_text(&hidden));
+            let text = format!("      ↓ {count} more ({selected} selected): {kinds}");
             self.dialog.body.text(text, theme.text);
         }
         let Some(row) = focused.and_then(|it| all.get(it)) else {
@@ -374,13 +386,9 @@ impl Page<'_> {
             pinned.text(error.clone(), self.theme.warn);
         }
         let world = &self.state.world;
-        let row = world
-            .volumes
-            .as_ref()
-            .and_then(|it| row_of(&it.report, &self.form.dir));
         let full = world.logs.advice().and_then(|it| it.full_dir.as_ref());
         // krescue can clean up an offline log dir of a running broker, and retention cannot.
-        let is_offline = row.is_some_and(|it| it.state == DirState::Offline)
+        let is_offline = world.is_offline(&self.form.dir)
             || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
         let is_running = matches!(world.presence(), Some(Presence::Running { .. }));
         if is_running && !is_offline {

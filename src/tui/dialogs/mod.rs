@@ -103,7 +103,9 @@ pub(super) fn render(
         return;
     }
     let dialog = match overlay {
-        Overlay::FreeSpace(dialog) => return free_space::render(dialog, state, theme, screen, buf),
+        Overlay::FreeSpace(dialog) => {
+            return free_space::render(dialog, state, theme, (screen, tall), buf);
+        }
         Overlay::WhatIf => return retention::render(state, theme, screen, buf),
         Overlay::Chooser { cursor } => lists::brokers(&state.world.choices, *cursor, theme),
         Overlay::Help { input, scroll } => help::dialog(input, *scroll, bindings, theme),

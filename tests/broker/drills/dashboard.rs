@@ -55,6 +55,10 @@ impl Dashboard {
     pub(super) fn apply(&mut self, key: &str) {
         let terminal = &mut self.terminal;
         terminal.type_keys(key);
+        if key == "F" {
+            eprintln!("{}", terminal.see("Press Space"));
+            terminal.type_keys(" ");
+        }
         let offered = |screen: &str| WAYS_TO_PLAN.into_iter().find(|it| screen.contains(it.0));
         let screen = terminal.wait_for("plan", |it| it.contains(PLAN) || offered(it).is_some());
         if let Some((_, key)) = offered(&screen) {

@@ -69,11 +69,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         checks: &[Ends],
         reason: "krescue cannot elect a leader, and names no step for a partition without one",
     },
-    KnownFailure {
-        drill: "space::offline_log_dir",
-        checks: &[LossIsLeast],
-        reason: "the step for a full volume deletes records, although the other log dir has room for a move",
-    },
 ];
 
 impl KnownFailure {

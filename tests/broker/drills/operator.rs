@@ -290,6 +290,15 @@ impl<'a> Shift<'a> {
 }
 
 fn next_command(summary: &Value) -> Option<Vec<String>> {
+    // krescue asks whether a file that is not Kafka's may go. The operator agrees, and runs the command in the question.
+    if summary["next_code"] == "other_files" {
+        return shlex::split(
+            summary["next_text"]
+                .as_str()?
+                .split_once("run: krescue ")?
+                .1,
+        );
+    }
     serde_json::from_value(summary["next_command"].clone()).unwrap()
 }
 

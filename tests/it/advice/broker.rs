@@ -59,6 +59,20 @@ impl Broker {
         Self::empty().with_volume().with_sole_node()
     }
 
+    /// Returns the same node, with both log dirs in the folder `disk`, which is a volume.
+    pub(super) fn sole_on_one_volume() -> Self {
+        let mut broker = Self::empty();
+        assert!(is_inside());
+        let disk = broker.path("disk");
+        mount_tmpfs(&disk, "size=64m");
+        for dir in LOG_DIRS {
+            fs::create_dir(disk.join(dir)).unwrap();
+            std::os::unix::fs::symlink(disk.join(dir), broker.path(dir)).unwrap();
+        }
+        broker.mounted.push(disk);
+        broker.with_sole_node()
+    }
+
     /// Returns broker 3 of `krescue demo`, whose peers answer from a recording. It has three damaged partitions.
     pub(super) fn replicated() -> Self {
         let broker = Self::empty();
@@ -111,10 +125,10 @@ impl Broker {
 
     /// Shrinks the volume of `data1` until it has `free` bytes left.
     pub(super) fn fill_volume(&self, free: u64) {
-        let dir = self.path("data1");
-        let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
+        let dir = &self.mounted[0];
+        let stat = nix::sys::statvfs::statvfs(dir).unwrap();
         let used = (stat.blocks() - stat.blocks_free()) * stat.block_size();
-        remount_tmpfs(&dir, &format!("size={}", used + free));
+        remount_tmpfs(dir, &format!("size={}", used + free));
     }
 
     pub(super) fn home(&self) -> &Path {

@@ -7,6 +7,7 @@ mod broker;
 mod codes;
 mod commands;
 mod damage;
+mod free_list;
 mod judge;
 mod logs;
 mod replicas;

@@ -4,7 +4,7 @@ use std::fs;
 
 use super::broker::{Broker, losses};
 use super::states;
-use crate::support::lock::hold_lock;
+use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::inside;
 
 const RECOVERY: &str = "recover --decide plain-0=salvage";
@@ -41,10 +41,8 @@ fn a_partition_is_moved_before_a_record_is_deleted() {
     let broker = Broker::sole_on_a_volume();
     broker.fill_volume(0);
     let steps = broker.make_room("preflight");
-    // The move itself needs two blocks, which stale files give.
-    assert_eq!(steps.len(), 2, "{steps:?}");
-    assert!(steps[0].starts_with("cleanup --free 8192 "), "{steps:?}");
-    assert!(steps[1].starts_with("move "), "{steps:?}");
+    assert_eq!(steps.len(), 1, "{steps:?}");
+    assert!(steps[0].contains("--also moves --lossless"), "{steps:?}");
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
 
@@ -78,10 +76,11 @@ fn other_files_on_the_volume_go_before_any_record() {
     if !inside() {
         return;
     }
-    let broker = Broker::sole_on_a_volume();
+    let broker = Broker::sole_on_one_volume();
     broker.write("data1/heap.hprof", vec![1; 4 << 20]);
     broker.fill_volume(0);
     let verdict = broker.verdict();
+    assert_eq!(verdict["next_code"], "other_files");
     assert_eq!(broker.step(&verdict), None, "{verdict}");
     assert!(
         verdict["next_text"]
@@ -101,20 +100,41 @@ fn a_full_log_dir_that_is_offline_never_gets_retention_as_advice() {
     let broker = Broker::sole_on_a_volume();
     broker.fill_volume(0);
     // A broker releases the lock of a log dir that it takes offline.
-    let _online = hold_lock(&broker.path("data2"));
+    let online = hold_lock_as_broker(&broker.path("data2"));
     for command in ["status", "preflight"] {
         let text = broker.run(command).out;
         assert!(!text.to_lowercase().contains("retention"), "{text}");
-        let step = broker.step(&broker.result(command));
-        assert!(
-            step.as_ref()
-                .is_some_and(|it| it.contains("--beside-broker")),
-            "{step:?}"
-        );
+        assert!(text.contains("offline"), "{text}");
+        // A move would spare every record, and it needs a stopped broker.
+        let result = broker.result(command);
+        assert_eq!(broker.step(&result), None);
+        assert_eq!(result["next_code"], "dir_offline");
     }
-    let applied = broker.follow(&broker.result("status"));
-    assert!(losses(&applied).iter().all(|it| it["cause"] == "plan"));
-    assert_eq!(broker.step(&broker.result("status")), None);
+    drop(online);
+    assert_eq!(broker.make_room("preflight").len(), 1);
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+}
+
+#[test]
+fn an_offline_log_dir_with_enough_stale_files_is_cleaned_before_the_restart() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    broker.write(
+        "data1/plain-0/00000000000000000007.log.deleted",
+        vec![1; 8 << 20],
+    );
+    broker.fill_volume(0);
+    let _online = hold_lock_as_broker(&broker.path("data2"));
+    let status = broker.result("status");
+    assert!(broker.step(&status).unwrap().contains("--beside-broker"));
+    assert!(
+        losses(&broker.follow(&status))
+            .iter()
+            .all(|it| it["cause"] != "plan")
+    );
+    assert_eq!(broker.result("status")["next_code"], "dir_offline");
 }
 
 #[test]
@@ -123,7 +143,7 @@ fn a_full_log_dir_that_is_online_is_not_changed() {
         return;
     }
     let broker = Broker::sole_on_a_volume();
-    let _online = hold_lock(&broker.path("data1"));
+    let _online = hold_lock_as_broker(&broker.path("data1"));
     broker.fill_volume(0);
     let status = broker.result("status");
     assert_eq!(broker.step(&status), None);

@@ -8,6 +8,15 @@ use nix::libc;
 
 /// Holds the lock of the log dir `dir` as Java does, with this process' id.
 pub(crate) fn hold_lock(dir: &Path) -> File {
+    lock_with(dir, |lock| FcntlArg::F_SETLK(lock))
+}
+
+/// Holds the lock of `dir` without a process id, as a broker in another container appears to.
+pub(crate) fn hold_lock_as_broker(dir: &Path) -> File {
+    lock_with(dir, |lock| FcntlArg::F_OFD_SETLK(lock))
+}
+
+fn lock_with(dir: &Path, request: impl Fn(&libc::flock) -> FcntlArg<'_>) -> File {
     let file = File::options()
         .read(true)
         .write(true)
@@ -22,6 +31,6 @@ pub(crate) fn hold_lock(dir: &Path) -> File {
         l_len: 0,
         l_pid: 0,
     };
-    fcntl(&file, FcntlArg::F_SETLK(&lock)).unwrap();
+    fcntl(&file, request(&lock)).unwrap();
     file
 }

@@ -8,9 +8,8 @@ use crate::cli::command::findings::{
 };
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
-use crate::ops::broker::Inspection;
+use crate::ops::broker::{Inspection, Presence};
 use crate::ops::status::StatusReport;
-use crate::present::facts::Presence;
 use crate::present::findings::{Occasion, printable};
 use crate::present::status::{ShutdownState, Status, StatusLogDir};
 use crate::present::text::{bytes, count};
@@ -30,7 +29,7 @@ pub(super) fn write_status(
         write_answer(out, Style::Heading, &report.state_text)?;
     }
     write_last_stop(out, report.last_stop.as_ref())?;
-    write_log_dirs(out, &status.dirs, &inspection.presence.summary())?;
+    write_log_dirs(out, &status.dirs, &inspection.presence)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {
         write_account(out, &report.loss)?;
@@ -66,6 +65,7 @@ pub(in crate::cli::command) fn write_log_dirs(
     for dir in dirs {
         let state = match dir.state {
             ShutdownState::Unreadable => output::danger("unreadable"),
+            _ if presence.is_offline(dir.dir.as_ref()) => output::danger("offline"),
             _ if is_running => Style::Plain.paint("in use"),
             ShutdownState::Clean => output::good("clean"),
             ShutdownState::Unclean => output::warning("unclean"),

@@ -83,6 +83,7 @@ fn is_offline(world: &World, dir: &DirRow) -> bool {
 /// Returns how the broker left a log dir. A running broker has no shutdown marker, so its absence means nothing then.
 fn shutdown(world: &World, dir: Option<&DirRow>) -> &'static str {
     match (world.presence(), dir.map(|dir| dir.stop)) {
+        _ if dir.is_some_and(|it| world.is_offline(&it.path)) => "offline",
         (Some(Presence::Running { .. }), _) => "in use",
         (_, Some(Some(StopState::Clean))) => "clean shutdown",
         (_, Some(Some(StopState::Unclean))) => "unclean shutdown",

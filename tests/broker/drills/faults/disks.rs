@@ -8,7 +8,7 @@ use nix::sys::signal::Signal;
 
 use super::Scene;
 use super::files::filled_segments;
-use super::volume::{SECTOR, Volume};
+use super::volume::{SECTOR, SIZE, Volume};
 
 impl Scene {
     /// Puts both log dirs of a stopped node on one small volume.
@@ -63,7 +63,21 @@ impl Scene {
             dump.sync_all().unwrap();
         }
         self.record(self.victim, &format!("{name} filled the volume"));
-        self.on_advice(&["no_space", "volume"], |_| fs::remove_file(path).unwrap());
+    }
+
+    /// Stops the victim, and writes more to `bulk-0` than the victim's volume can hold.
+    pub(in crate::drills) fn outgrow_stopped_victim(&mut self) {
+        self.cluster.node(self.victim).stop(Signal::SIGTERM);
+        self.cluster.wait_until_fenced();
+        let dir = self.cluster.node(1).partition_dir("bulk-0").unwrap();
+        self.cluster.client().run("load 30000 bulk-0");
+        self.cluster
+            .wait_until("bulk-0 has outgrown the volume", |_| {
+                let files = filled_segments(&dir).into_iter();
+                files.map(|it| it.metadata().unwrap().len()).sum::<u64>() > SIZE
+            });
+        self.cluster.client().run("stop");
+        self.record(self.victim, "bulk-0 outgrew the volume");
     }
 
     /// Makes one sector unreadable in each of `count` partitions on one disk of the victim.

@@ -9,7 +9,7 @@ use crate::support::kafka::run;
 use crate::support::process::Process;
 
 pub(super) const SECTOR: usize = 4096;
-const SIZE: &str = "24M";
+pub(super) const SIZE: u64 = 24 << 20;
 
 #[derive(Debug)]
 pub(in crate::drills) struct Volume {
@@ -24,7 +24,10 @@ impl Volume {
         let mut format = Command::new("mkfs.ext4");
         format.args(["-q", "-b", "4096", "-m", "0", "-N", "4096"]);
         format.args(["-E", "lazy_itable_init=0", "-d"]);
-        format.arg(mount_point).arg(&image).arg(SIZE);
+        format
+            .arg(mount_point)
+            .arg(&image)
+            .arg(format!("{}k", SIZE / 1024));
         run(&mut format, "making a file system, which needs e2fsprogs,");
         Self {
             mount_point: mount_point.to_owned(),

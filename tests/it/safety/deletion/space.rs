@@ -48,10 +48,13 @@ fn the_last_line_after_applying_a_stored_plan_names_the_missing_space() {
         return;
     }
     let tree = full_volume(PAGE);
-    let hash = cleanup(&tree, "--json").summary()["plan"].clone();
+    let shown = cleanup(&tree, "--json");
+    let needed = shown.kind("boot_needs")[0]["free_bytes"].as_u64().unwrap();
+    let short = format!("is still {}.0 KiB short", (needed - PAGE as u64) / 1024);
+    let hash = shown.summary()["plan"].clone();
     let ran = cleanup(&tree, &format!("--apply --yes {}", hash.as_str().unwrap())).exits(0);
     let last = ran.out.lines().last().unwrap();
-    assert!(last.contains("is still 16.0 KiB short"), "{}", ran.out);
+    assert!(last.contains(&short), "{}", ran.out);
 }
 
 #[test]
