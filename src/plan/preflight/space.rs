@@ -244,7 +244,7 @@ impl SpaceNeed {
         };
         let (mount, free) = (self.mount_point.display(), size_text(self.free));
         let text = format!(
-            "{}, but {mount} has only {free} free. {effect}.",
+            "{}, but its volume has only {free} free. {effect}.",
             self.text()
         );
         let mut next = format!("Free space on {mount} before you start the broker.");

@@ -207,7 +207,10 @@ impl Page<'_> {
     fn backup(&self) -> Vec<Span<'static>> {
         let (form, theme) = (self.form, self.theme);
         let quarantine = form.fields.candidates.as_ref().map(|it| &it.quarantine);
-        let needs_none = form.class().is_some() && !form.has_backup();
+        let has_no_place = quarantine.is_some_and(Option::is_none)
+            || form.offer().is_some_and(|it| it.copies_here);
+        let is_unsaved = has_no_place || form.marked_ways().any(Way::is_move);
+        let needs_none = form.class().is_some() && !form.has_backup() && is_unsaved;
         let (text, style) = match (form.copies, form.offer()) {
             (Copies::None, _) => ("Deleted files are gone for good.", theme.danger),
             (Copies::Kept, None) => ("", theme.text),
@@ -274,8 +277,10 @@ impl Page<'_> {
         if !hidden.is_empty() {
             let selected = hidden.iter().filter(|row| row.is_marked()).count();
             let (count, kinds) = (hidden.len(), counts_text(&hidden));
-            let text = format!("      ↓ {count} more ({selected} selected): {kinds}");
-            self.dialog.body.text(text, theme.text);
+            let text = format!("{count} more ({selected} selected): {kinds}");
+            self.dialog
+                .body
+                .hanging(vec![Span::raw("  ↓ ")], vec![Span::raw(text)]);
         }
         let Some(row) = focused.and_then(|it| all.get(it)) else {
             return;
