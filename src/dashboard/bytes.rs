@@ -7,14 +7,12 @@ use crate::disk::{DiskAction, DiskError, ReadAt, RealStorage, Storage as _};
 use crate::format::checksum::crc32c;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::{offset_index, time_index};
-use crate::terms::Position;
+use crate::terms::{Position, limits};
 
 /// Bytes shown before the position.
 const BEFORE: u64 = 16;
 /// Bytes shown from the position on.
 const AFTER: u64 = 112;
-/// The largest batch whose checksum is computed for the view.
-const MAX_BATCH: u64 = 64 << 20;
 /// Bytes of a batch that the checksum does not cover.
 const UNCHECKED: usize = 21;
 
@@ -122,7 +120,11 @@ fn batch_fields(file: &dyn ReadAt, view: &BytesView, here: &[u8]) -> Vec<Field> 
 fn crc_field(file: &dyn ReadAt, view: &BytesView, header: &BatchHeader, left: u64) -> Field {
     let stored = format!("{:08x}", header.crc);
     let size = header.size();
-    if header.magic < 2 || size < HEADER_LEN as u64 || size > left || size > MAX_BATCH {
+    if header.magic < 2
+        || size < HEADER_LEN as u64
+        || size > left
+        || size > limits::WHOLE_BATCH.bytes()
+    {
         return field("crc", stored);
     }
     let mut batch = vec![0; usize::try_from(size).unwrap_or(0)];

@@ -18,10 +18,7 @@ use crate::format::compression::Compression;
 use crate::format::cursor::Cursor;
 use crate::format::record::{Record, RecordError, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
-use crate::terms::Timestamp;
-
-/// The limit on the decompressed size of a control batch. Real ones have fewer than 100 bytes.
-const PLAIN_CAP: usize = 64 << 20;
+use crate::terms::{Timestamp, limits};
 
 const KEY_LEN: usize = 4;
 const VALUE_LEN: usize = 6;
@@ -216,7 +213,7 @@ pub fn decode_end_txn_marker(
     if header.records_count == 0 {
         return Ok(None);
     }
-    let plain = plain_records(&header, payload, PLAIN_CAP).map_err(|error| {
+    let plain = plain_records(&header, payload, limits::WHOLE_BATCH.len()).map_err(|error| {
         ControlError::Fatal(match error {
             RecordError::UnknownCodec(id) => FatalControl::UnknownCodec(id),
             error => FatalControl::Decompress(error),

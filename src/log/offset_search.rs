@@ -5,9 +5,6 @@ use crate::format::compression::Compression;
 use crate::format::legacy_message::{LegacyHeader, base_offset};
 use crate::terms::{KafkaVersion, Offset, Position, limits};
 
-/// Messages of magic 0 and 1 are decoded in one piece, up to this size.
-const MAX_WHOLE_BYTES: u64 = 64 << 20;
-
 /// The algorithm with which a Kafka release searches for an offset, starting at an index entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum OffsetSearch {
@@ -114,10 +111,11 @@ pub(super) fn base_of(frame: &Frame, position: u64, bytes: &[u8]) -> Result<Offs
     if !frame.is_legacy() {
         return Ok(frame.offset);
     }
-    if frame.size > MAX_WHOLE_BYTES {
+    if frame.size > limits::WHOLE_BATCH.bytes() {
         return Err(Step::Fatal(format!(
-            "a message of {} bytes at position {position}",
-            frame.size
+            "a message of {} bytes at position {position} exceeds the limit of {}",
+            frame.size,
+            limits::WHOLE_BATCH
         )));
     }
     let message = usize::try_from(frame.size)

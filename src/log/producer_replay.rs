@@ -8,10 +8,7 @@ use super::producer_events::ProducerEvents;
 use crate::format::batch::Frame;
 use crate::format::control_record::ControlError;
 use crate::format::record_batch::BatchHeader;
-use crate::terms::Position;
-
-/// Control batches are read whole, up to this size.
-const MAX_WHOLE_BYTES: u64 = 64 << 20;
+use crate::terms::{Position, limits};
 
 /// The result of a [`ProducerReplay`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -145,10 +142,12 @@ impl ProducerReplay {
         };
         let mut bytes: &[u8] = &[];
         if header.attributes.is_control() {
-            if frame.size > MAX_WHOLE_BYTES {
+            if frame.size > limits::WHOLE_BATCH.bytes() {
                 return Err(Parsed::Fatal(format!(
-                    "a control batch of {} bytes at byte {}",
-                    frame.size, self.position
+                    "a control batch of {} bytes at byte {} exceeds the limit of {}",
+                    frame.size,
+                    self.position,
+                    limits::WHOLE_BATCH
                 )));
             }
             bytes = usize::try_from(frame.size)

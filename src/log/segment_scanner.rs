@@ -16,12 +16,10 @@ use crate::format::control_record::ControlError;
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::offset_index::OffsetEntry;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
-use crate::terms::{LeaderEpoch, Offset, Position, Timestamp};
+use crate::terms::{LeaderEpoch, Offset, Position, Timestamp, limits};
 
 /// Larger batches are checksummed in pieces, to stay in the CPU cache and never allocate a corrupt length.
 const STREAM_ABOVE: u64 = 256 << 10;
-/// Control batches and old messages are read whole, up to this size.
-const MAX_WHOLE_BYTES: u64 = 64 << 20;
 /// The largest segment length that index entries can address.
 const MAX_SEGMENT_LEN: u64 = i32::MAX as u64;
 
@@ -174,7 +172,7 @@ impl SegmentScanner {
                 }
             };
             if frame.is_legacy() {
-                match self.whole(rest, frame.size, MAX_WHOLE_BYTES) {
+                match self.whole(rest, frame.size, limits::WHOLE_BATCH.bytes()) {
                     Ok(message) => self.on_legacy(&frame, message),
                     Err(feed) => return feed,
                 }
@@ -227,7 +225,7 @@ impl SegmentScanner {
             });
             return Err(None);
         }
-        let batch = self.whole(rest, frame.size, MAX_WHOLE_BYTES)?;
+        let batch = self.whole(rest, frame.size, limits::WHOLE_BATCH.bytes())?;
         let computed = crc32c(covered(batch));
         self.on_batch(&header, computed, frame.size, batch);
         Ok(())

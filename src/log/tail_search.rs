@@ -5,10 +5,8 @@ use super::parser::{Feed, SegmentParser};
 use super::segment_scan::{Searched, TailReport};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC, crc_matches};
 use crate::format::zeros::are_zeros;
-use crate::terms::{Offset, Position};
+use crate::terms::{Offset, Position, limits};
 
-/// Larger candidates are skipped, and the search counts as incomplete.
-const MAX_BATCH: u64 = 32 << 20;
 const MAGIC_AT: usize = 16;
 /// How many bad ranges of one segment are kept.
 const MAX_RANGES: usize = 64;
@@ -106,7 +104,7 @@ impl TailSearch {
             && header.partition_leader_epoch.0 >= -1;
         match plausible {
             false => Candidate::None,
-            true if size > MAX_BATCH => Candidate::TooLarge,
+            true if size > limits::BATCH_AFTER_DAMAGE.bytes() => Candidate::TooLarge,
             true => Candidate::Batch { size, header },
         }
     }

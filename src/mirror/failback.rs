@@ -206,7 +206,7 @@ fn failback_notes(flow: &Flow, status: &FlowStatus, positions: &[FailoverPositio
     known.sort_unstable_by_key(|(count, group)| (std::cmp::Reverse(*count), *group));
     for (count, group) in known.iter().take(SHOWN_GROUPS) {
         notes.push(format!(
-            "{group} replays {} on {source} if it has read all copies",
+            "group {group} replays {} on {source} if it has read all copies",
             counted(count, "offset")
         ));
     }

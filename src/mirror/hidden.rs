@@ -50,7 +50,7 @@ impl std::fmt::Display for HiddenMirror {
             ),
             MirrorEvidence::ConfigsUnknown(topic) => write!(
                 f,
-                "{topic} indicates MirrorMaker 2 but was not read, and this cluster has no offset \
+                "topic {topic} indicates MirrorMaker 2 but was not read, and this cluster has no offset \
                  syncs for {mirror}, so a flow to {mirror} may store them there"
             ),
         }

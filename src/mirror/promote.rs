@@ -204,7 +204,7 @@ fn subscribe(flow: &Flow, positions: &[FailoverPosition]) -> PromoteStep {
         facts: read
             .iter()
             .map(|((topic, remote), groups)| {
-                format!("{topic} is {remote}, read by {}", list(groups))
+                format!("topic {topic} is {remote}, read by {}", list(groups))
             })
             .collect(),
         lines: vec![],
@@ -222,12 +222,14 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
     };
     let (mut notes, lines) = match write_rights(facts, flow) {
         WriteAccess::Unrestricted => (
-            vec![format!("{target} has no authorizer: anyone can write")],
+            vec![format!(
+                "cluster {target} has no authorizer: anyone can write"
+            )],
             vec![],
         ),
         WriteAccess::SourceUnrestricted => (
             vec![format!(
-                "{source} has no authorizer, so its producers are unknown; each needs write \
+                "cluster {source} has no authorizer, so its producers are unknown; each needs write \
                  access on {target}"
             )],
             vec![add("User:NAME", "TOPIC")],
@@ -262,7 +264,7 @@ fn rights(facts: &Facts, flow: &Flow) -> PromoteStep {
             let notes = missing.iter().map(|(topic, who)| {
                 let who: BTreeSet<&str> = who.iter().map(String::as_str).collect();
                 format!(
-                    "{topic}: {} can write on {source} but not on {target}",
+                    "topic {topic}: {} can write on {source} but not on {target}",
                     list(&who)
                 )
             });

@@ -127,20 +127,24 @@ impl MirrorProperties {
                     lines.push(was.line);
                     lines
                 });
+            let (key, value) = masked((entry.key.clone(), entry.value.clone()));
             by_key.insert(
                 &entry.key,
                 MirrorProperty {
-                    value: masked((entry.key.clone(), entry.value.clone())).1,
-                    key: entry.key.clone(),
+                    key,
+                    value,
                     line: entry.line,
                     earlier_lines,
                     lost_backslash: loses_backslash(&lines, entry.line),
                 },
             );
         }
+        // A hidden key has another place in the order.
+        let mut properties: Vec<MirrorProperty> = by_key.into_values().collect();
+        properties.sort_by(|a, b| a.key.cmp(&b.key));
         Self {
             file: file.into(),
-            properties: by_key.into_values().collect(),
+            properties,
         }
     }
 

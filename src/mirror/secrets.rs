@@ -1,22 +1,55 @@
-//! Masks secret settings so that they are never shown, stored or exported.
+//! Masks settings that may be secrets, so that they are never shown, stored or exported.
 
-/// Returns the property with its value masked if the key or the value suggests a secret.
+use super::properties::flow_keys;
+use crate::format::harmless::{HIDDEN, may_hold_secret, shown_setting};
+
+/// The settings that the model reads besides those of a flow. It needs their values as written, also invalid ones.
+const READ: [&str; 18] = [
+    "bootstrap.servers",
+    "cluster.alias",
+    "clusters",
+    "compression.type",
+    "connectors",
+    "dedicated.mode.enable.internal.rest",
+    "exactly.once.source.support",
+    "group.id",
+    "internal.topic.separator.enabled",
+    "isolation.level",
+    "max.request.size",
+    "offset.flush.interval.ms",
+    "replication.policy.class",
+    "replication.policy.separator",
+    "storage.replication.factor",
+    "storage.topic",
+    "topic.blacklist",
+    "use.defaults.from",
+];
+
+/// Returns the property as it may be shown: a setting that the model reads, or one that `dump` would show.
 pub(super) fn masked((key, value): (String, String)) -> (String, String) {
-    const SECRET: [&str; 7] = [
-        "password",
-        "passphrase",
-        "jaas",
-        "secret",
-        "token",
-        "credential",
-        "user.info",
-    ];
-    let (name, text) = (key.to_ascii_lowercase(), value.to_ascii_lowercase());
-    // A JAAS entry that has lost a backslash continues under another key.
-    let is_named = |word: &&str| name.contains(word) || text.contains(&format!("{word}="));
-    let is_key = name.ends_with("key") || name.contains("keystore.key");
-    if is_key || text.starts_with('"') && text.ends_with(';') || SECRET.iter().any(is_named) {
-        return (key, "[hidden]".to_owned());
+    // A space in `A -> B.enabled = true` ends the key, and the real setting is in the value.
+    if value.trim_start().starts_with("->") {
+        let value = match value.split_once('=') {
+            Some((name, rest)) => format!("{name}={}", shown_value(name.trim_end(), rest)),
+            None => format!("-> {HIDDEN}"),
+        };
+        return (key, value);
     }
+    // A line of a PEM key that has lost its backslash is read as a key.
+    if !key.contains('.') && !key.bytes().all(|it| it.is_ascii_lowercase()) {
+        return (HIDDEN.to_owned(), HIDDEN.to_owned());
+    }
+    let value = shown_value(&key, &value).to_owned();
     (key, value)
+}
+
+fn shown_value<'a>(key: &'a str, value: &'a str) -> &'a str {
+    let mut prefixes = flow_keys()
+        .chain(READ)
+        .filter_map(|it| key.strip_suffix(it));
+    if prefixes.any(|it| it.is_empty() || it.ends_with('.') && !may_hold_secret(it)) {
+        value
+    } else {
+        shown_setting(key, value).1
+    }
 }

@@ -146,7 +146,8 @@ pub(crate) fn finding_sentence(text: &str) -> String {
     }
 }
 
-/// Gives `text` a capital letter. A plain name cannot be told from a word, so a fragment starts with `topic NAME`.
+/// Gives `text` a capital letter. A plain name cannot be told from a word, so no text starts with one: write `topic NAME`.
+/// `tests/it/architecture/names.rs` enforces that.
 pub(crate) fn capitalized(text: &str) -> String {
     let word = text.split([' ', ':', ',']).next().unwrap_or_default();
     let is_name = matches!(word, "krescue" | "systemd" | "systemctl");

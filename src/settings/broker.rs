@@ -7,10 +7,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use super::broker_check::{may_hold_secret, visible};
+use super::broker_check::visible;
 use super::properties::{decode_properties, parse_leniently, read_existing};
 use super::provider::{Providers, own_variable};
 use super::{SettingsError, Source, Sourced};
+use crate::format::harmless::may_hold_secret;
 use crate::format::properties::Properties;
 use crate::plan::LogConfig;
 

@@ -22,8 +22,10 @@ pub use crate::format::quantity::{parse_rate, parse_size};
 pub use broker::BrokerConfig;
 pub(crate) use broker::Environment;
 use broker::split_list;
+pub(crate) use broker_check::visible;
 pub use broker_check::{ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin};
-pub(crate) use broker_check::{may_hold_secret, shown_setting, visible};
+
+pub(crate) use crate::format::harmless::{may_hold_secret, shown_setting};
 pub(crate) use client::resolve_client_properties;
 pub use client::{BrokerListener, broker_listeners, read_client_properties};
 pub use error::SettingsError;

@@ -53,10 +53,15 @@ pub(crate) const PRODUCER_SNAPSHOT: Limit = Limit(256 * MIB);
 pub(crate) const SMALL_FILE: Limit = Limit(MIB);
 pub(crate) const BOOTSTRAP_CHECKPOINT: Limit = Limit(4 * MIB);
 pub(crate) const METADATA_BATCH: Limit = Limit(64 * MIB);
+pub(crate) const COPIED_METADATA: Limit = Limit(2 * GIB);
+/// The limit of a batch that cannot be streamed, both on disk and decompressed.
+pub(crate) const WHOLE_BATCH: Limit = Limit(64 * MIB);
 pub(crate) const DECOMPRESSED_BATCH: Limit = Limit(256 * MIB);
 
 // Other files and responses.
 pub(crate) const UNIT_FILE: Limit = Limit(MIB);
+pub(crate) const ADMIN_PLAN: Limit = Limit(16 * MIB);
+pub(crate) const ACCEPTED_LOSSES: Limit = Limit(64 * MIB);
 pub(crate) const RESPONSE: Limit = Limit(64 * MIB);
 pub(crate) const FETCHED_METADATA: Limit = Limit(GIB);
 pub(crate) const TOKEN_RESPONSE: Limit = Limit(MIB);
@@ -65,6 +70,9 @@ pub(crate) const TOKEN_RESPONSE: Limit = Limit(MIB);
 pub(crate) const AUDIT_FILE: Limit = Limit(8 * MIB);
 pub(crate) const SERVER_LOG_LINE: Limit = Limit(256 * KIB);
 pub(crate) const ROTATED_LOGS: Limit = Limit(64 * MIB);
+pub(crate) const LAST_RUN: Limit = Limit(8 * MIB);
+pub(crate) const CLEANER_LOG: Limit = Limit(32 * MIB);
+pub(crate) const BATCH_AFTER_DAMAGE: Limit = Limit(32 * MIB);
 pub(crate) const COMPARED_RECORDS: Limit = Limit(64 * MIB);
 pub(crate) const CORRECTED_BATCH: Limit = Limit(24 * MIB);
 pub(crate) const CORRECTED_RECORDS: Limit = Limit(48 * MIB);

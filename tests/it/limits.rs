@@ -21,7 +21,7 @@ use crate::support::program::run;
 use crate::support::volumes::fast_tempdir;
 
 /// The start of each row of the manual that has a size, and its limits. A limit that is missing here is dead code.
-const ROWS: [(&str, &[Limit]); 29] = [
+const ROWS: [(&str, &[Limit]); 36] = [
     ("A properties file", &[PROPERTIES_FILE]),
     ("`--topic-config`", &[TOPIC_CONFIG]),
     ("`status --merge`", &[MERGED_STATUS]),
@@ -39,6 +39,13 @@ const ROWS: [(&str, &[Limit]); 29] = [
     ("`meta.properties`", &[SMALL_FILE]),
     ("`bootstrap.checkpoint`", &[BOOTSTRAP_CHECKPOINT]),
     ("A batch of the metadata log", &[METADATA_BATCH]),
+    ("A metadata segment", &[COPIED_METADATA]),
+    ("A batch that is read in one", &[WHOLE_BATCH]),
+    ("A stored plan for a running", &[ADMIN_PLAN]),
+    ("The file of accepted", &[ACCEPTED_LOSSES]),
+    ("The server log that", &[LAST_RUN]),
+    ("A log that is searched", &[CLEANER_LOG]),
+    ("A batch that is searched", &[BATCH_AFTER_DAMAGE]),
     ("A systemd unit", &[UNIT_FILE]),
     ("A response from a broker", &[RESPONSE]),
     ("The metadata that is fetched", &[FETCHED_METADATA]),

@@ -7,7 +7,7 @@ use crate::app::state::{Logs, State, Subject, WorkKind, World};
 use crate::plan::loss::LossAccount;
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
-use crate::present::text::{bytes, plural};
+use crate::present::text::{bytes, finding_sentence, plural};
 
 pub(super) fn verdict(state: &State) -> HostVerdict {
     let world = state.shown();
@@ -151,7 +151,7 @@ pub(crate) fn start_reason(
     let reason = assessment.cause.as_ref().map_or_else(
         || all_clear(logs),
         |cause| {
-            let detail = sentence(first_sentence(&cause.finding.text));
+            let detail = finding_sentence(first_sentence(&cause.finding.text));
             match (Impact::of(cause), place(cause)) {
                 (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => main.clone(),
                 _ if cause.rule == LAST_STOP => main.clone(),

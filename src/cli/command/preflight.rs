@@ -9,19 +9,27 @@ use super::findings::{
 };
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
+use crate::cli::output::Style;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::planning::{ScanProgress, make_plan};
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
 use crate::engine::Reading;
+use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::request::Request;
+use crate::ops::preflight::facts::running_broker;
 use crate::ops::preflight::start::{Depth, FailPolicy, StartCheck, exit_of};
 use crate::ops::preflight::stop::{Checked, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Layout, Occasion, printable};
+use crate::present::start_verdict::StartVerdict;
 use crate::present::text::plural;
+
+/// The answer for a running broker whose next startup nothing forbids.
+const RUNNING: &str = "The broker is running, and preflight checks a stopped one. Use krescue status for its health, \
+    or krescue preflight --stop before you stop it. Anything below is about its next startup.";
 
 pub(in crate::cli) fn preflight(
     context: &Context,
@@ -80,13 +88,21 @@ fn start(
         None => None,
     };
     let result = check.result(run.context, plan.as_ref());
-    let (verdict, headline) = (result.assessment.verdict, result.assessment.headline());
+    let verdict = result.assessment.verdict;
+    let mut listed = result.problems.clone();
+    let is_running = running_broker(check.broker()).is_some();
+    let (style, headline) = if is_running && verdict != StartVerdict::DoNotStart {
+        listed.retain(|it| it.finding.code != FindingCode::LockHeld);
+        (Style::Plain, RUNNING.to_owned())
+    } else {
+        (verdict_style(verdict), result.assessment.headline())
+    };
     if run.json {
         run.note(&printable(&headline))?;
     } else {
-        write_answer(run.out, verdict_style(verdict), &headline)?;
+        write_answer(run.out, style, &headline)?;
         write_last_stop(run.out, check.last_stop.as_ref())?;
-        write_findings(run.out, &result.problems, Occasion::Startup, layout())?;
+        write_findings(run.out, &listed, Occasion::Startup, layout())?;
         write_account(run.out, &result.loss)?;
         let settings = &run.context.settings;
         if settings.config.is_none()

@@ -5,10 +5,7 @@ use std::path::Path;
 use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::file_name::{FileKind, PartitionFile};
-use crate::terms::Offset;
-
-/// Larger batches are skipped. The batches read here normally have a few KiB.
-const MAX_BATCH: u64 = 64 << 20;
+use crate::terms::{Offset, limits};
 
 /// Returns the base offset, file name and length of each segment in a partition directory, in offset order.
 ///
@@ -76,14 +73,17 @@ pub(in crate::engine) fn each_batch(
             };
             let size = usize::try_from(framed.size).unwrap_or(usize::MAX);
             let is_asked_for = is_first && needed >= size;
-            if framed.size <= MAX_BATCH && rest.len() < size && !is_asked_for {
+            if framed.size <= limits::WHOLE_BATCH.bytes() && rest.len() < size && !is_asked_for {
                 break size;
             }
-            let whole = rest.get(..size).filter(|_| framed.size <= MAX_BATCH);
+            let whole = rest
+                .get(..size)
+                .filter(|_| framed.size <= limits::WHOLE_BATCH.bytes());
             let taken = match whole {
                 None => Err(format!(
-                    "a batch of {} bytes is too long to read",
-                    framed.size
+                    "a batch of {} bytes exceeds the limit of {}",
+                    framed.size,
+                    limits::WHOLE_BATCH
                 )),
                 Some(batch) => on_batch(framed, batch),
             };

@@ -19,8 +19,6 @@ use crate::terms::{Offset, TopicPartition, limits};
 
 /// The maximum number of record hashes to hold for one partition.
 const MAX_RECORDS: usize = 2_000_000;
-/// The maximum decompressed size of a batch.
-const MAX_DECOMPRESSED_BYTES: usize = 64 << 20;
 const TRANSACTIONS: &str = "__transaction_state";
 
 /// Reads the requested mirrored partitions that `facts` locates on `host`. Unreadable ones are left out.
@@ -169,7 +167,7 @@ impl RecordHashes {
         let Some(payload) = batch.get(HEADER_LEN..) else {
             return Ok(());
         };
-        let plain = plain_records(header, payload, MAX_DECOMPRESSED_BYTES)
+        let plain = plain_records(header, payload, limits::WHOLE_BATCH.len())
             .map_err(|error| error.to_string())?;
         for record in Records::new(header, &plain) {
             let record = record.map_err(|error| error.to_string())?;
@@ -320,7 +318,7 @@ fn transactional_ids(
                 return Ok(());
             }
             let payload = batch.get(HEADER_LEN..).unwrap_or_default();
-            let plain = plain_records(header, payload, MAX_DECOMPRESSED_BYTES)
+            let plain = plain_records(header, payload, limits::WHOLE_BATCH.len())
                 .map_err(|error| error.to_string())?;
             for record in Records::new(header, &plain) {
                 let record = record.map_err(|error| error.to_string())?;

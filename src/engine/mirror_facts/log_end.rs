@@ -6,10 +6,7 @@ use crate::disk::{DiskError, ReadOptions, SegmentBytes, Storage, WindowBuffer};
 use crate::format::batch::frame;
 use crate::format::offset_index::ENTRY_LEN;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, crc_matches};
-use crate::terms::{Offset, Timestamp};
-
-/// The checksum of a larger batch is not verified.
-const MAX_BATCH: u64 = 64 << 20;
+use crate::terms::{Offset, Timestamp, limits};
 
 /// The end of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,7 +93,7 @@ fn walk(
             let Some(header) = BatchHeader::decode(head) else {
                 return Ok(end);
             };
-            if framed.size <= MAX_BATCH {
+            if framed.size <= limits::WHOLE_BATCH.bytes() {
                 let size = usize::try_from(framed.size).unwrap_or(usize::MAX);
                 let batch = bytes.window(position, size)?;
                 if !batch.get(..size).is_some_and(crc_matches) {

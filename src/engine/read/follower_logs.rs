@@ -18,9 +18,6 @@ use crate::log::LeaderEpochs;
 use crate::plan::{FollowerLog, StopState};
 use crate::terms::{Offset, TopicPartition, Uuid, limits};
 
-/// The largest `partition.metadata` that is read: it has two short lines.
-const MAX_METADATA: u64 = 4096;
-
 /// A replica's state on disk, before Kafka has loaded it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ReplicaOnDisk {
@@ -87,7 +84,12 @@ pub fn read_follower_logs(
 }
 
 pub(super) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
-    let bytes = read_whole(storage, &dir.join(PARTITION_METADATA), MAX_METADATA).ok()?;
+    let bytes = read_whole(
+        storage,
+        &dir.join(PARTITION_METADATA),
+        limits::SMALL_FILE.bytes(),
+    )
+    .ok()?;
     Some(PartitionMetadata::parse(&bytes).ok()?.topic_id)
 }
 

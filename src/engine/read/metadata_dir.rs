@@ -12,9 +12,6 @@ use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
 use crate::plan::preflight::SmallFile;
 use crate::terms::{Offset, limits};
 
-/// Kafka addresses the bytes of a segment or a snapshot with 31 bits.
-const MAX_COPIED_BYTES: u64 = 2 << 30;
-
 /// Replays `dir`, a node's `__cluster_metadata-0`, into an image; `None` if it has no metadata.
 ///
 /// This changes nothing and needs no lock. Snapshots are immutable, and records that a running node appends meanwhile
@@ -118,7 +115,7 @@ pub(crate) fn read_current_files(
         .map(|name| {
             Ok((
                 name.clone(),
-                read_whole(storage, &dir.join(name), MAX_COPIED_BYTES)?,
+                read_whole(storage, &dir.join(name), limits::COPIED_METADATA.bytes())?,
             ))
         })
         .collect()

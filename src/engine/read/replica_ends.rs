@@ -13,8 +13,8 @@ use crate::format::record_batch::Batch;
 use crate::format::{offset_index, producer_snapshot};
 use crate::plan::metadata::{LocalNode, ReplicaEnd};
 use crate::plan::preflight::{PartitionFacts, SegmentFacts};
+use crate::terms::limits;
 
-const MAX_SNAPSHOT_BYTES: u64 = 1 << 30;
 const INDEX_ENTRY_BYTES: u8 = 8;
 
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
@@ -138,7 +138,11 @@ fn highest_in_snapshot(
     let Some(newest) = log.entries.iter().rfind(|entry| is_snapshot(&entry.name)) else {
         return Ok(-1);
     };
-    let bytes = read_whole(storage, &dir.join(&newest.name), MAX_SNAPSHOT_BYTES)?;
+    let bytes = read_whole(
+        storage,
+        &dir.join(&newest.name),
+        limits::PRODUCER_SNAPSHOT.bytes(),
+    )?;
     let entries = producer_snapshot::decode(&bytes).unwrap_or_default();
     Ok(entries
         .iter()

@@ -19,10 +19,8 @@ use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, aud
 use crate::engine::{Confirmed, EngineError, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::{LivePlan, ReplicaSize};
-use crate::terms::Timestamp;
+use crate::terms::{Timestamp, limits};
 
-/// The largest file that is read, in bytes.
-const MAX_LEN: u64 = 16 << 20;
 const MIN_PREFIX: usize = 8;
 
 /// An active change to a running cluster, whose old values can be restored.
@@ -293,7 +291,11 @@ fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
     let failed = |error| DiskError::new(DiskAction::Read, path, error);
     let mut bytes = Vec::new();
     let file = File::open(path).map_err(failed)?;
-    file.take(MAX_LEN).read_to_end(&mut bytes).map_err(failed)?;
+    let mut bounded = file.take(limits::ADMIN_PLAN.bytes() + 1);
+    if bounded.read_to_end(&mut bytes).map_err(failed)? > limits::ADMIN_PLAN.len() {
+        let text = format!("the file exceeds the limit of {}", limits::ADMIN_PLAN);
+        return Err(failed(std::io::Error::other(text)).into());
+    }
     serde_json::from_slice(&bytes).map_err(|error| EngineError::damaged(path, &error))
 }
 

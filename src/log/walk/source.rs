@@ -6,12 +6,10 @@ use crate::format::batch::{HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32, crc32c_append};
 use crate::format::legacy_message::{self, LegacyHeader};
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC};
-use crate::terms::Offset;
+use crate::terms::{Offset, limits};
 
 /// Larger batches are checksummed in pieces, so that a corrupt length is never allocated.
 const PIECE: u64 = 128 << 10;
-/// The largest message of magic 0 or 1 that is recognized.
-const MAX_LEGACY: u64 = 32 << 20;
 
 /// The bytes of one segment. A source that can fail keeps its error for its owner, and returns no bytes from then on.
 pub(crate) trait SegmentSource {
@@ -77,7 +75,7 @@ pub(super) fn legacy_at(
 ) -> Option<(u64, Offset)> {
     let start = source.read(position, HEADER_UP_TO_MAGIC as u64);
     let frame = frame(start, limit.saturating_sub(position)).ok()?;
-    if !matches!(frame.magic, 0 | 1) || frame.size > MAX_LEGACY {
+    if !matches!(frame.magic, 0 | 1) || frame.size > limits::BATCH_AFTER_DAMAGE.bytes() {
         return None;
     }
     let message = source.read(position, frame.size);

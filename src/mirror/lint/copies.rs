@@ -262,7 +262,7 @@ fn partitions(rules: &mut Rules<'_>, flow: &Flow) {
             target.partitions(&remote).len(),
         ];
         let text = match counts {
-            [_, 0] => format!("{remote} does not exist on {}.", flow.name.target),
+            [_, 0] => format!("Topic {remote} does not exist on {}.", flow.name.target),
             [from, to] if to < from => {
                 format!("The source topic has {from} partitions, but {remote} has {to}.")
             }
@@ -299,7 +299,7 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
         };
         if cluster.topic(&topic).is_none() {
             let text = format!(
-                "{topic} does not exist on {alias}. Without it, no group offsets are translated."
+                "Topic {topic} does not exist on {alias}. Without it, no group offsets are translated."
             );
             rules.add_for_flow(
                 "W-CP-GONE",
@@ -310,7 +310,7 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
             );
         } else if cluster.topic_config(&topic, "cleanup.policy") != Some("compact") {
             let text = format!(
-                "{topic} on {alias} is not compacted, so its records expire. A broker \
+                "Topic {topic} on {alias} is not compacted, so its records expire. A broker \
                  auto-created it."
             );
             rules.add_for_flow("W-INT-POLICY", flow, Some(topic.clone()), text, format!("kafka-configs.sh --alter --entity-type topics {topic} --add-config cleanup.policy=compact", topic = shell::quote_option("--entity-name", &topic)));

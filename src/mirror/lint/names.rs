@@ -54,7 +54,7 @@ fn heartbeats(rules: &mut Rules<'_>, flow: &Flow) {
         && target.log(&remote, 0).is_none()
     {
         let text = format!(
-            "{remote} does not exist on {}. No worker writes heartbeats to {}, so tools cannot \
+            "Topic {remote} does not exist on {}. No worker writes heartbeats to {}, so tools cannot \
              detect the replication path.",
             flow.name.target, flow.name.source
         );

@@ -10,12 +10,10 @@ use super::cause::java_line;
 use super::event::is_process_start;
 use super::layout::{Entry, Splitter};
 use super::line::LineTime;
-use crate::terms::TopicPartition;
+use crate::terms::{TopicPartition, limits};
 
 /// The cleaner's log file, which Kafka's log4j configuration puts next to `server.log`.
 const CLEANER_LOG: &str = "log-cleaner.log";
-/// The bytes read from the end of each file.
-const MAX_BYTES: u64 = 32 << 20;
 /// The start time of a process is only accurate to a second.
 const SLACK_MS: i64 = 2000;
 
@@ -223,10 +221,14 @@ fn end_of(path: &Path) -> Option<(Vec<u8>, i64)> {
     let stat = file.metadata().ok()?;
     let len = stat.len();
     let written = stat.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
-    file.seek(SeekFrom::Start(len.saturating_sub(MAX_BYTES)))
-        .ok()?;
+    file.seek(SeekFrom::Start(
+        len.saturating_sub(limits::CLEANER_LOG.bytes()),
+    ))
+    .ok()?;
     let mut text = Vec::new();
-    file.take(MAX_BYTES).read_to_end(&mut text).ok()?;
+    file.take(limits::CLEANER_LOG.bytes())
+        .read_to_end(&mut text)
+        .ok()?;
     Some((text, i64::try_from(written.as_millis()).ok()?))
 }
 

@@ -9,10 +9,8 @@ use super::boot::{Boot, BootEnd, BootPhase, Boots};
 use super::line::LineTime;
 use super::reader::LogReader;
 use super::rotated;
-use crate::terms::Timestamp;
+use crate::terms::{Timestamp, limits};
 
-/// The bytes that are read from the end of a log. A check must not wait for a log of many GiB.
-const MAX_BYTES: u64 = 8 << 20;
 /// The number of lines that are read from the end of a journal.
 const JOURNAL_LINES: &str = "--lines=5000";
 /// A file's mtime shows the log's time zone if the last line is at most this many ms away from it in that zone.
@@ -50,7 +48,7 @@ impl LastRun {
     pub(crate) fn read(path: &Path) -> io::Result<Option<Self>> {
         let mut files = rotated::rotated_files(path);
         files.push(path.to_owned());
-        let (mut left, mut written_at, mut texts) = (MAX_BYTES, None, Vec::new());
+        let (mut left, mut written_at, mut texts) = (limits::LAST_RUN.bytes(), None, Vec::new());
         for file in files.iter().rev() {
             let (text, modified) = match end_of(file, left) {
                 Ok(read) => read,

@@ -202,8 +202,14 @@ fn with_specifiers(value: &str, stem: &str, prefix: &str, instance: &str) -> Str
 /// Reads a small regular file. Bytes that are not UTF-8 are replaced.
 pub(crate) fn read_text(path: &Path) -> io::Result<String> {
     let stat = fs::metadata(path)?;
-    if !stat.is_file() || stat.len() > MAX_FILE_LEN {
-        return Err(io::Error::other("not a regular file of at most 1 MiB"));
+    if !stat.is_file() {
+        return Err(io::Error::other("not a regular file"));
+    }
+    if stat.len() > MAX_FILE_LEN {
+        let limit = crate::terms::limits::UNIT_FILE;
+        return Err(io::Error::other(format!(
+            "larger than the limit of {limit}"
+        )));
     }
     Ok(String::from_utf8_lossy(&fs::read(path)?).into_owned())
 }

@@ -39,7 +39,7 @@ pub(crate) async fn mirrors_below(
         unread.extend(mirrors.iter().map(|mirror| {
             let mirror = &mirror.mirror;
             format!(
-                "{mirror} copies {topic}, but it is unknown which records will be deleted and \
+                "the mirror to {mirror} copies {topic}, but it is unknown which records will be deleted and \
                  whether they were copied"
             )
         }));

@@ -10,10 +10,7 @@ use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
 use crate::ops::broker::Inspection;
 use crate::plan::cleanup::StaleProof;
-use crate::terms::{TopicPartition, Uuid};
-
-/// The largest `meta.properties` that is read.
-const MAX_LEN: u64 = 64 << 10;
+use crate::terms::{TopicPartition, Uuid, limits};
 
 /// The facts that confirm whether a dir is obsolete.
 #[derive(Debug, Clone)]
@@ -136,7 +133,7 @@ impl StaleDirCheck {
 /// Reads a log dir's id.
 fn directory_id(dir: &Path) -> Option<Uuid> {
     let file = RealStorage.open(&dir.join(META_PROPERTIES)).ok()?;
-    let len = file.file_len().ok()?.min(MAX_LEN);
+    let len = file.file_len().ok()?.min(limits::SMALL_FILE.bytes());
     let mut bytes = vec![0; usize::try_from(len).ok()?];
     let read = file.fill(&mut bytes, 0).ok()?;
     MetaProperties::parse(bytes.get(..read)?).ok()?.directory_id

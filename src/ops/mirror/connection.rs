@@ -196,7 +196,7 @@ pub(crate) fn unreached(causes: &BTreeMap<String, String>) -> OpError {
         OpError::failed("none of the clusters could be read").code(ErrorCode::ClusterUnreachable);
     let causes = causes.iter();
     error.causes = causes
-        .map(|(alias, cause)| format!("{alias}: {cause}"))
+        .map(|(alias, cause)| format!("cluster {alias}: {cause}"))
         .collect();
     error.hint("Check the addresses. If a cluster is down, read its log dirs instead: --cluster ALIAS=DIR[,DIR].")
 }

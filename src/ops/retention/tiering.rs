@@ -113,7 +113,7 @@ impl TieringSigns {
             ),
         };
         let text = format!(
-            "{} may use tiered storage, because {sign}. krescue deletes no segments of such topics.",
+            "topic {} may use tiered storage, because {sign}. krescue deletes no segments of such topics.",
             topic_list(suspected.iter().copied())
         );
         Some(Finding::new(FindingCode::TieredStorage, Severity::Warning, text).next(next))

@@ -68,7 +68,7 @@ pub(crate) struct AcceptedLosses(pub(crate) BTreeSet<AcceptedLoss>);
 
 impl AcceptedLosses {
     /// The largest file that is read.
-    pub(crate) const MAX_BYTES: u64 = 64 << 20;
+    pub(crate) const MAX_BYTES: u64 = crate::terms::limits::ACCEPTED_LOSSES.bytes();
 
     /// Reads the file. A line that cannot be read accepts nothing, so the operator is asked again.
     pub(crate) fn parse(bytes: &[u8]) -> Self {

@@ -274,7 +274,7 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
         }
         if !gone.is_empty() {
             let text = format!(
-                "{topic}: {} would have no in-sync replica and be offline until this broker is \
+                "Topic {topic}: {} would have no in-sync replica and be offline until this broker is \
                  back ({age}).",
                 numbers(&gone)
             );
@@ -288,7 +288,7 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
         }
         if !below.is_empty() {
             let text = format!(
-                "{topic}: {} would fall below min.insync.replicas={min} and reject writes with \
+                "Topic {topic}: {} would fall below min.insync.replicas={min} and reject writes with \
                  acks=all ({age}).",
                 numbers(&below)
             );
@@ -566,14 +566,14 @@ mod tests {
         assert!(
             reported[0]
                 .1
-                .starts_with("alone: partition 0 would have no in-sync replica"),
+                .starts_with("Topic alone: partition 0 would have no in-sync replica"),
             "{reported:?}"
         );
         assert_eq!(reported[1].0, Severity::Warning);
         assert!(
             reported[1]
                 .1
-                .starts_with("two: partition 0 would fall below"),
+                .starts_with("Topic two: partition 0 would fall below"),
             "{reported:?}"
         );
     }

@@ -67,7 +67,7 @@ fn mirrors_below(mirrors: &LiveMirrors) -> Vec<String> {
             .last_sync
             .map(|at| format!("{} UTC", date_time(at, &TimeZone::UTC)));
         format!(
-            "{mirror} {copied}, so it may miss {} (last offset sync: {})",
+            "cluster {mirror} {copied}, so it may miss {} (last offset sync: {})",
             plural(below.uncopied, "offset", "offsets"),
             last_sync.as_deref().unwrap_or("unknown")
         )

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::provider::{self, Unresolved};
-use super::table::{Key, Release, Type};
-use super::text::{is_plain, likely_mistake, may_hold_secret, visible};
+use super::text::{is_plain, likely_mistake, visible};
 use super::{ConfigIssue, ConfigIssueKind, ConfigOrigin, value};
+use crate::format::config_table::{Key, Release, Type};
+use crate::format::harmless::may_hold_secret;
 use crate::format::java;
 use crate::format::properties::Properties;
 

@@ -1,27 +1,23 @@
 //! Checks a broker's static configuration the way a starting broker does.
 //!
-//! [`table`] has the keys of each Kafka release. [`config`] parses each value by its type and range. The other modules
+//! `format::config_table` has the keys of each Kafka release. [`config`] parses each value by its type and range. The other modules
 //! check what Kafka checks afterwards. They skip a key whose value was rejected or is unknown, so one mistake gives one issue.
 
 mod config;
-mod harmless;
 mod limits;
 mod listeners;
 mod plugins;
 mod provider;
 mod roles;
-mod table;
 mod text;
 mod value;
 
 use std::path::{Path, PathBuf};
 
 use self::config::Config;
-pub(crate) use self::harmless::shown_setting;
-use self::table::Release;
-pub(crate) use self::text::may_hold_secret;
 pub(crate) use self::text::visible;
 use super::SettingsError;
+use crate::format::config_table::Release;
 use crate::format::properties::Properties;
 use crate::terms::KafkaVersion;
 

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use super::ConfigIssueKind;
 use super::config::Config;
-use super::table::Type;
 use super::value::is_class_name;
+use crate::format::config_table::Type;
 
 /// The keys that name classes although their type is a string or a list.
 const CLASS_NAMES: [&str; 7] = [

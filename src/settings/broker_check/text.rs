@@ -5,15 +5,6 @@ use std::fmt::Write as _;
 /// The longest key or value that is shown in full, in characters.
 const MAX_SHOWN: usize = 120;
 
-/// Returns whether a value may contain a secret although its key is not a password.
-///
-/// A backslash at the end of a line, or a lost line break, makes the next setting a part of the value.
-pub(crate) fn may_hold_secret(value: &str) -> bool {
-    let value = value.to_ascii_lowercase();
-    let signs = ["=", "password", "passphrase", "secret", "jaas", ".key"];
-    signs.iter().any(|sign| value.contains(sign))
-}
-
 /// Returns `text` with each character outside printable ASCII written as `<U+00A0>`.
 ///
 /// Java reads the file as Latin-1. Bytes that are valid UTF-8 are shown as the character that the editor wrote.

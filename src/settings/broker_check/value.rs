@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::table::{Key, Type};
+use crate::format::config_table::{Key, Type};
 use crate::format::java;
 
 /// Why Kafka rejects a value.

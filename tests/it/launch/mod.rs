@@ -111,6 +111,9 @@ impl Layout {
             let serious: Vec<&Value> = serious.map(|it| &it["code"]).collect();
             if is_running {
                 assert_eq!(serious, ["lock_held"], "{case}");
+                let text = host.krescue(user, &["preflight"]).exits(3).out;
+                assert!(text.starts_with("The broker is running"), "{text}");
+                assert!(!text.contains("Warning"), "{text}");
             } else {
                 let verdict = if has_version {
                     "safe_to_start"

@@ -284,7 +284,7 @@ fn promotion_steps_are_ordered_and_have_facts() {
     assert!(
         facts("start the consumers")
             .iter()
-            .any(|it| it.starts_with("orders is primary.orders, read by "))
+            .any(|it| it.starts_with("topic orders is primary.orders, read by "))
     );
     assert!(
         facts("act before offsets expire")[0].contains(" expires first, in 6 d 23 h"),
@@ -295,4 +295,19 @@ fn promotion_steps_are_ordered_and_have_facts() {
         facts("check topics that only the target has"),
         ["local.x, other, sensor-suhu"]
     );
+}
+
+#[test]
+fn a_setting_that_is_not_known_to_be_harmless_is_never_shown() {
+    let folder = tempfile::tempdir().unwrap();
+    let text = format!(
+        "{TWO}primary->secondary.enabled = true\nprimary->secondary.vault.pin = S3\\.CR3T\n\
+         primary -> secondary.vault.pin = S3CR3T\nMIIEvQS3CR3T\n\
+         primary->secondary.topics = (?=a)a\\.key\n"
+    );
+    fs::write(folder.path().join("mm2.properties"), text).unwrap();
+    let command = ["mirror", "lint", "--verbose", "--mm2", "mm2.properties"];
+    let ran = run(folder.path(), &command);
+    assert!(!format!("{ran:?}").contains("CR3T"), "{ran:?}");
+    assert!(ran.out.contains("(?=a)a.key"), "{ran:?}");
 }

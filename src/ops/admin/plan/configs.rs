@@ -112,8 +112,10 @@ pub(crate) fn saved_topic_changes(context: &Context, topic: &str) -> Vec<ActiveC
 fn reject_duplicates(changes: &[KeyChange]) -> Result<(), OpError> {
     let mut seen = std::collections::BTreeSet::new();
     match changes.iter().find(|change| !seen.insert(&change.key)) {
-        Some(change) => Err(OpError::usage(format!("{} is given twice", change.key))
-            .hint("Name each config once in --set and --reset.")),
+        Some(change) => Err(
+            OpError::usage(format!("the setting {} is given twice", change.key))
+                .hint("Name each config once in --set and --reset."),
+        ),
         None => Ok(()),
     }
 }

@@ -44,11 +44,6 @@ const SYSTEM_CONFIGS: [&str; 7] = [
 const GENERATED: &str = "/etc/kafka/kafka.properties";
 /// Cloudera Manager writes a new directory with a higher number for each startup.
 const CLOUDERA: &str = "/var/run/cloudera-scm-agent/process/*-KAFKA_BROKER";
-const SYSTEM_LOGS: [&str; 3] = [
-    "/var/log/kafka/server.log",
-    "/var/log/kafka/kafka-broker-*.log",
-    "/var/snap/*kafka*/common/var/log/kafka/server.log",
-];
 /// The words in the name of a broker's configuration, as opposed to a client's or a connector's.
 const BROKER_WORDS: [&str; 6] = ["server", "broker", "controller", "kafka", "node", "kraft"];
 
@@ -195,10 +190,6 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     if !system.iter().any(|it| config.starts_with(root.join(it))) {
         return;
     }
-    let logs = SYSTEM_LOGS
-        .iter()
-        .flat_map(|it| expand(root, it, &mut Vec::new()));
-    launch.server_logs.extend(logs);
     if launch.jar.is_some() {
         return;
     }

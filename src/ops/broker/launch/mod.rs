@@ -3,6 +3,7 @@
 mod container;
 mod installation;
 mod remembered;
+mod server_logs;
 mod sources;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ pub(super) use self::container::docker_dir;
 pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::remembered::LastBroker;
+pub(crate) use self::server_logs::DAEMON_OUTPUT;
 pub(super) use self::sources::Launches;
 use super::Candidate;
 use crate::observe::{JarVersion, version_of_jar_dir};

@@ -132,6 +132,7 @@ impl Launches {
         }
         if !launch.is_in_container() {
             add_installation(&self.root, &mut launch);
+            launch.add_usual_logs(&self.root);
         }
         launch
     }

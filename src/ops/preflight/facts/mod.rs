@@ -327,7 +327,7 @@ pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFact
 }
 
 /// Returns the evidence that the broker is running, unless another kind of process holds the lock.
-fn running_broker(inspection: &Inspection) -> Option<&str> {
+pub(crate) fn running_broker(inspection: &Inspection) -> Option<&str> {
     let Presence::Running { how, pid, locked } = &inspection.presence else {
         return None;
     };

@@ -1,18 +1,16 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
-mod files;
-
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use self::files::server_logs;
 use crate::engine::jobs_dir;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, LastRun, RunEnd, paths_in};
 use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
+use crate::ops::broker::launch::DAEMON_OUTPUT;
 use crate::ops::broker::launch::Launch;
 use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
@@ -93,6 +91,11 @@ impl FailureWatch {
     }
 }
 
+fn server_logs(inspection: &Inspection) -> Vec<PathBuf> {
+    let config = inspection.candidate.broker.path.as_deref();
+    inspection.launch.logs_of_last_run(config)
+}
+
 /// Returns the last run in the newest log of this broker, and the name of that log.
 fn last_run(
     inspection: &Inspection,
@@ -108,7 +111,7 @@ fn last_run(
     };
     let mut files = server_logs(inspection);
     files.sort_by_cached_key(|file| {
-        let delay = OUTPUT_DELAY_MS * i64::from(file.ends_with(files::OUTPUT));
+        let delay = OUTPUT_DELAY_MS * i64::from(file.ends_with(DAEMON_OUTPUT));
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
     });
     for file in files {

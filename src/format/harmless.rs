@@ -1,10 +1,9 @@
 //! Decides which settings may be shown. A plug-in can keep a secret under any key, so an unknown setting is hidden.
 
-use super::table::{Release, Type};
-use super::text::may_hold_secret;
+use super::config_table::{Release, Type};
 
 /// Stands for a key or a value that is not shown.
-const HIDDEN: &str = "[hidden]";
+pub(crate) const HIDDEN: &str = "[hidden]";
 
 /// The harmless settings of clients, MirrorMaker 2 and `meta.properties` that no broker table has.
 const OTHER_KEYS: [&str; 22] = [
@@ -31,6 +30,15 @@ const OTHER_KEYS: [&str; 22] = [
     "topics.exclude",
     "value.converter",
 ];
+
+/// Returns whether a value may contain a secret although its key is not a password.
+///
+/// A backslash at the end of a line, or a lost line break, makes the next setting a part of the value.
+pub(crate) fn may_hold_secret(value: &str) -> bool {
+    let value = value.to_ascii_lowercase();
+    let signs = ["=", "password", "passphrase", "secret", "jaas", ".key"];
+    signs.iter().any(|sign| value.contains(sign))
+}
 
 /// Returns the key and the value as they may be shown.
 pub(crate) fn shown_setting<'a>(key: &'a str, value: &'a str) -> (&'a str, &'a str) {

@@ -11,7 +11,7 @@ macro_rules! release {
         Release {
             version: KafkaVersion::new($major, $minor, 0),
             text: include_str!(concat!(
-                "../../../assets/broker-config/",
+                "../../assets/broker-config/",
                 $major,
                 ".",
                 $minor,
@@ -36,7 +36,7 @@ static RELEASES: [Release; 8] = [
 
 /// The type that Kafka parses a value as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Type {
+pub(crate) enum Type {
     Boolean,
     Short,
     Int,
@@ -50,16 +50,16 @@ pub(super) enum Type {
 
 /// The definition of one setting.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Key {
-    pub(super) kind: Type,
-    pub(super) default: Option<&'static str>,
+pub(crate) struct Key {
+    pub(crate) kind: Type,
+    pub(crate) default: Option<&'static str>,
     /// The rules, separated by spaces: `NAME` or `NAME=ARGUMENT`.
     rules: &'static str,
 }
 
 impl Key {
     /// Returns the argument of the rule `name`, which is empty if the rule takes none.
-    pub(super) fn rule(&self, name: &str) -> Option<&'static str> {
+    pub(crate) fn rule(&self, name: &str) -> Option<&'static str> {
         self.rules.split(' ').find_map(|rule| {
             let (found, argument) = rule.split_once('=').unwrap_or((rule, ""));
             (found == name).then_some(argument)
@@ -69,27 +69,27 @@ impl Key {
 
 /// One minor release of Kafka.
 #[derive(Debug)]
-pub(super) struct Release {
-    pub(super) version: KafkaVersion,
+pub(crate) struct Release {
+    pub(crate) version: KafkaVersion,
     text: &'static str,
     keys: OnceLock<BTreeMap<&'static str, Key>>,
 }
 
 impl Release {
     /// Returns the release of `version`, or the nearest one that has a table.
-    pub(super) fn nearest(version: KafkaVersion) -> &'static Self {
+    pub(crate) fn nearest(version: KafkaVersion) -> &'static Self {
         let [oldest, ..] = &RELEASES;
         let found = RELEASES.iter().rfind(|release| release.version <= version);
         found.unwrap_or(oldest)
     }
 
     /// Returns every release, newest first.
-    pub(super) fn all() -> impl Iterator<Item = &'static Self> {
+    pub(crate) fn all() -> impl Iterator<Item = &'static Self> {
         RELEASES.iter().rev()
     }
 
     /// Returns the releases from `oldest` to `newest`; at least that of `newest`.
-    pub(super) fn between(
+    pub(crate) fn between(
         oldest: KafkaVersion,
         newest: KafkaVersion,
     ) -> impl DoubleEndedIterator<Item = &'static Self> {
@@ -99,18 +99,18 @@ impl Release {
     }
 
     /// Returns whether this is release `major.minor` or a later one.
-    pub(super) fn is_at_least(&self, major: u16, minor: u16) -> bool {
+    pub(crate) fn is_at_least(&self, major: u16, minor: u16) -> bool {
         self.version >= KafkaVersion::new(major, minor, 0)
     }
 
     /// Returns the settings by name.
-    pub(super) fn keys(&self) -> &BTreeMap<&'static str, Key> {
+    pub(crate) fn keys(&self) -> &BTreeMap<&'static str, Key> {
         self.keys
             .get_or_init(|| self.text.lines().filter_map(parse_key).collect())
     }
 
     /// Returns whether the release ships a plug-in class of this name.
-    pub(super) fn has_plugin(&self, class: &str) -> bool {
+    pub(crate) fn has_plugin(&self, class: &str) -> bool {
         let mut lines = self.text.lines();
         lines.any(|line| line.strip_suffix("\tplugin") == Some(class))
     }
