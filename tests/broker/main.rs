@@ -63,6 +63,7 @@ mod set_aside;
 #[path = "../it/support/storage.rs"]
 mod stopping_storage;
 mod support;
+mod systemd;
 mod truncating;
 mod upkeep;
 mod watch;

@@ -159,13 +159,26 @@ impl fmt::Display for Name {
 }
 
 pub(super) fn text(string: &Element<'_>) -> String {
+    const TELETEX_STRING: u8 = 0x14;
+    const UNIVERSAL_STRING: u8 = 0x1c;
     const BMP_STRING: u8 = 0x1e;
-    if string.tag != BMP_STRING {
-        return String::from_utf8_lossy(string.content).into_owned();
+    match string.tag {
+        // Java reads it as Latin-1. As UTF-8, all letters outside ASCII would be equal.
+        TELETEX_STRING => string.content.iter().copied().map(char::from).collect(),
+        UNIVERSAL_STRING => {
+            let units = string.content.as_chunks().0.iter().copied();
+            let characters = units.map(|unit| char::from_u32(u32::from_be_bytes(unit)));
+            characters
+                .map(|it| it.unwrap_or(char::REPLACEMENT_CHARACTER))
+                .collect()
+        }
+        BMP_STRING => {
+            let (pairs, _) = string.content.as_chunks();
+            let units: Vec<u16> = pairs.iter().copied().map(u16::from_be_bytes).collect();
+            String::from_utf16_lossy(&units)
+        }
+        _ => String::from_utf8_lossy(string.content).into_owned(),
     }
-    let (pairs, _) = string.content.as_chunks();
-    let units: Vec<u16> = pairs.iter().copied().map(u16::from_be_bytes).collect();
-    String::from_utf16_lossy(&units)
 }
 
 /// Parses `YYMMDDhhmmssZ`, whose years are 1950 to 2049, or `YYYYMMDDhhmmssZ`.
@@ -180,4 +193,25 @@ fn time(element: Element<'_>) -> Option<Timestamp> {
         jiff::civil::DateTime::strptime("%Y%m%d%H%M%SZ", format!("{century}{digits}")).ok()?;
     // The last day of the year 9999 means "never expires", and is past the largest timestamp.
     Some(Offset::UTC.to_timestamp(time).unwrap_or(Timestamp::MAX)).filter(|_| time.year() >= 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_compared_by_their_characters_in_every_string_type() {
+        let wrap = |tag: u8, content: &[u8]| {
+            [&[tag, u8::try_from(content.len()).unwrap()], content].concat()
+        };
+        let name = |tag: u8, value: &[u8]| {
+            let pair = [wrap(0x06, &[0x55, 0x04, 0x0a]), wrap(tag, value)].concat();
+            Name::parse(&wrap(0x30, &wrap(0x31, &wrap(0x30, &pair)))).unwrap()
+        };
+        let utf_8 = name(0x0c, "M\u{fc}".as_bytes());
+        assert_eq!(name(0x14, b"M\xfc"), utf_8);
+        assert_eq!(name(0x1c, b"\0\0\0M\0\0\0\xfc"), utf_8);
+        assert_eq!(name(0x1e, b"\0M\0\xfc"), utf_8);
+        assert_ne!(name(0x14, b"M\xfc"), name(0x14, b"M\xf6"));
+    }
 }

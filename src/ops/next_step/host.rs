@@ -342,6 +342,9 @@ impl Advisor<'_> {
     }
 
     fn start_command(&self) -> Option<String> {
+        if let Some(name) = &self.inspection.launch.docker_name {
+            return Some(format!("docker start {}", crate::terms::shell::quote(name)));
+        }
         Some(UnitCommands::of(self.inspection.candidate.unit.as_ref()?).start)
     }
 

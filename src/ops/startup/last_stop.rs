@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use crate::engine::jobs_dir;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::log::{FindingCode, Severity};
-use crate::observe::server_log::{CauseKind, LastRun, RunEnd, paths_in};
+use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
 use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
-use crate::ops::broker::launch::DAEMON_OUTPUT;
+use crate::ops::broker::launch::DAEMON_OUTPUTS;
 use crate::ops::broker::launch::Launch;
 use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
@@ -96,8 +96,34 @@ fn server_logs(inspection: &Inspection) -> Vec<PathBuf> {
     inspection.launch.logs_of_last_run(config)
 }
 
-/// Returns the last run in the newest log of this broker, and the name of that log.
+/// Returns the last run of this broker, and the name of the log that shows it.
 fn last_run(
+    inspection: &Inspection,
+) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
+    let logged = last_logged_run(inspection)?;
+    let Some(unit) = &inspection.candidate.unit else {
+        return Ok(logged);
+    };
+    let failed = FailedStart::of(unit).filter(|failed| {
+        logged.as_ref().is_none_or(|(run, source)| {
+            // The journal also has the lines of systemd and of scripts, so its last line need not be Kafka's.
+            let last_line = match run.end {
+                _ if Path::new(source).is_file() => run.written_at,
+                RunEnd::Silent => return true,
+                RunEnd::Signal(_) | RunEnd::Error(_) => run.at,
+            };
+            last_line < failed.started_at
+        })
+    });
+    Ok(failed.map(|it| (it.run, journal_of(unit))).or(logged))
+}
+
+fn journal_of(unit: &str) -> String {
+    format!("the journal of {unit}")
+}
+
+/// Returns the last run in the newest log that Kafka wrote to.
+fn last_logged_run(
     inspection: &Inspection,
 ) -> Result<Option<(LastRun, String)>, (PathBuf, std::io::Error)> {
     let candidate = &inspection.candidate;
@@ -111,7 +137,7 @@ fn last_run(
     };
     let mut files = server_logs(inspection);
     files.sort_by_cached_key(|file| {
-        let delay = OUTPUT_DELAY_MS * i64::from(file.ends_with(DAEMON_OUTPUT));
+        let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|it| file.ends_with(it)));
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
     });
     for file in files {
@@ -127,7 +153,7 @@ fn last_run(
     }
     Ok(candidate.unit.as_ref().and_then(|unit| {
         let run = LastRun::of_journal(unit).filter(is_ours)?;
-        Some((run, format!("the journal of {unit}")))
+        Some((run, journal_of(unit)))
     }))
 }
 

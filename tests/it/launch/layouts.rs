@@ -2,26 +2,14 @@
 
 use super::Finds::{Asks, Config, Inside, LogDirs, NoVersion};
 use super::Layout;
-use super::host::{Host, JAR};
+use super::host::{Host, JAR, ROOT};
 
 const UNIT: &str = "/etc/systemd/system/kafka.service";
 const LIBS: &str = "/opt/kafka/libs";
 const CONFLUENT_LIBS: &str = "/usr/share/java/kafka";
 
-macro_rules! layout {
-    ($name:ident, $install:expr) => {
-        #[test]
-        fn $name() {
-            if let Some(host) = Host::enter() {
-                let install: fn(&Host) -> Layout = $install;
-                install(&host).check(&host);
-            }
-        }
-    };
-}
-
 /// Installs Confluent's package, whose unit is disabled and starts a sample.
-fn confluent_package(host: &Host) -> &Host {
+pub(super) fn confluent_package(host: &Host) -> &Host {
     host.write("/usr/share/java/kafka/kafka_2.13-8.4.0-ccs.jar", "")
         .sample("/etc/kafka/server.properties", "/var/lib/kafka")
         .unit(
@@ -79,18 +67,6 @@ layout!(confluent_package_beside_an_own_unit, |host| {
     Layout::new(host, CONFLUENT_LIBS, "/c/broker.properties", "/d")
 });
 
-layout!(confluent_ansible_with_a_drop_in_for_root, |host| {
-    let drop_in = "/etc/systemd/system/confluent-kafka.service.d/override.conf";
-    let config = "/c/controller.properties";
-    confluent_package(host)
-        .unit(
-            drop_in,
-            "ExecStart=\nExecStart=/usr/bin/kafka-server-start /c/controller.properties",
-        )
-        .mode(drop_in, 0o640);
-    Layout::new(host, CONFLUENT_LIBS, config, "/d").stopped([Config(config), Asks(drop_in)])
-});
-
 layout!(confluent_archive, |host| {
     host.write(
         "/opt/confluent-8.4.0/share/java/kafka/kafka_2.13-8.4.0-ccs.jar",
@@ -133,7 +109,7 @@ layout!(unit_with_a_wrapper_that_computes_the_path, |host| {
         .stopped([Asks("/app/run.sh"); 2])
 });
 
-layout!(chef_init_script, |host| {
+layout!(init_script_with_a_file_of_defaults, |host| {
     host.tarball("/app/k").write("/etc/default/kafka", "KAFKA_RUN=\"/app/k/bin/kafka-run-class.sh\"\nKAFKA_ARGS=\"kafka.Kafka\"\nKAFKA_CONFIG=/c/k.properties\n");
     host.write(
         "/etc/init.d/kafka",
@@ -144,7 +120,7 @@ layout!(chef_init_script, |host| {
     Layout::new(host, "/app/k/libs", "/c/k.properties", "/d")
 });
 
-layout!(puppet_init_script, |host| {
+layout!(init_script_with_start_stop_daemon, |host| {
     host.tarball("/app/k").write(
         "/etc/rc.d/init.d/kafka",
         "#!/bin/sh\nDAEMON=\"/app/k/bin/kafka-server-start.sh\"\nDAEMON_OPTS=\"/c/k.properties\"\n\
@@ -221,17 +197,6 @@ layout!(cloudera_manager, |host| {
     Layout::new(host, jars, config, "/d")
 });
 
-layout!(snap, |host| {
-    let jars = "/snap/charmed-kafka/current/opt/kafka/libs";
-    host.write(&format!("{jars}/{JAR}"), "");
-    Layout::new(
-        host,
-        jars,
-        "/var/snap/charmed-kafka/current/etc/kafka/server.properties",
-        "/d",
-    )
-});
-
 layout!(inside_the_confluent_image, |host| {
     Layout::new(
         confluent_package(host),
@@ -256,7 +221,7 @@ layout!(inside_the_strimzi_image, |host| {
         host.tarball("/opt/kafka"),
         LIBS,
         "/tmp/strimzi.properties",
-        "/var/lib/kafka",
+        "/var/lib/kafka/data-0",
     )
 });
 
@@ -280,7 +245,7 @@ layout!(docker_host, |host| {
     const DATA: &str = "/var/lib/docker/volumes/v/_data";
     const MERGED: &str = "/var/lib/docker/overlay2/m/merged";
     const CONFIG: &str = "/var/lib/docker/overlay2/m/diff/etc/kafka/kafka.properties";
-    let container = r#"{"Name": "/broker", "State": {"Running": false}, "Config": {"Image": "cp-kafka", "Env": null},
+    let container = r#"{"Name": "/broker", "Driver": "overlay2", "State": {"Running": false}, "Config": {"Image": "cp-kafka", "Env": null},
         "MountPoints": {"/var/lib/kafka/data": {"Name": "v", "Source": ""}}}"#;
     host.write("/var/lib/docker/containers/c/config.v2.json", container)
         .write(
@@ -312,5 +277,52 @@ layout!(docker_host, |host| {
         container: Some(MERGED),
         stopped: [Config(CONFIG), Asks("no broker found")],
         running: [Config(CONFIG), Inside("/var/lib/kafka/data")],
+        log: None,
     }
 });
+
+layout!(inside_the_apache_image, |host| {
+    host.tarball("/opt/kafka")
+        .sample(
+            "/etc/kafka/docker/server.properties",
+            "/tmp/kraft-combined-logs",
+        )
+        .config(
+            "/mnt/shared/config/server.properties",
+            "/var/lib/kafka/data",
+        );
+    let config = "/opt/kafka/config/server.properties";
+    Layout::new(host, LIBS, config, "/var/lib/kafka/data").logs_to("/opt/kafka/logs/server.log")
+});
+
+layout!(inside_the_wurstmeister_image, |host| {
+    host.tarball("/opt/kafka_2.13-4.4.0")
+        .link("/opt/kafka", "/opt/kafka_2.13-4.4.0");
+    let config = "/opt/kafka/config/server.properties";
+    Layout::new(host, LIBS, config, "/kafka").logs_to("/opt/kafka/logs/server.log")
+});
+
+#[test]
+fn a_stopped_container_in_vfs_storage_after_a_crash_of_the_host() {
+    const FILES: &str = "/var/lib/docker/vfs/dir/m";
+    let Some(host) = Host::enter() else { return };
+    let container = r#"{"Name": "/broker", "Driver": "vfs", "State": {"Running": true, "Pid": 99999}, "Config": {"Image": "kafka"},
+        "MountPoints": {"/data": {"Name": "v", "Source": "/var/lib/docker/volumes/v/_data"}}}"#;
+    host.write("/var/lib/docker/containers/c/config.v2.json", container)
+        .write("/var/lib/docker/image/vfs/layerdb/mounts/c/mount-id", "m")
+        .tarball(&format!("{FILES}/opt/kafka"))
+        .config(
+            &format!("{FILES}/opt/kafka/config/server.properties"),
+            "/data",
+        )
+        .log_dirs("/var/lib/docker/volumes/v/_data");
+    let summary = host
+        .krescue(ROOT, &["preflight", "--json"])
+        .exits(0)
+        .summary();
+    assert_eq!(summary["verdict"], "safe_to_start");
+    assert_eq!(
+        summary["next_text"],
+        "Start the broker: docker start broker"
+    );
+}

@@ -1,8 +1,21 @@
 //! Plain `krescue preflight` and `krescue status` on hosts that were set up in different ways.
 
+macro_rules! layout {
+    ($name:ident, $install:expr) => {
+        #[test]
+        fn $name() {
+            if let Some(host) = Host::enter() {
+                let install: fn(&Host) -> Layout = $install;
+                install(&host).check(&host);
+            }
+        }
+    };
+}
+
 mod choices;
 mod host;
 mod layouts;
+mod roles;
 mod shipped;
 
 use serde_json::{Value, json};
@@ -36,6 +49,8 @@ struct Layout {
     stopped: [Finds; 2],
     /// The same while it runs.
     running: [Finds; 2],
+    /// The file that shows a failed startup.
+    log: Option<&'static str>,
 }
 
 impl Layout {
@@ -48,6 +63,7 @@ impl Layout {
             container: None,
             stopped: [Finds::Config(config); 2],
             running: [Finds::Config(config); 2],
+            log: None,
         }
     }
 
@@ -55,9 +71,36 @@ impl Layout {
         Self { stopped, ..self }
     }
 
+    fn logs_to(self, log: &'static str) -> Self {
+        Self {
+            log: Some(log),
+            ..self
+        }
+    }
+
+    /// Checks that each user who finds the configuration is told of a failure in `log`.
+    fn check_log(&self, host: &Host, log: &str) {
+        let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S");
+        let failure = format!(
+            "[{now},000] ERROR Exiting Kafka due to fatal exception during startup. (kafka.Kafka$)\n\
+             java.io.IOException: keystore password was incorrect\n"
+        );
+        host.write(log, &failure);
+        for (user, finds) in [ROOT, KAFKA].into_iter().zip(self.stopped) {
+            if matches!(finds, Finds::Config(_)) {
+                let ran = host.krescue(user, &["preflight"]).exits(3);
+                assert!(ran.out.contains("password was incorrect"), "{ran:?}");
+            }
+        }
+        std::fs::remove_file(log).unwrap();
+    }
+
     /// Checks the broker before it runs, while it runs, and after krescue has seen it run.
     fn check(&self, host: &Host) {
         self.check_users(host, self.stopped, None);
+        if let Some(log) = self.log {
+            self.check_log(host, log);
+        }
         let [jars, config] = self.command;
         let broker = host.start([jars, config, self.data], self.container);
         self.check_users(host, self.running, Some(broker.id()));

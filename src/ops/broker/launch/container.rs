@@ -1,7 +1,7 @@
 //! Resolves a container's paths from its host, while it runs and after Docker has stopped it.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -125,12 +125,15 @@ struct DockerContainer {
     config: DockerConfig,
     mount_points: Option<BTreeMap<PathBuf, DockerMount>>,
     log_path: PathBuf,
+    /// The storage driver.
+    driver: String,
 }
 
 #[derive(Deserialize, Default)]
 #[serde(rename_all = "PascalCase", default)]
 struct DockerState {
     running: bool,
+    pid: u32,
 }
 
 #[derive(Deserialize, Default)]
@@ -167,11 +170,33 @@ pub(super) fn stopped_containers(root: &Path, notes: &mut Vec<String>) -> Vec<La
     let docker = docker_dir(root);
     let files = expand(&docker, "/containers/*/config.v2.json", notes).into_iter();
     files
-        .filter_map(|file| stopped_container(&docker, &file))
+        .filter_map(|file| stopped_container(root, &docker, &file))
         .collect()
 }
 
-fn stopped_container(docker: &Path, file: &Path) -> Option<Launch> {
+/// Returns the directories that hold a container's files, the writable one first. Only some storage drivers keep them as such.
+fn layers_of(docker: &Path, driver: &str, id: &OsStr) -> Option<Vec<PathBuf>> {
+    let mount = docker
+        .join("image")
+        .join(driver)
+        .join("layerdb/mounts")
+        .join(id);
+    let mount_id = read_text(&mount.join("mount-id")).ok()?;
+    let (store, mount_id) = (docker.join(driver), mount_id.trim());
+    match driver {
+        "vfs" => Some(vec![store.join("dir").join(mount_id)]),
+        "overlay2" => {
+            let layer = store.join(mount_id);
+            let lower = read_text(&layer.join("lower")).unwrap_or_default();
+            let lower = lower.trim().split(':').filter(|it| !it.is_empty());
+            let lower = lower.map(|it| store.join(it));
+            Some(std::iter::once(layer.join("diff")).chain(lower).collect())
+        }
+        _ => None,
+    }
+}
+
+fn stopped_container(root: &Path, docker: &Path, file: &Path) -> Option<Launch> {
     let found: DockerContainer = serde_json::from_str(&read_text(file).ok()?).ok()?;
     let variables = found
         .config
@@ -184,18 +209,12 @@ fn stopped_container(docker: &Path, file: &Path) -> Option<Launch> {
         .collect();
     let is_kafka =
         found.config.image.contains("kafka") || variables.keys().any(|it| it.starts_with("KAFKA_"));
-    if found.state.running || !is_kafka {
+    // After a crash of the host, the file says that the container runs until Docker is started again.
+    let is_running = found.state.running && root.join(format!("proc/{}", found.state.pid)).exists();
+    if is_running || !is_kafka {
         return None;
     }
-    let id = file.parent()?.file_name()?;
-    let layer = docker
-        .join("image/overlay2/layerdb/mounts")
-        .join(id)
-        .join("mount-id");
-    let layer = docker.join("overlay2").join(read_text(&layer).ok()?.trim());
-    let lower = read_text(&layer.join("lower")).unwrap_or_default();
-    let lower = lower.trim().split(':').filter(|it| !it.is_empty());
-    let lower = lower.map(|it| docker.join("overlay2").join(it));
+    let layers = layers_of(docker, &found.driver, file.parent()?.file_name()?)?;
     let mounts = found
         .mount_points
         .into_iter()
@@ -213,7 +232,7 @@ fn stopped_container(docker: &Path, file: &Path) -> Option<Launch> {
         });
     let files = ContainerFiles {
         mounts: mounts.collect(),
-        layers: std::iter::once(layer.join("diff")).chain(lower).collect(),
+        layers,
     };
     // A file in one of the image's layers is a sample.
     let is_own = |path: &PathBuf| {
@@ -221,8 +240,10 @@ fn stopped_container(docker: &Path, file: &Path) -> Option<Launch> {
     };
     let configs = GENERATED_CONFIGS.map(|it| files.on_host(Path::new(it)));
     let config = configs.into_iter().find(is_own)?;
-    let found_by = format!("container {}", found.name.trim_start_matches('/'));
+    let name = found.name.trim_start_matches('/');
+    let found_by = format!("container {name}");
     let mut launch = Launch {
+        docker_name: Some(name.to_owned()),
         variables,
         server_logs: vec![found.log_path],
         ..Launch::of_config(found_by, &config, None)

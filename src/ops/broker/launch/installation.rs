@@ -9,7 +9,7 @@ use crate::observe::{USUAL_CONFIGS, jar_dirs_in, open_under, version_of_jar_dir}
 use crate::ops::broker::candidate::real_path;
 
 /// The directories that Kafka is unpacked or installed into.
-const HOMES: [&str; 17] = [
+const HOMES: [&str; 18] = [
     "/opt/*kafka*",
     "/opt/*/*kafka*",
     "/opt/confluent*",
@@ -23,6 +23,7 @@ const HOMES: [&str; 17] = [
     "/usr",
     "/srv/*kafka*",
     "/snap/*kafka*/current/opt/kafka",
+    "/home/linuxbrew/.linuxbrew/opt/kafka/libexec",
     "/home/*kafka*",
     "/home/*/*kafka*",
     "/root/*kafka*",
@@ -31,13 +32,15 @@ const HOMES: [&str; 17] = [
 /// The directories with configurations below a home.
 const HOME_CONFIGS: [&str; 4] = ["config", "config/kraft", "etc/kafka", "etc/kafka/kraft"];
 /// The directories with configurations that are apart from the jars.
-const SYSTEM_CONFIGS: [&str; 7] = [
+const SYSTEM_CONFIGS: [&str; 9] = [
     "/etc/kafka*",
     "/etc/kafka*/conf",
     "/etc/kafka*/kraft",
     "/etc/controller",
     "/usr/local/etc/kafka",
     "/var/snap/*kafka*/current/etc/kafka",
+    "/var/snap/*kafka*/current/etc/kraft",
+    "/home/linuxbrew/.linuxbrew/etc/kafka",
     "/mnt/shared/config",
 ];
 /// Confluent's image generates this file. A `server.properties` beside it is a sample.
@@ -166,6 +169,7 @@ fn cloudera_config(root: &Path, notes: &mut Vec<String>) -> Option<PathBuf> {
 /// For a configuration that is apart from the jars, that is the host's installation, if all have the same version.
 pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     let config = launch.config.clone();
+    launch.unit = launch.unit.take().or_else(|| snap_unit(root, &config));
     for home in config.ancestors().skip(2).take(3) {
         let dirs = jar_dirs_in(home);
         // Three levels up is only for `HOME/etc/kafka/kraft`.
@@ -181,6 +185,7 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
     let system = [
         "etc",
         "usr/local/etc",
+        "home/linuxbrew/.linuxbrew/etc",
         "var/snap",
         "var/run",
         "run",
@@ -202,4 +207,22 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
         launch.add_jars(jar_dirs_in(home), in_dir);
         launch.server_logs.push(home.join("logs/server.log"));
     }
+}
+
+/// Returns the unit of the snap that has `config`. Its command is `snap run`, which names no file.
+fn snap_unit(root: &Path, config: &Path) -> Option<String> {
+    let snap = config
+        .strip_prefix(root.join("var/snap"))
+        .ok()?
+        .iter()
+        .next()?;
+    let is_controller = config.parent()?.ends_with("kraft");
+    let app = if is_controller {
+        "controller"
+    } else {
+        "daemon"
+    };
+    let unit = format!("snap.{}.{app}.service", snap.to_str()?);
+    let file = root.join("etc/systemd/system").join(&unit);
+    file.exists().then_some(unit)
 }

@@ -14,7 +14,7 @@ pub(super) use self::container::docker_dir;
 pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::remembered::LastBroker;
-pub(crate) use self::server_logs::DAEMON_OUTPUT;
+pub(crate) use self::server_logs::DAEMON_OUTPUTS;
 pub(super) use self::sources::Launches;
 use super::Candidate;
 use crate::observe::{JarVersion, version_of_jar_dir};
@@ -57,6 +57,8 @@ pub(crate) struct Launch {
     /// The files that the broker may log to once it has stopped. They need not exist.
     pub(crate) server_logs: Vec<PathBuf>,
     container: Option<ContainerFiles>,
+    /// The name of the broker's stopped Docker container.
+    pub(crate) docker_name: Option<String>,
     /// The directories that the unit mounts for the broker alone (`BindPaths=`).
     binds: Option<ContainerFiles>,
 }
@@ -162,6 +164,10 @@ impl Launch {
             self.jar.clone_from(&other.jar);
             self.jar_dirs.extend_from_slice(&other.jar_dirs);
         }
+        self.docker_name = self
+            .docker_name
+            .take()
+            .or_else(|| other.docker_name.clone());
         self.last_jar = self.last_jar.take().or_else(|| other.last_jar.clone());
         self.binds = self.binds.take().or_else(|| other.binds.clone());
         self.server_logs.extend_from_slice(&other.server_logs);

@@ -1,0 +1,188 @@
+//! A real broker under a real systemd: the printed commands hold and start the unit, and the journal explains its stops.
+
+use std::fs;
+use std::io::{BufRead as _, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+
+use crate::support::broker::STARTUP_TIMEOUT;
+use crate::support::kafka::{Kafka, run, target};
+use crate::support::krescue::Answer;
+
+/// systemd as process 1 of its own namespaces, which end when this is dropped.
+struct Systemd {
+    supervisor: Child,
+    init: String,
+    home: PathBuf,
+}
+
+impl Systemd {
+    fn boot(home: &Path) -> Self {
+        let mut supervisor = Command::new("bash")
+            .arg(concat!(
+                env!("CARGO_MANIFEST_DIR"),
+                "/tests/broker/support/systemd.sh"
+            ))
+            .arg(home)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(supervisor.stdout.take().unwrap()).lines();
+        let init = lines
+            .next()
+            .expect("this test needs root, cgroup2 and systemd")
+            .unwrap();
+        let this = Self {
+            supervisor,
+            init,
+            home: home.to_owned(),
+        };
+        // Until the script has hidden the host's /run, systemctl would talk to the host's systemd.
+        this.wait_until("grep -qx systemd /proc/1/comm && test -e /run/systemd/krescue-test && systemctl is-active test.target");
+        this
+    }
+
+    fn shell(&self, script: &str) -> Output {
+        let mut command = Command::new("nsenter");
+        command.args(["--all", "--target", &self.init, "bash", "-c", script]);
+        command.env("KRESCUE", env!("CARGO_BIN_EXE_krescue"));
+        command.env("KRESCUE_STATE_DIR", self.home.join("state"));
+        command.stdin(Stdio::null()).output().unwrap()
+    }
+
+    #[track_caller]
+    fn run(&self, script: &str) {
+        let output = self.shell(script);
+        assert!(output.status.success(), "{script}: {output:?}");
+    }
+
+    #[track_caller]
+    fn wait_until(&self, script: &str) {
+        let deadline = std::time::Instant::now() + STARTUP_TIMEOUT;
+        while !self.shell(script).status.success() {
+            assert!(
+                std::time::Instant::now() < deadline,
+                "{script}: {:?}",
+                self.shell("journalctl -n 30")
+            );
+            std::thread::sleep(std::time::Duration::from_millis(500));
+        }
+    }
+
+    fn wait_for_startup(&self, number: u32) {
+        self.wait_until(&format!(
+            "test $(journalctl -u kafka | grep -c 'Kafka Server started') = {number}"
+        ));
+    }
+
+    fn krescue(&self, command: &str) -> Answer {
+        Answer::new(&self.shell(&format!("\"$KRESCUE\" {command} --json")))
+    }
+
+    /// Returns the rest of the line after `label` in what krescue prints.
+    fn printed(&self, command: &str, label: &str) -> String {
+        let output = self.shell(&format!("\"$KRESCUE\" {command} 2>&1")).stdout;
+        let text = String::from_utf8(output).unwrap();
+        let (_, rest) = text.split_once(label).unwrap_or_else(|| panic!("{text}"));
+        rest.lines().next().unwrap().to_owned()
+    }
+}
+
+impl Drop for Systemd {
+    fn drop(&mut self) {
+        drop(self.supervisor.stdin.take());
+        self.supervisor.wait().unwrap();
+    }
+}
+
+#[test]
+fn a_unit_of_the_administrator_is_held_and_explained() {
+    held_and_explained("etc", "/etc/systemd/system");
+}
+
+#[test]
+fn a_unit_of_a_package_is_held_and_explained() {
+    held_and_explained("package", "/lib/systemd/system");
+}
+
+fn held_and_explained(name: &str, unit_dir: &str) {
+    let kafka = Kafka::resolve("4.4.0");
+    let home = target().join(format!("kafka/systemd-{name}"));
+    let _ = fs::remove_dir_all(&home);
+    fs::create_dir_all(&home).unwrap();
+    let config = home.join("server.properties");
+    let settings = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@localhost:9093\n\
+         listeners=PLAINTEXT://localhost:9092,CONTROLLER://localhost:9093\ncontroller.listener.names=CONTROLLER\nlog.dirs={}\n",
+        home.join("data").display()
+    );
+    fs::write(&config, settings).unwrap();
+    let mut format = kafka.java("256m", "kafka.tools.StorageTool");
+    run(
+        format
+            .args(["format", "-t", "MkU3OEVBNTcwNTJENDM2Qg", "-c"])
+            .arg(&config),
+        "formatting",
+    );
+    let java = kafka.java("1g", "kafka.Kafka");
+    let arguments: Vec<&str> = java.get_args().map(|it| it.to_str().unwrap()).collect();
+    let unit = format!(
+        "[Service]\nExecStart={} -XX:-UseContainerSupport {} {}\n",
+        java.get_program().display(),
+        arguments.join(" ").replace('%', "%%"),
+        config.display()
+    );
+    fs::write(home.join("kafka.service"), unit).unwrap();
+
+    let host = Systemd::boot(&home);
+    host.run(&format!(
+        "cp '{}/kafka.service' {unit_dir} && systemctl daemon-reload",
+        home.display()
+    ));
+    host.run(&host.printed("preflight", "Start the broker: "));
+    host.wait_for_startup(1);
+    let status = host.krescue("status");
+    assert_eq!(
+        (status.exit, &status.lines[0]["broker"]),
+        (0, &"running".into()),
+        "{}",
+        status.tail()
+    );
+
+    host.run(&host.printed("preflight --fix", "Stop the broker first: "));
+    assert!(!host.shell("systemctl start kafka").status.success());
+    assert!(!host.shell("systemctl is-active kafka").status.success());
+    let stopped = host.krescue("preflight");
+    let summary = stopped.lines.last().unwrap();
+    assert_eq!(summary["verdict"], "safe_to_start", "{}", stopped.tail());
+    assert!(
+        summary["last_stop"].to_string().contains("SIGTERM"),
+        "{summary}"
+    );
+
+    // The JVM refuses this option before Kafka logs anything.
+    let start = host.printed("preflight", "Start the broker: ");
+    host.run(&format!(
+        "systemctl set-environment JAVA_TOOL_OPTIONS=-XX:+NoSuchOption && {start}"
+    ));
+    host.wait_until("journalctl -u kafka | grep -q status=1/FAILURE");
+    let failed = host.krescue("preflight");
+    let summary = failed.lines.last().unwrap();
+    assert_eq!(
+        (failed.exit, &summary["verdict"]),
+        (3, &"start_with_care".into()),
+        "{summary}"
+    );
+    assert!(
+        summary["last_stop"].to_string().contains("NoSuchOption"),
+        "{summary}"
+    );
+
+    host.run("systemctl unset-environment JAVA_TOOL_OPTIONS && systemctl start kafka");
+    host.wait_for_startup(2);
+    host.run("systemctl stop kafka");
+    assert_eq!(host.krescue("preflight").exit, 0);
+    drop(host);
+    fs::remove_dir_all(home).unwrap();
+}
