@@ -22,7 +22,7 @@ supervise)
     read -r init <"/proc/$parent/task/$parent/children" || sleep 0.05
   done
   echo "$init"
-  cat >/dev/null
+  cat >/dev/null || true
   kill -KILL "$init"
   wait "$parent" || true
   find "$group" -depth -type d -delete
