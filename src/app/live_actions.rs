@@ -1,7 +1,7 @@
 //! The actions on the running cluster: their commands, their menu rows, and why one is not available.
 
 use crate::plan::{
-    AdminRequest, Class, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
+    AdminRequest, Class, LivePlan, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
     parse_time, parse_topic_setting,
 };
 use crate::terms::{Offset, TopicPartition};
@@ -9,8 +9,10 @@ use crate::terms::{Offset, TopicPartition};
 use super::action::PaneId;
 use super::cluster_volumes;
 use super::operation::{MenuItem, Operation, RISK_IN_PLAN};
-use super::state::{HostKey, State};
+use super::state::{HostKey, State, TemporaryChange};
+use crate::present::admin::restore_arguments;
 use crate::present::confirm::class_word;
+use crate::present::facts::BackupFacts;
 use crate::present::text::with_period;
 
 /// The selection, in the terms of the cluster.
@@ -332,6 +334,37 @@ fn previewed_configs(state: &State) -> Option<Vec<(String, String)>> {
     let bytes = bytes.map(|bytes| ("retention.bytes".to_owned(), bytes.to_string()));
     let all: Vec<_> = ms.into_iter().chain(bytes).collect();
     (error.is_none() && !all.is_empty()).then_some(all)
+}
+
+/// Returns the changes to the running cluster that are in effect, as rows of the undo list.
+pub(super) fn restorable(state: &State) -> Vec<BackupFacts> {
+    let changes = &state.world.in_force;
+    let row = |(index, change): (usize, &TemporaryChange)| {
+        let request = change.plan.restore_request();
+        let mut newer = changes.iter().skip(index + 1);
+        let why_not = if request.is_none() {
+            let arguments = restore_arguments(&change.plan);
+            Some(format!("it belongs to a failover. Run krescue {arguments}"))
+        } else {
+            let is_covered = newer.any(|it| it.plan.restore_request() == request);
+            is_covered.then(|| "restore the newer change first".to_owned())
+        };
+        BackupFacts {
+            plan: change.plan.hash(),
+            at: change.since,
+            who: String::new(),
+            partitions: Vec::new(),
+            bytes: 0,
+            why_not,
+        }
+    };
+    changes.iter().enumerate().map(row).collect()
+}
+
+/// Returns the change to the running cluster that a row of the undo list stands for, if any.
+pub(crate) fn change_of<'a>(state: &'a State, row: &BackupFacts) -> Option<&'a LivePlan> {
+    let mut plans = state.world.in_force.iter().map(|it| &it.plan);
+    plans.find(|plan| plan.hash() == row.plan)
 }
 
 /// Returns a refusal while another request to the cluster is in progress.

@@ -11,7 +11,7 @@ pub mod effect;
 pub mod event;
 mod failover_actions;
 pub mod lines;
-mod live_actions;
+pub(crate) mod live_actions;
 pub mod operation;
 pub mod plan_text;
 pub mod recording;

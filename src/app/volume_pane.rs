@@ -1,6 +1,6 @@
 //! The text of the Volumes pane, and of the volume problems in the verdict.
 
-use crate::present::volumes::{UNKNOWN, known};
+use crate::present::volumes::{self, Load, NEARLY_FULL, SOON_SECONDS, UNKNOWN, known};
 use std::cmp::Reverse;
 use std::path::Path;
 
@@ -8,14 +8,11 @@ use crate::log::{Finding, UsageKind};
 use crate::plan::volumes::{DirProblem, DirState, Growth, GrowthSource, VolumeRow};
 use crate::terms::Timestamp;
 
-use super::state::volumes::NEARLY_FULL;
-use super::state::{UsageItem, UsageKey, World};
+use super::state::{State, Subject, UsageItem, UsageKey, World};
 use crate::present::facts::Presence;
 use crate::present::text;
 use crate::present::urgency::Urgency;
 
-/// A volume that is full within this many seconds is filling.
-const SOON_SECONDS: u64 = 86_400;
 /// A projection further ahead than this many seconds is not worth a headline.
 const HORIZON_SECONDS: u64 = 30 * 86_400;
 /// With fewer free inodes Kafka cannot create the files that it needs at startup.
@@ -103,6 +100,14 @@ pub fn rates(row: &VolumeRow) -> String {
     format!("Growth in the last 10 min: {minutes}. In the last 24 h: {day}.")
 }
 
+/// Returns what is known about the current load of the volume of `row`.
+fn load(state: &State, row: &VolumeRow) -> Option<Load> {
+    if state.shown().presence() == Some(&Presence::Down) {
+        return Some(Load::BrokerStopped);
+    }
+    state.view.volumes.loads.of(row).map(Load::Measured)
+}
+
 /// When a volume will be full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Projection {
@@ -111,18 +116,40 @@ pub(crate) struct Projection {
 }
 
 impl Projection {
-    /// Projects the most recent rate that fills the volume.
+    /// Projects the current load. A recording has no such readings, so its trend is projected.
+    pub(crate) fn of(state: &State, row: &VolumeRow) -> Option<Self> {
+        if state.setup.subject == Subject::Recording {
+            return Self::of_trend(state.shown(), row);
+        }
+        let forecast = load(state, row)?.forecast()?;
+        Some(Self {
+            seconds: forecast.full_in.filter(|_| !row.is_full())?,
+            growth: Growth {
+                bytes_per_s: i64::try_from(forecast.bytes_per_s).unwrap_or(i64::MAX),
+                source: GrowthSource::Samples,
+            },
+        })
+    }
+
+    /// Returns the volume that is full first.
+    pub(crate) fn soonest(state: &State) -> Option<(Self, &VolumeRow)> {
+        let all = rows(state.shown()).filter_map(|row| Some((Self::of(state, row)?, row)));
+        all.min_by_key(|(projection, _)| projection.seconds)
+    }
+
+    /// Projects the most recent of the long-term rates that fills the volume. A stopped broker writes nothing.
     ///
-    /// An estimate from segments counts writes but not deletions. It is used only while nothing is measured, and not
-    /// for a stopped broker, which writes nothing.
-    pub(crate) fn of(world: &World, row: &VolumeRow) -> Option<Self> {
+    /// An estimate from segments counts writes but not deletions, so it is used only while nothing is measured.
+    fn of_trend(world: &World, row: &VolumeRow) -> Option<Self> {
+        if world.presence() == Some(&Presence::Down) {
+            return None;
+        }
         let is_measured = |growth: &Growth| growth.source == GrowthSource::Samples;
         let has_measurement = row.growth.iter().flatten().any(is_measured);
-        let may_estimate = !has_measurement && world.presence() != Some(&Presence::Down);
         let project = |(seconds, growth): (Option<u64>, Option<Growth>)| {
             Some(Self {
                 seconds: seconds.filter(|_| !row.is_full())?,
-                growth: growth.filter(|it| is_measured(it) || may_estimate)?,
+                growth: growth.filter(|it| is_measured(it) || !has_measurement)?,
             })
         };
         row.full_in.into_iter().zip(row.growth).find_map(project)
@@ -131,7 +158,7 @@ impl Projection {
     /// Returns the time left, with "about" before an estimate.
     pub(crate) fn time(self) -> String {
         match self.growth.source {
-            GrowthSource::Samples => span(self.seconds),
+            GrowthSource::Samples => text::duration(self.seconds),
             GrowthSource::Segments => format!("about {}", span(self.seconds)),
         }
     }
@@ -192,7 +219,7 @@ fn kind_note(kind: UsageKind) -> &'static str {
         UsageKind::SwapFiles => "Kafka needs these to finish a compaction. Do not delete them.",
         UsageKind::IndexCache => "Kafka can fetch these indexes from remote storage again.",
         UsageKind::Own => "Checkpoint and marker files of the log dir.",
-        UsageKind::Foreign => "These files are not Kafka's. krescue never deletes them.",
+        UsageKind::Foreign => "These files are not Kafka's. Press F to move or delete them.",
     }
 }
 
@@ -230,8 +257,8 @@ pub fn state_line(row: &VolumeRow, now: Timestamp) -> Option<String> {
 }
 
 /// Returns the figures of a log dir that the pane has no room for, one sentence each.
-pub(crate) fn figures(row: &VolumeRow, now: Timestamp) -> Vec<String> {
-    let facts = &row.facts;
+pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
+    let (facts, now) = (&row.facts, state.now);
     let mut lines = vec![format!("Path: {}", facts.dir.display())];
     lines.extend(state_line(row, now));
     if let (Some(kind), Some(source), Some(mount)) =
@@ -246,9 +273,13 @@ pub(crate) fn figures(row: &VolumeRow, now: Timestamp) -> Vec<String> {
         let (free, all) = (text::count(free), text::count(all));
         lines.push(format!("Inodes: {free} of {all} are free."));
     }
-    lines.push(format!("On disk: {}.", fills(row)));
-    lines.push(rates(row));
-    lines.push(format!("Full at these rates in: {}.", full_in(row)));
+    let contents = volumes::contents(row).into_iter();
+    lines.extend(contents.map(|(size, what)| format!("On disk: {}, {what}.", text::bytes(size))));
+    lines.push(format!(
+        "Other files on the volume: {}.",
+        known(row.foreign)
+    ));
+    lines.extend(volumes::growth(row, load(state, row)));
     if row.sparse_indexes() > 0 {
         let sparse = text::bytes(row.sparse_indexes());
         lines.push(format!(
@@ -295,7 +326,8 @@ pub(crate) fn needs_repair(row: &VolumeRow) -> bool {
 }
 
 /// Returns the most important fact about the volumes in a few words.
-pub(crate) fn headline(world: &World) -> Option<(Urgency, String)> {
+pub(crate) fn headline(state: &State) -> Option<(Urgency, String)> {
+    let world = state.shown();
     let in_danger = rows(world)
         .rev()
         .filter(|row| condition(row).0 == Urgency::Danger);
@@ -303,18 +335,21 @@ pub(crate) fn headline(world: &World) -> Option<(Urgency, String)> {
         let name = label(world, &row.facts.dir);
         return Some((Urgency::Danger, format!("{name} is {}", condition(row).1)));
     }
-    let soonest = soonest(world).filter(|(projection, _)| projection.seconds <= HORIZON_SECONDS);
-    let projected = soonest.map(|(projection, row)| {
-        let urgency = if projection.is_soon() {
-            Urgency::Work
-        } else {
-            Urgency::Fine
-        };
-        let name = volume_label(world, row);
-        (urgency, format!("{name} is full in {}", projection.time()))
-    });
-    if let Some((Urgency::Work, _)) = projected {
-        return projected;
+    if let Some((projection, row)) = Projection::soonest(state).filter(|it| it.0.is_soon()) {
+        let text = format!(
+            "{} is full in {}",
+            volume_label(world, row),
+            projection.time()
+        );
+        let is_nearly_full = used_percent(row) >= Some(NEARLY_FULL);
+        return Some((
+            if is_nearly_full {
+                Urgency::Danger
+            } else {
+                Urgency::Work
+            },
+            text,
+        ));
     }
     if let Some(row) =
         rows(world).find(|it| it.state == DirState::Unknown || it.facts.space.is_none())
@@ -331,14 +366,17 @@ pub(crate) fn headline(world: &World) -> Option<(Urgency, String)> {
         format!("{} is {percent}% full", volume_label(world, row))
     };
     if percent >= NEARLY_FULL {
-        return Some((Urgency::Work, usage));
+        return Some((Urgency::Danger, usage));
     }
-    projected.or(Some((Urgency::Fine, usage)))
-}
-
-fn soonest(world: &World) -> Option<(Projection, &VolumeRow)> {
-    let projections = rows(world).filter_map(|row| Some((Projection::of(world, row)?, row)));
-    projections.min_by_key(|(projection, _)| projection.seconds)
+    let trends = rows(world).filter_map(|row| Some((volumes::long_term(row)?, row)));
+    let trend = trends.min_by_key(|(seconds, _)| *seconds);
+    let is_stopped = world.presence() == Some(&Presence::Down);
+    let trend = trend.filter(|(seconds, _)| *seconds <= HORIZON_SECONDS && !is_stopped);
+    let trend = trend.map(|(seconds, row)| {
+        let name = volume_label(world, row);
+        format!("24 h trend: {name} is full in {}", span(seconds))
+    });
+    Some((Urgency::Fine, trend.unwrap_or(usage)))
 }
 
 /// Returns the worst problem of the volumes: a failed log dir, a full volume, or one that will be full soon.
@@ -386,13 +424,14 @@ pub fn full(world: &World) -> Option<(Urgency, String)> {
 
 /// Returns which volume will be full within a day at the rate of the last 10 minutes.
 fn filling(world: &World) -> Option<(Urgency, String)> {
-    let (projection, row) = soonest(world)?;
+    let trends = rows(world).filter_map(|row| Some((Projection::of_trend(world, row)?, row)));
+    let (projection, row) = trends.min_by_key(|(projection, _)| projection.seconds)?;
     let is_current = row.full_in[0] == Some(projection.seconds);
     (is_current && projection.is_soon()).then(|| {
         let text = format!(
             "{} will be full in {} ({} free, {})",
             volume_label(world, row),
-            projection.time(),
+            span(projection.seconds),
             free(row),
             hourly(projection.growth)
         );

@@ -5,13 +5,15 @@ use std::time::{Duration, Instant};
 
 use super::output::{self, Align, Table};
 use super::report::{FreedLine, JsonReport, Line};
-use crate::ops::admin::freed::FreedWatch;
+use crate::ops::admin::freed::{FreedSample, FreedWatch};
 use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, OpError, clock};
-use crate::plan::{BrokerFreed, FreeingProgress};
+use crate::plan::{BrokerResult, DeletionTimes, NothingFreed};
+use crate::present::admin::freed::remark;
 use crate::present::admin::next_check_countdown;
 use crate::present::text::{bytes, count, sentence};
+use crate::terms::Timestamp;
 
 /// The time between two polls while waiting.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -36,9 +38,9 @@ impl FreedReport<'_> {
         let is_final = if let Some(timeout) = timeout {
             self.wait(timeout, out)?
         } else {
-            let freed = self.live.run(self.watch.sample(&self.live.client));
+            let freed = self.sample(&mut DeletionTimes::default());
             self.write_sample(&freed, out)?;
-            !freed.brokers.is_empty()
+            !freed.so_far.brokers.is_empty()
         };
         if is_final && !self.json {
             let (context, live) = (self.context, self.live);
@@ -59,9 +61,10 @@ impl FreedReport<'_> {
     /// Writes each sample that differs from the last one. Returns whether the deletion finished in time.
     fn wait(&self, timeout: Duration, out: &mut dyn Write) -> Result<bool, OpError> {
         let start = Instant::now();
-        let mut reported: Option<Vec<BrokerFreed>> = None;
+        let mut reported: Option<Vec<BrokerResult>> = None;
+        let mut times = DeletionTimes::default();
         loop {
-            let freed = self.live.run(self.watch.sample(&self.live.client));
+            let freed = self.sample(&mut times);
             if reported.as_ref() != Some(&freed.brokers) {
                 self.write_sample(&freed, out)?;
                 out.flush()?;
@@ -81,7 +84,11 @@ impl FreedReport<'_> {
         }
     }
 
-    fn write_sample(&self, freed: &FreeingProgress, out: &mut dyn Write) -> Result<(), OpError> {
+    fn sample(&self, times: &mut DeletionTimes) -> FreedSample {
+        self.live.run(self.watch.sample(&self.live.client, times))
+    }
+
+    fn write_sample(&self, freed: &FreedSample, out: &mut dyn Write) -> Result<(), OpError> {
         if !self.json {
             return write_table(freed, out);
         }
@@ -89,18 +96,25 @@ impl FreedReport<'_> {
             JsonReport::new(out).line(&Line::Freed(FreedLine {
                 topic: self.watch.topic().to_owned(),
                 broker: broker.broker,
-                before_bytes: broker.before,
+                before_bytes: broker.before.unwrap_or(0),
                 bytes: broker.now,
-                freed_bytes: broker.freed(),
-                promised_bytes: freed.promised,
-                freed_records: broker.records,
+                freed_bytes: broker.freed,
+                promised_bytes: freed.so_far.promised,
+                freed_records: broker.records.unwrap_or(0),
+                pending_bytes: broker.pending.map_or(0, |it| it.bytes),
+                pending_until: broker
+                    .pending
+                    .and_then(|it| it.until)
+                    .map(Timestamp::rfc3339),
+                reason: broker.reason,
             }))?;
         }
         Ok(())
     }
 }
 
-fn write_table(freed: &FreeingProgress, out: &mut dyn Write) -> Result<(), OpError> {
+fn write_table(sample: &FreedSample, out: &mut dyn Write) -> Result<(), OpError> {
+    let freed = &sample.so_far;
     let expected = freed.promised.map_or_else(String::new, |expected| {
         format!(" (expected: at most {} on each broker)", bytes(expected))
     });
@@ -108,16 +122,25 @@ fn write_table(freed: &FreeingProgress, out: &mut dyn Write) -> Result<(), OpErr
     let headings = ["BROKER", "FREED", "BEFORE", "NOW", "RECORDS DELETED"];
     let mut table = Table::new(&headings.map(|name| (name, Align::Right))).indented(2);
     let known = |text: Option<String>| text.unwrap_or_else(|| "unknown".to_owned());
-    for broker in &freed.brokers {
+    for broker in &sample.brokers {
+        let cell = |text: Option<String>| match broker.reason {
+            Some(NothingFreed::NoReplica) => "-".to_owned(),
+            _ => known(text),
+        };
         table.row(vec![
             broker.broker.to_string(),
-            known(broker.freed().map(bytes)),
-            bytes(broker.before),
-            known(broker.now.map(bytes)),
-            known(broker.now.map(|_| count(broker.records))),
+            known(broker.freed.map(bytes)),
+            cell(broker.before.map(bytes)),
+            cell(broker.now.map(bytes)),
+            cell(broker.records.map(count)),
         ]);
     }
     table.write(out)?;
+    for broker in &sample.brokers {
+        if let Some(remark) = remark(broker) {
+            output::paragraph(out, 2, format!("Broker {}: {remark}.", broker.broker))?;
+        }
+    }
     let next_check = next_check_countdown(freed.since, freed.every_ms, clock::now());
     Ok(output::paragraph(out, 2, sentence(&next_check))?)
 }

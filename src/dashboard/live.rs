@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::state::TemporaryChange;
-use crate::app::state::forms::{AdminCheck, FormReply};
+use crate::app::state::forms::{AdminCheck, BrokerResults, FormReply};
 use crate::app::{Event, Level};
 use crate::engine::{Confirmed, LiveStore};
 use crate::ops::admin::account::AdminPlan;
@@ -15,13 +15,14 @@ use crate::ops::admin::freed::{AppliedChange, FreedWatch};
 use crate::ops::admin::gate::Gate;
 use crate::ops::admin::plan::plan_request;
 use crate::ops::admin::workflow::{find_live_plan, kafka_equivalent, store_live_plan};
-use crate::ops::admin::{LiveApply, MoveEnd};
+use crate::ops::admin::{LiveApply, MoveEnd, balance, throttle};
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::cluster::connection::runtime;
 use crate::ops::cluster::{LiveClient, live_client};
 use crate::ops::mirror::{failover_client, make_failover_plan};
 use crate::ops::{Context, OpError};
-use crate::plan::{AdminRequest, LiveAction, LivePlan};
+use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::{AdminRequest, DeletionTimes, LiveAction, LivePlan, Pace};
 use crate::present::admin::freeing::Freeing;
 use crate::present::mirror::failover::FailoverRequest;
 use crate::terms::Timestamp;
@@ -30,6 +31,8 @@ use super::inspect::{Message, spawn_event, with_current_time};
 
 /// The time between two polls of the freed space.
 const PAUSE: Duration = Duration::from_secs(2);
+/// The result of a balance until it has ended.
+const BALANCING: &str = "the moves have begun, and the Replicas pane shows them; if you quit krescue, the running ones finish and no other starts";
 
 /// Makes and stores the plan of a request, in a thread.
 pub(super) fn plan_live(
@@ -43,6 +46,27 @@ pub(super) fn plan_live(
         let made = with_cluster(&context, candidate, async |live| {
             let made = plan_request(&context, &live.client, &request).await?;
             planned(&context, live, made, &listener).await
+        });
+        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+    });
+}
+
+/// Makes and stores the plan of a balance with a throttle, in a thread.
+pub(super) fn plan_balance(
+    context: &Arc<Context>,
+    candidate: Option<Candidate>,
+    (broker, throttle): (i32, Option<u64>),
+    messages: &UnboundedSender<Message>,
+) {
+    let (context, listener) = (Arc::clone(context), messages.clone());
+    spawn_event(messages, move || {
+        let made = with_cluster(&context, candidate, async |live| {
+            let pace = Pace {
+                throttle,
+                ..Pace::default()
+            };
+            let plan = balance::plan(&live.client, broker, DEFAULT_TOLERANCE, pace).await?;
+            planned(&context, live, plan.into(), &listener).await
         });
         made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
     });
@@ -117,7 +141,21 @@ pub(super) fn apply_live(
                 words: FROM_DASHBOARD,
                 line: &kafka_equivalent(&context, &live.client, &plan),
             };
-            let done = block_on(apply.run(MoveEnd::LeaveRunning))??;
+            // A balance can take hours, and must not hold up other changes meanwhile.
+            let mut started = Some(Event::LiveEnded {
+                hash: hash.clone(),
+                result: Ok(vec![BALANCING.to_owned()]),
+            });
+            let mut on_progress = |_: i64, _: Option<u64>| {
+                if let Some(event) = started.take() {
+                    let _ = listener.send(Message::Event(event));
+                }
+            };
+            let end = match plan.act {
+                LiveAction::Balance(_) => MoveEnd::Follow(&mut on_progress),
+                _ => MoveEnd::LeaveRunning,
+            };
+            let done = block_on(apply.run(end))??;
             let left = done.left.iter().map(|left| format!("not finished: {left}"));
             let lines: Vec<String> = done.lines.iter().cloned().chain(left).collect();
             Ok(Change {
@@ -164,19 +202,25 @@ fn follow_freed(
             let plan = Arc::new(change.applied.plan.clone());
             let watch = FreedWatch::begin(&live.client, &change.applied).await?;
             let Some(watch) = watch else { return Ok(()) };
+            let mut times = DeletionTimes::default();
             loop {
-                let so_far = watch.sample(&live.client).await;
-                let stays = if so_far.is_over() {
+                let sample = watch.sample(&live.client, &mut times).await;
+                let stays = if sample.is_over() {
                     Some(why_segments_remain(&context, live, &watch, own.clone()).await)
                 } else {
                     None
                 };
                 let is_over = stays.is_some();
+                let results = FormReply::Freed(BrokerResults {
+                    hash: change.hash.clone(),
+                    brokers: sample.brokers,
+                });
+                let _ = messages.send(Message::Event(Event::FormRead(Box::new(results))));
                 let reported = Event::Freed(Box::new(Freeing {
                     hash: change.hash.clone(),
                     plan: Arc::clone(&plan),
                     done: change.done.clone(),
-                    so_far,
+                    so_far: sample.so_far,
                     stays,
                 }));
                 // The receiver is dropped when the dashboard ends.
@@ -215,7 +259,8 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
     let (context, notices) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let dir = context.settings.state_dir.iter();
-        for text in dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable()) {
+        let unreadable = dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable());
+        for text in unreadable.chain(throttle::reminders(&context)) {
             let level = Level::Warn;
             let _ = notices.send(Message::Event(Event::Notice { level, text }));
         }
@@ -223,7 +268,7 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
     });
 }
 
-fn kept_changes(context: &Context) -> Vec<TemporaryChange> {
+pub(super) fn kept_changes(context: &Context) -> Vec<TemporaryChange> {
     let Some(dir) = &context.settings.state_dir else {
         return Vec::new();
     };

@@ -7,9 +7,11 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::clock::now;
 use super::inspect::{Message, spawn_event};
 use super::live::with_cluster;
+use super::volumes::send_update;
 use crate::app::Event;
-use crate::app::state::RetentionFacts;
+use crate::app::state::{RetentionFacts, VolumeUpdate};
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::cleanup::backup_space;
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::retention::{HostLogs, read_logs_with_answers};
 use crate::ops::{Context, OpError};
@@ -26,6 +28,8 @@ pub(super) fn read_retention(
         messages.clone(),
     );
     spawn_event(messages, move || {
+        let space = backup_space(&context, &inspection);
+        send_update(&listener, VolumeUpdate::BackupSpace(space));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &inspection.presence {
             Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => {

@@ -84,6 +84,7 @@ pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_ret
 pub(crate) use store::live_store::audit_admin;
 pub use store::live_store::{ActiveChange, LiveStore, audit_live};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
+pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 pub use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};
 pub use survey::volume_facts::volume_facts;
 pub use survey::volume_samples::{keep_volume_samples, volume_samples};

@@ -42,8 +42,11 @@ pub use admin::{
     MirrorBelow, QuotaLimit, RecordsTo, ReplicaSize, SavedCommit, freed_by_broker,
     parse_topic_setting,
 };
+pub(crate) use admin::{
+    BrokerResult, DEFAULT_AT_ONCE, DeletionTimes, MOVE_THROTTLE, NothingFreed, Pace,
+    abort_arguments, kafka_abort_command,
+};
 pub use admin::{ReplicaMove, ReplicaMoves, TransactionAbort};
-pub(crate) use admin::{abort_arguments, kafka_abort_command};
 pub use cold_start::{
     ColdStartPlan, DownHost, HostVote, LaggingReplica, NewestLog, QuorumOutlook, ReplicaEnd,
     StartupSlot, plan_cold_start,

@@ -1,6 +1,7 @@
 //! The text about evening out log dirs.
 
-use super::text::{bytes, plural};
+use super::text::{bytes, duration, plural, rate};
+use crate::plan::ReplicaMoves;
 use crate::plan::balance::Balance;
 
 /// A balance, and what it had to leave out.
@@ -45,6 +46,27 @@ impl BalanceReport {
             .concat()
             .join(" ")
     }
+}
+
+/// Says how fast the moves of a running broker are made.
+pub(crate) fn pace_notes(planned: &ReplicaMoves) -> Vec<String> {
+    let turns = format!(
+        "Kafka pauses retention and compaction for a moving partition, so krescue moves at most {} at a time.",
+        planned.at_once()
+    );
+    let size: u64 = planned.moves.iter().map(|it| it.bytes).sum();
+    let throttle = planned.throttle.map_or_else(
+        || "This plan sets no throttle. To limit the disk load, add --throttle 50MiB/s, or press t in the dashboard.".to_owned(),
+        |limit| {
+            format!(
+                "Throttle: {}, so the moves take about {}. krescue removes it afterwards, also if it is killed. \
+                 A partition that is written faster than that never finishes moving.",
+                rate(limit),
+                duration(size.div_ceil(limit.max(1)))
+            )
+        },
+    );
+    vec![turns, throttle]
 }
 
 /// Describes one move: `orders-1 (3.20 GiB): /data1 → /data2`.

@@ -1,16 +1,40 @@
 //! The volumes of this host and of the other brokers.
 
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
 use serde::{Deserialize, Serialize};
 
 use crate::log::UsageKind;
 use crate::observe::cluster::{BrokerVolume, DirState};
-use crate::plan::volumes::{GrowthSource, VolumeReport, VolumeRow};
+use crate::plan::volumes::{Forecast, GrowthSource, MAX_FORECAST_S, VolumeReport, VolumeRow};
 use crate::present::cleanup::summary::usage_text;
 use crate::present::text;
 use crate::terms::Timestamp;
 
-/// A volume that lasts longer than this many seconds gets no forecast.
-const MAX_FORECAST_S: u64 = 365 * 86_400;
+/// From this usage on, in percent, a volume is drawn as a warning.
+pub(crate) const FILLING_UP: u64 = 80;
+/// From this usage on, in percent, a volume is nearly full and drawn in red.
+pub(crate) const NEARLY_FULL: u64 = 90;
+
+/// A volume that is full within this many seconds is filling.
+pub(crate) const SOON_SECONDS: u64 = 86_400;
+
+/// What is known about the current load of a volume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Load {
+    BrokerStopped,
+    Measured(Forecast),
+}
+
+impl Load {
+    pub(crate) fn forecast(self) -> Option<Forecast> {
+        match self {
+            Self::BrokerStopped => None,
+            Self::Measured(forecast) => Some(forecast),
+        }
+    }
+}
 
 /// The result of a walk over the log dirs, which may still be under way.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -80,32 +104,47 @@ pub(crate) fn contents(row: &VolumeRow) -> Vec<(u64, String)> {
         .collect()
 }
 
-/// Returns the growth of a volume and when it will be full, a sentence each.
-pub(crate) fn growth(row: &VolumeRow) -> Vec<String> {
-    let rates = row
-        .growth
-        .iter()
-        .zip(["10 min", "24 h"])
-        .map(|(growth, window)| match growth {
-            Some(growth) => {
-                let sign = if growth.bytes_per_s < 0 { "-" } else { "" };
-                let rate = text::rate(growth.bytes_per_s.unsigned_abs());
-                format!("{sign}{rate} over the last {window}")
-            }
-            None => format!("unknown over the last {window}"),
-        });
-    let mut sentences = vec![format!("Growth: {}.", rates.collect::<Vec<_>>().join(", "))];
+/// Returns the forecast of a volume and its long-term trend, a sentence each.
+pub(crate) fn growth(row: &VolumeRow, load: Option<Load>) -> Vec<String> {
+    let now = load.filter(|_| !row.is_full()).map(|load| match load {
+        Load::BrokerStopped => "Now: the broker is stopped, so there is no forecast.".to_owned(),
+        Load::Measured(Forecast { bytes_per_s: 0, .. }) => "Now: not growing.".to_owned(),
+        Load::Measured(forecast) => {
+            let outlook = forecast.full_in.map_or_else(
+                || "With retention, the volume does not fill at this rate".to_owned(),
+                |seconds| format!("At this rate it is full in {}", text::duration(seconds)),
+            );
+            let rate = text::rate(forecast.bytes_per_s);
+            format!("Now: {rate} is written to the volume. {outlook}.")
+        }
+    });
+    let rates = row.growth.iter().zip(["10 min", "24 h"]);
+    let rates = rates.map(|(growth, window)| match growth {
+        Some(growth) => {
+            let sign = if growth.bytes_per_s < 0 { "-" } else { "" };
+            let rate = text::rate(growth.bytes_per_s.unsigned_abs());
+            format!("{sign}{rate} over the last {window}")
+        }
+        None => format!("unknown over the last {window}"),
+    });
+    let trend = format!("Trend: {}.", rates.collect::<Vec<_>>().join(", "));
     let mut known = row.growth.iter().flatten();
-    if known.any(|growth| growth.source == GrowthSource::Segments && growth.bytes_per_s > 0) {
-        sentences
-            .push("This is estimated from file times and does not count deletions.".to_owned());
-    }
-    let soonest = row.full_in.iter().flatten().min();
-    if let Some(seconds) = soonest.filter(|seconds| (1..MAX_FORECAST_S).contains(*seconds)) {
-        let left = text::duration(*seconds);
-        sentences.push(format!("At the faster rate, the volume is full in {left}."));
-    }
-    sentences
+    let is_estimate = known.any(|it| it.source == GrowthSource::Segments && it.bytes_per_s > 0);
+    let caveat = "The trend is estimated from file times and does not count deletions.";
+    let long_term = long_term(row).filter(|_| load != Some(Load::BrokerStopped));
+    let long_term = long_term.map(|seconds| {
+        let left = text::duration(seconds);
+        format!("If the last 24 h repeat, the volume is full in {left}.")
+    });
+    let caveat = is_estimate.then(|| caveat.to_owned());
+    let sentences = [now, Some(trend), caveat, long_term];
+    sentences.into_iter().flatten().collect()
+}
+
+/// Returns the seconds until the volume is full at the net growth of the last 24 hours, if that was measured.
+pub(crate) fn long_term(row: &VolumeRow) -> Option<u64> {
+    let is_measured = row.growth[1]?.source == GrowthSource::Samples;
+    row.full_in[1].filter(|seconds| is_measured && (1..MAX_FORECAST_S).contains(seconds))
 }
 
 /// Returns what is rarely needed about a log dir, a sentence each.
@@ -125,6 +164,20 @@ pub(crate) fn details(row: &VolumeRow) -> Vec<String> {
         format!("Preallocated indexes look {size} larger than their disk usage.")
     });
     [balance, next, sparse].into_iter().flatten().collect()
+}
+
+/// Returns which volume is full first, if that is soon.
+pub(crate) fn filling(rows: &[&VolumeRow], loads: &BTreeMap<PathBuf, Load>) -> Option<String> {
+    let dirs = rows.iter().filter(|row| !row.is_full());
+    let dirs = dirs.map(|row| &row.facts.dir);
+    let times = dirs.filter_map(|dir| Some((loads.get(dir)?.forecast()?.full_in?, dir)));
+    let times = times.filter(|(seconds, _)| (1..=SOON_SECONDS).contains(seconds));
+    let (seconds, dir) = times.min()?;
+    Some(format!(
+        "The volume of {} will be full in {} at the current rate.",
+        dir.display(),
+        text::duration(seconds)
+    ))
 }
 
 /// Returns the answer of `volumes`. `troubled` has the log dirs with a warning or worse.

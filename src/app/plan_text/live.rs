@@ -79,7 +79,15 @@ fn undo(plan: &LivePlan, loss: &LossAccount) -> PlanLine {
         }
         LiveAction::TopicConfigs { .. } if plan.can_be_restored() && !loss.is_empty() => (
             Tone::Warn,
-            format!("Deleted records do not come back. To restore the config: krescue {command}"),
+            format!(
+                "Deleted records do not come back. To restore the config, press U or run krescue {command}"
+            ),
+        ),
+        _ if plan.can_be_restored() && plan.restore_request().is_some() => (
+            Tone::Plain,
+            format!(
+                "krescue saves the old values. To restore them, press U or run krescue {command}"
+            ),
         ),
         _ if plan.can_be_restored() => (
             Tone::Plain,

@@ -91,7 +91,7 @@ impl Sample<'_> {
         }));
         let topic = &row.partition.topic;
         let freeing = state.shown().freeing.iter().filter(|it| it.is_of(topic));
-        notes.extend(freeing.map(|it| Tone::Plain.note(admin::freed_so_far(it, state.now))));
+        notes.extend(freeing.map(|it| Tone::Plain.note(state.freed_summary(it))));
         let kept = state
             .world
             .in_force

@@ -7,15 +7,19 @@ use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
 use crate::app::live_actions;
 use crate::app::plan_text::{self, PlanText};
+use crate::app::state::forms::FormRequest;
 use crate::app::state::forms::review::{Review, Unfolded};
 use crate::app::state::{LiveDialog, LiveWork, Overlay, State, TemporaryChange};
-use crate::plan::LivePlan;
+use crate::plan::{LiveAction, LivePlan};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
 use crate::present::confirm::Confirmation;
 
 use super::acts::review;
-use super::{mirror, notify};
+use super::{mirror, notify, segments};
+
+/// The throttles that the plan of a balance offers in turn, in bytes per second.
+const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
 
 /// Requests a plan with the effect that makes it.
 pub(super) fn plan(state: &mut State, make: Effect, effects: &mut Vec<Effect>) {
@@ -27,6 +31,25 @@ pub(super) fn plan(state: &mut State, make: Effect, effects: &mut Vec<Effect>) {
     let text = "Asking the brokers for the effect of the change…";
     state.view.tell(Level::Note, text, state.now);
     effects.push(make);
+}
+
+/// Plans the balance on screen again, with the next lower throttle. After the lowest comes none.
+pub(super) fn next_throttle(state: &mut State, effects: &mut Vec<Effect>) {
+    if let Some(Overlay::Live(dialog)) = state.view.top()
+        && let LiveAction::Balance(planned) = &dialog.plan.act
+        && !dialog.applied
+        && state.world.live_work.is_none()
+    {
+        let is_lower = |rate: &u64| planned.throttle.is_none_or(|it| *rate < it);
+        let request = FormRequest::Balance {
+            broker: planned.broker,
+            throttle: THROTTLES.into_iter().find(is_lower),
+        };
+        // The dialog stays until the new plan replaces it, so that the next key does not reach the pane.
+        let overlays = std::mem::take(&mut state.view.overlays);
+        plan(state, Effect::ReadForm(request), effects);
+        state.view.overlays = overlays;
+    }
 }
 
 /// Shows a plan. `command` does the same with Kafka's own tools.
@@ -155,9 +178,8 @@ pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Vec<Ef
         return;
     }
     if let Some(stays) = &freeing.stays {
-        let so_far = &freeing.so_far;
-        let freed = so_far.brokers.iter();
-        let freed = freed.map(|of| admin::freed_line(of, so_far.promised));
+        let brokers = state.view.dialogs.results_of(&freeing);
+        let freed = brokers.iter().map(admin::freed::line);
         let freed = freed.map(|line| format!("Freed on {line}"));
         let remains = stays.iter().map(|line| format!("Remains: {line}"));
         effects.extend(freed.chain(remains).map(|text| Effect::Log {
@@ -166,9 +188,10 @@ pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Vec<Ef
             text,
         }));
         if open_dialog(state, &freeing.hash).is_none() {
-            let text = admin::freed_so_far(&freeing, state.now);
+            let text = state.freed_summary(&freeing);
             state.view.tell(Level::Note, text, state.now);
         }
+        segments::read(state, effects);
     }
     let all = &mut state.world.freeing;
     match all.iter_mut().find(|of| of.hash == freeing.hash) {
@@ -205,7 +228,5 @@ pub(super) fn outcome_len(state: &State) -> Option<usize> {
         return None;
     };
     let done = dialog.outcome.as_ref()?.as_ref().ok()?;
-    let freeing = state.freeing(&dialog.hash);
-    let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
-    Some(admin::result_lines((&dialog.plan, &loss), done, freeing, state.now).len())
+    Some(state.result_lines(dialog, done).len())
 }

@@ -6,7 +6,8 @@ use crate::app::action::Action;
 use crate::app::effect::Effect;
 use crate::app::operation::Operation;
 use crate::app::state::{CommandLine, Overlay, Pending, State, WorkKind};
-use crate::app::{command, operation};
+use crate::app::{command, live_actions, operation};
+use crate::plan::LivePlan;
 
 use super::acts::{self, review};
 use super::{forms, free_space, keys, segments};
@@ -74,10 +75,11 @@ fn choose_undo(state: &mut State, effects: &mut Vec<Effect>) {
     let Some(item) = items.get(*cursor).filter(|item| item.why_not.is_none()) else {
         return;
     };
-    let hash = item.plan.clone();
-    let why = operation::refusal(state, &Operation::Undo(hash.clone()));
+    let restore = live_actions::change_of(state, item).and_then(LivePlan::restore_request);
+    let act = restore.map_or_else(|| Operation::Undo(item.plan.clone()), Operation::Live);
+    let why = operation::refusal(state, &act);
     if why.is_none() {
-        acts::undo(state, hash, effects);
+        acts::on_operation(state, act, effects);
     } else if let Some(Overlay::Kept { refused, .. }) = state.view.top_mut() {
         *refused = why;
     }

@@ -7,21 +7,27 @@ use std::sync::Arc;
 use crate::app::action::{Action, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::state::volumes::VolumeUpdate;
+use crate::app::state::volumes::{Loads, VolumeUpdate};
 use crate::app::state::{FilesOfLog, Filter, Overlay, State, Subject, UsageKey};
 use crate::app::{cluster_volumes, volume_pane};
-use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport};
+use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
+use crate::present::facts::Presence;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
 
 use super::{free_space, notify};
 
 /// The time between two samples of the free space. A sample costs one `statvfs` for each log dir.
-const SAMPLE_MS: i64 = 5_000;
+const SAMPLE_MS: i64 = 2_000;
 /// The time between two walks while the pane is in front. A walk costs one `stat` for each file.
 const WALK_MS: i64 = 60_000;
 /// The time between two walks while another pane is in front.
 const BACKGROUND_WALK_MS: i64 = 300_000;
+/// The files are counted again once the usage has changed by 1/N of the volume, because only a walk tells whose they are.
+const RECOUNT_SHARE: u64 = 100;
+/// The pause before such a walk is at least this many ms, and this many times as long as the last walk.
+const RECOUNT_MS: i64 = 4_000;
+const PAUSE_PER_WALK: i64 = 20;
 
 /// Starts the first walk, unless it is done or under way.
 pub(super) fn read_if_missing(state: &mut State, effects: &mut Vec<Effect>) {
@@ -52,10 +58,16 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effec
         return;
     }
     let is_older = |at: Timestamp, limit: i64| now.0.saturating_sub(at.0) >= limit;
-    let walk_ms = match state.view.pane {
+    let mut walk_ms = match state.view.pane {
         PaneId::Volumes => WALK_MS,
         _ => BACKGROUND_WALK_MS,
     };
+    if has_changed_much(state) {
+        let took = state.view.volumes.polling.walk_ms;
+        walk_ms = took
+            .saturating_mul(PAUSE_PER_WALK)
+            .clamp(RECOUNT_MS, walk_ms);
+    }
     let view = &mut state.view.volumes;
     // The time is cleared until the answer arrives, so that a hanging disk does not collect threads.
     if view
@@ -76,6 +88,19 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effec
     }
 }
 
+/// Checks whether the usage of a volume is far from what it was when its files were counted.
+fn has_changed_much(state: &State) -> bool {
+    let has_changed = |row: &VolumeRow| {
+        let (space, counted) = (
+            row.facts.space?,
+            state.view.volumes.counted.get(&row.facts.dir)?,
+        );
+        Some(space.used().abs_diff(*counted) > space.total / RECOUNT_SHARE)
+    };
+    let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
+    rows.any(|row| has_changed(row) == Some(true))
+}
+
 /// Takes the partial or complete result of a walk.
 pub(super) fn on_read(
     state: &mut State,
@@ -90,6 +115,8 @@ pub(super) fn on_read(
         Ok(facts) => {
             let known = state.world.volumes.as_ref();
             if is_done || !known.is_some_and(|known| known.report.is_whole()) {
+                let used = |row: &VolumeRow| Some((row.facts.dir.clone(), row.facts.space?.used()));
+                state.view.volumes.counted = facts.report.rows.iter().filter_map(used).collect();
                 state.world.volumes = Some(facts);
                 state.view.volumes.touch();
             }
@@ -98,7 +125,9 @@ pub(super) fn on_read(
     }
     if is_done {
         select_fullest(state);
-        state.view.volumes.polling.walked_at = Some(state.now);
+        let polling = &mut state.view.volumes.polling;
+        let begun = polling.walked_at.replace(state.now);
+        polling.walk_ms = begun.map_or(0, |at| state.now.0.saturating_sub(at.0));
         if std::mem::take(&mut state.view.volumes.polling.is_walk_queued) {
             read(state, effects);
         }
@@ -123,12 +152,14 @@ pub(super) fn on_update(state: &mut State, update: VolumeUpdate) {
         VolumeUpdate::Reclaimable(bytes) => state.view.volumes.reclaimable = bytes,
         VolumeUpdate::Candidates(candidates) => free_space::on_candidates(state, candidates),
         VolumeUpdate::Alternatives(offer) => free_space::on_alternatives(state, *offer),
+        VolumeUpdate::BackupSpace(bytes) => state.view.segments.backup_space = Some(bytes),
     }
     state.view.volumes.touch_space();
 }
 
 /// Records a sample, and updates the free space and the growth rates of the last walk.
 fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFacts>) {
+    let is_stopped = state.world.presence() == Some(&Presence::Down);
     let view = &mut state.view.volumes;
     view.polling.sampled_at = Some(state.now);
     let Some(facts) = &mut state.world.volumes else {
@@ -152,6 +183,12 @@ fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFact
     *report = VolumeReport::of(walked, &view.samples.to_vec(), at, report.full_at);
     for (row, other) in report.rows.iter_mut().zip(other_bytes) {
         row.foreign = other;
+    }
+    if is_stopped {
+        view.loads = Loads::default();
+    } else {
+        let host = state.world.retention.as_ref().map(|facts| &facts.host);
+        view.loads.note(report, host);
     }
 }
 
@@ -237,7 +274,7 @@ fn details(state: &State) -> Option<Overlay> {
         lines.extend(Some(finding.next.clone()).filter(|next| !next.is_empty()));
         lines.push(String::new());
     }
-    lines.extend(volume_pane::figures(row, state.now));
+    lines.extend(volume_pane::figures(state, row));
     Some(Overlay::Lines {
         title: format!("Log dir {}", volume_pane::label(world, &row.facts.dir)),
         lines,

@@ -5,6 +5,7 @@ use super::wording::{dir_label, first_sentence, progress, sentence};
 use super::{HostVerdict, Label, Next, press, starting};
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{State, Subject, World};
+use crate::app::volume_pane::Projection;
 use crate::observe::CatchUp;
 use crate::observe::cluster::InSyncIn;
 use crate::plan::volumes::DirState;
@@ -132,8 +133,8 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     // The problems of the cluster are consequences of each other, so only the worst of them counts.
     let outage = absent(world).or_else(|| unavailable(world));
     let lag = catching_up(state).or_else(|| under_replicated(world));
-    let filling = filling_volume(world, FILLING_SECONDS);
-    let urgent = filling_volume(world, URGENT_SECONDS);
+    let filling = filling_volume(state, FILLING_SECONDS);
+    let urgent = filling_volume(state, URGENT_SECONDS);
     let full = full_volume(state);
     let (is_full, is_urgent, is_outage) = (full.is_some(), urgent.is_some(), outage.is_some());
     let problems = [
@@ -212,10 +213,9 @@ fn failed_volume(state: &State) -> Option<HostVerdict> {
     Some(verdict.with_urgency(Urgency::Danger))
 }
 
-fn filling_volume(world: &World, within_seconds: u64) -> Option<HostVerdict> {
-    let rows = world.volumes.as_ref()?.report.rows.iter();
-    let forecasts = rows.filter_map(|row| Some((row.full_in[0]?, row)));
-    let (seconds, row) = forecasts.min_by_key(|(seconds, _)| *seconds)?;
+fn filling_volume(state: &State, within_seconds: u64) -> Option<HostVerdict> {
+    let (Projection { seconds, .. }, row) = Projection::soonest(state)?;
+    let world = state.shown();
     (seconds <= within_seconds).then(|| {
         let reason = format!(
             "{} will be full in {} at the current rate.",
@@ -310,7 +310,7 @@ fn emergency_setting(state: &State) -> Option<HostVerdict> {
     Some(HostVerdict::new(
         Label::Degraded,
         reason,
-        press('5', "and then x to restore the old value."),
+        press('U', "to restore the old value."),
     ))
 }
 

@@ -1,29 +1,52 @@
 //! `balance`: evens out the log dirs of a broker, whether it is running or stopped.
 
-use std::io::Write;
+use std::io::{self, Write};
+use std::time::{Duration, Instant};
 
 use super::plan_run::PlanRun;
 use crate::cli::admin_run::AdminRun;
 use crate::cli::args::BalanceArgs;
+use crate::cli::output;
 use crate::cli::report::balance::{end_without_moves, write_balance};
+use crate::cli::report::{JsonReport, Report as _, Summary};
 use crate::ops::admin::balance::plan_live_balance;
 use crate::ops::admin::move_route::inspect_local_broker;
+use crate::ops::admin::throttle;
 use crate::ops::broker::Presence;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::offline::request::Request;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::AdminRequest;
+use crate::plan::{AdminRequest, LiveAction, LivePlan, Pace};
+use crate::present::text::sentence;
+use crate::terms::shell;
+
+/// How long the guard of a throttle waits for a broker that is down, and the time between its attempts.
+const GUARD_TIMEOUT: Duration = Duration::from_secs(900);
+const GUARD_PAUSE: Duration = Duration::from_secs(5);
 
 pub(in crate::cli) fn balance(
     context: &Context,
     args: &BalanceArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    if args.remove_throttle {
+        return remove_throttle(context, args, out);
+    }
+    let pace = Pace {
+        at_once: args.at_once,
+        throttle: args.throttle,
+    };
     // Only a running broker can be addressed by its id.
     if args.broker.is_none()
         && let Some(local) = inspect_local_broker(context)?
         && local.presence == Presence::Down
     {
+        if pace != Pace::default() {
+            let text = "--throttle and --at-once need a running broker, but this one is stopped";
+            return Err(
+                OpError::usage(text).hint("Leave them out. krescue then copies the files itself.")
+            );
+        }
         let request = Request::Balance {
             tolerance: args.tolerance,
         };
@@ -32,20 +55,39 @@ pub(in crate::cli) fn balance(
     let live = BlockingClient::new(context)?;
     let (broker, tolerance) = (live.broker(args.broker)?, args.tolerance);
     let request = AdminRequest::Balance { broker, tolerance };
+    let mut arguments = request.arguments();
+    arguments.extend(
+        pace.at_once
+            .iter()
+            .flat_map(|it| shell::option("--at-once", it)),
+    );
+    arguments.extend(
+        pace.throttle
+            .iter()
+            .flat_map(|it| shell::option("--throttle", it)),
+    );
+    throttle::reminders(context)
+        .into_iter()
+        .for_each(output::warn);
     let mut run = AdminRun {
         context,
         live: &live,
         answers: &args.answers,
         json: args.json,
-        arguments: request.arguments(),
+        arguments,
         request: Some(&request),
         out,
         applied: None,
     };
-    if let Some(exit) = run.apply_stored(|plan| request.is_met_by(plan))? {
+    let has_pace = |plan: &LivePlan| {
+        matches!(&plan.act, LiveAction::Balance(it)
+            if pace.at_once.is_none_or(|count| it.at_once() == usize::from(count))
+                && pace.throttle.is_none_or(|rate| it.throttle == Some(rate)))
+    };
+    if let Some(exit) = run.apply_stored(|plan| request.is_met_by(plan) && has_pace(plan))? {
         return Ok(exit);
     }
-    let (report, plan) = live.run(plan_live_balance(&live.client, broker, tolerance))?;
+    let (report, plan) = live.run(plan_live_balance(&live.client, broker, tolerance, pace))?;
     write_balance(run.out, &report, args.json)?;
     match plan {
         Some(plan) => {
@@ -56,4 +98,38 @@ pub(in crate::cli) fn balance(
         }
         None => Ok(end_without_moves(run.out, &report, args.json)?),
     }
+}
+
+fn remove_throttle(
+    context: &Context,
+    args: &BalanceArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    if args.as_guard {
+        // An error ends the input as well.
+        let _ = io::copy(&mut io::stdin(), &mut io::sink());
+    }
+    let attempt = || {
+        let live = BlockingClient::new(context)?;
+        let broker = live.broker(args.broker)?;
+        live.run(throttle::remove_saved(context, &live.client, broker))
+    };
+    let begin = Instant::now();
+    let mut removed = attempt();
+    while removed.is_err()
+        && args.as_guard
+        && begin.elapsed() < GUARD_TIMEOUT
+        && !throttle::reminders(context).is_empty()
+    {
+        std::thread::sleep(GUARD_PAUSE);
+        removed = attempt();
+    }
+    let none = || "no balance from this host has left a throttle on this broker".to_owned();
+    let text = sentence(&removed?.unwrap_or_else(none));
+    if args.json {
+        JsonReport::new(out).end(&Summary::empty())?;
+    } else {
+        output::paragraph(out, 0, text)?;
+    }
+    Ok(Exit::Ok)
 }

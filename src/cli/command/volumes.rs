@@ -13,6 +13,7 @@ use crate::log::Finding;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
 use crate::ops::offline::planning_options;
+use crate::ops::volumes::load::measure_load;
 use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
@@ -37,6 +38,7 @@ pub(in crate::cli) fn volumes(
     let mut walk = Walk::new(context, volumes);
     walk.run(|_| ControlFlow::Continue(()));
     let report = walk.report(u64::from(args.full_at));
+    let loads = measure_load(context, &inspection, &report);
     let run = inspection.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report
         .rows
@@ -53,7 +55,8 @@ pub(in crate::cli) fn volumes(
         let mut json = JsonReport::new(out);
         json.run(&run)?;
         for (row, found) in &findings {
-            json.line(&Line::Volume(Box::new(VolumeLine::of(row))))?;
+            let forecast = loads.get(&row.facts.dir).and_then(|it| it.forecast());
+            json.line(&Line::Volume(Box::new(VolumeLine::of(row, forecast))))?;
             for finding in found {
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
@@ -68,7 +71,7 @@ pub(in crate::cli) fn volumes(
     for line in metadata_lines(&inspection) {
         output::detail(out, format!("Metadata: {line}"))?;
     }
-    write_volumes(out, &findings, &planning_options(context))?;
+    write_volumes(out, &findings, &loads, &planning_options(context))?;
     if is_uneven(&report) {
         let command = format!("krescue{} balance", planning_options(context));
         output::next_command(

@@ -1,13 +1,10 @@
 //! Bars for progress and disk usage.
 
 use super::Style;
+use crate::present::volumes::{FILLING_UP, NEARLY_FULL};
 
 /// The width of a usage bar in columns, without its percentage.
 const USAGE_CELLS: usize = 20;
-/// A volume that is at least this full, in percent, is shown as a warning.
-const WARNING_PERCENT: u64 = 80;
-/// A volume that is at least this full, in percent, is shown as a danger.
-const DANGER_PERCENT: u64 = 90;
 
 /// Returns a bar of `cells` columns, such as `███░░░`. It is full only when `part` has reached `whole`.
 pub(crate) fn bar(part: u64, whole: u64, cells: usize) -> String {
@@ -25,8 +22,8 @@ pub(crate) fn usage_bar(used: u64, total: u64) -> String {
         return format!("{bar}  n/a");
     };
     let style = match percent {
-        DANGER_PERCENT.. => Style::Danger,
-        WARNING_PERCENT.. => Style::Warning,
+        NEARLY_FULL.. => Style::Danger,
+        FILLING_UP.. => Style::Warning,
         _ => Style::Good,
     };
     format!("{} {percent:>3}%", style.paint(bar))

@@ -367,12 +367,17 @@ pub(crate) struct FreedLine {
     pub(crate) before_bytes: u64,
     /// The size now; `null` if the broker does not answer.
     pub(crate) bytes: Option<u64>,
-    /// The difference. Data that was appended since the change reduces it.
+    /// The part of the difference whose files are gone. Data that was appended since the change reduces it.
     pub(crate) freed_bytes: Option<u64>,
     /// The most that the plan expected; `null` if it had no estimate.
     pub(crate) promised_bytes: Option<u64>,
     /// How far the log start offsets have advanced in total.
     pub(crate) freed_records: u64,
+    /// The part of the difference that waits for `file.delete.delay.ms`, and until when.
+    pub(crate) pending_bytes: u64,
+    pub(crate) pending_until: Option<String>,
+    /// Why nothing is freed or pending.
+    pub(crate) reason: Option<crate::plan::NothingFreed>,
 }
 
 /// The last line of a change to the running cluster.

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::log::UsageKind;
-use crate::plan::volumes::{DirProblem, DirState, GrowthSource, VolumeReport, VolumeRow};
+use crate::ops::volumes::growable::growable;
+use crate::plan::volumes::{DirProblem, DirState, Forecast, GrowthSource, VolumeRow};
 use crate::terms::Timestamp;
 
 /// A log dir and its volume; all sizes in bytes.
@@ -48,6 +49,10 @@ pub(crate) struct VolumeLine {
     pub(crate) dirs: u64,
     pub(crate) segments: u64,
     pub(crate) imbalance_percent: Option<i64>,
+    /// The current write rate in bytes per second, before deletions.
+    pub(crate) rate_now: Option<u64>,
+    /// The seconds until the volume is full at that rate, allowing for retention.
+    pub(crate) full_in_s: Option<u64>,
     /// The growth in bytes per second.
     pub(crate) rate_10m: Option<i64>,
     pub(crate) rate_24h: Option<i64>,
@@ -64,7 +69,7 @@ pub(crate) struct VolumeLine {
 }
 
 impl VolumeLine {
-    pub(crate) fn of(row: &VolumeRow) -> Self {
+    pub(crate) fn of(row: &VolumeRow, forecast: Option<Forecast>) -> Self {
         let facts = &row.facts;
         let space = facts.space;
         let kafka = row.kinds.kafka();
@@ -116,6 +121,8 @@ impl VolumeLine {
             dirs: facts.usage.logs.len() as u64,
             segments: facts.usage.logs.iter().map(|log| log.segments).sum(),
             imbalance_percent: row.imbalance,
+            rate_now: forecast.map(|it| it.bytes_per_s),
+            full_in_s: forecast.and_then(|it| it.full_in),
             rate_10m: rates[0],
             rate_24h: rates[1],
             rate_10m_source: sources[0],
@@ -123,7 +130,7 @@ impl VolumeLine {
             full_in_10m_s: row.full_in[0],
             full_in_24h_s: row.full_in[1],
             takes_next: row.takes_next,
-            growable: VolumeReport::growable(row),
+            growable: growable(row),
         }
     }
 }

@@ -1,17 +1,17 @@
 //! The text of `volumes`.
 
+use std::collections::BTreeMap;
 use std::io::{self, Write};
+use std::path::PathBuf;
 
 use super::{Report as _, TextReport};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::log::{Finding, Severity};
 use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::text::{bytes, plural};
+use crate::present::volumes::{Load, NEARLY_FULL};
 use crate::present::{cleanup, volumes};
 use crate::terms::shell;
-
-/// From this usage on, in percent, harmless notes about space are shown and a cleanup is suggested.
-const NEARLY_FULL_PERCENT: u64 = 90;
 
 /// The suggested cleanup frees 1/20 of the volume.
 const SUGGESTED_SHARE_DIVISOR: u64 = 20;
@@ -22,6 +22,7 @@ const SUGGESTED_SHARE_DIVISOR: u64 = 20;
 pub(crate) fn write_volumes(
     out: &mut dyn Write,
     dirs: &[(&VolumeRow, Vec<Finding>)],
+    loads: &BTreeMap<PathBuf, Load>,
     options: &str,
 ) -> io::Result<()> {
     let worst = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
@@ -30,21 +31,28 @@ pub(crate) fn write_volumes(
         .iter()
         .filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
     let troubled: Vec<&VolumeRow> = troubled.map(|(row, _)| *row).collect();
+    let filling = volumes::filling(&rows, loads);
     let style = match dirs
         .iter()
         .filter_map(|(_, findings)| worst(findings))
         .max()
     {
+        None | Some(Severity::Routine) if filling.is_some() => Style::Warning,
         None | Some(Severity::Routine) => Style::Good,
         Some(Severity::Warning) => Style::Warning,
         Some(Severity::Loss | Severity::Fatal) => Style::Danger,
     };
-    output::paragraph(out, 0, style.paint(volumes::headline(&rows, &troubled)))?;
+    let headline = match filling {
+        Some(filling) if troubled.is_empty() => filling,
+        Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
+        None => volumes::headline(&rows, &troubled),
+    };
+    output::paragraph(out, 0, style.paint(headline))?;
     writeln!(out)?;
     write_overview(out, &rows)?;
     let mut hidden = 0;
     for (row, findings) in dirs {
-        write_contents(out, row)?;
+        write_contents(out, row, loads.get(&row.facts.dir).copied())?;
         for finding in findings {
             if finding.severity > Severity::Routine || is_nearly_full(row) || output::verbose() {
                 let mut finding = finding.clone();
@@ -71,7 +79,7 @@ pub(crate) fn write_volumes(
 
 fn is_nearly_full(row: &VolumeRow) -> bool {
     let space = row.facts.space;
-    space.is_some_and(|space| space.used_percent() >= NEARLY_FULL_PERCENT)
+    space.is_some_and(|space| space.used_percent() >= NEARLY_FULL)
 }
 
 fn write_overview(out: &mut dyn Write, rows: &[&VolumeRow]) -> io::Result<()> {
@@ -102,7 +110,7 @@ fn write_overview(out: &mut dyn Write, rows: &[&VolumeRow]) -> io::Result<()> {
     table.write(out)
 }
 
-fn write_contents(out: &mut dyn Write, row: &VolumeRow) -> io::Result<()> {
+fn write_contents(out: &mut dyn Write, row: &VolumeRow, load: Option<Load>) -> io::Result<()> {
     let facts = &row.facts;
     let mount = facts.fs_type.as_ref().zip(facts.mount_point.as_ref());
     let mount = mount.map(|(fs, path)| format!(" ({fs}, mounted on {})", path.display()));
@@ -124,7 +132,7 @@ fn write_contents(out: &mut dyn Write, row: &VolumeRow) -> io::Result<()> {
         output::paragraph(out, 2, output::warning(text))?;
     }
     if has_own_volume {
-        output::paragraph(out, 2, output::lines(volumes::growth(row)))?;
+        output::paragraph(out, 2, output::lines(volumes::growth(row, load)))?;
     }
     for sentence in volumes::details(row) {
         output::detail(out, format!("  {sentence}"))?;

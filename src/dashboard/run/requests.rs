@@ -9,6 +9,7 @@ use crate::app::state::forms::FormRequest;
 use crate::app::{Event, Level, PlanRequest};
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
+use crate::dashboard::live::plan_balance;
 use crate::dashboard::planning::{Asked, Task, Worker};
 use crate::dashboard::preflight::preflight;
 use crate::dashboard::request::unless_default;
@@ -46,6 +47,10 @@ impl Dashboard {
         let step = match &request {
             FormRequest::Cancel => return,
             FormRequest::UseVersion(version) => return self.use_version(*version),
+            &FormRequest::Balance { broker, throttle } => {
+                let candidate = self.candidates.get(self.chosen).cloned();
+                return plan_balance(&self.context, candidate, (broker, throttle), &self.messages);
+            }
             FormRequest::Step(arguments) => {
                 let mut offered = self.offered.as_deref().into_iter().chain(advised);
                 offered.find(|it| it.arguments == *arguments)

@@ -280,7 +280,7 @@ pub(super) fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<()
     Ok(sync_dir(dir)?)
 }
 
-fn names(dir: &Path) -> Vec<String> {
+pub(super) fn names(dir: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     names
@@ -288,7 +288,7 @@ fn names(dir: &Path) -> Vec<String> {
         .collect()
 }
 
-fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
+pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
     use std::io::Read as _;
     let failed = |error| DiskError::new(DiskAction::Read, path, error);
     let mut bytes = Vec::new();
@@ -297,7 +297,7 @@ fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
     serde_json::from_slice(&bytes).map_err(|error| EngineError::damaged(path, &error))
 }
 
-fn remove(path: &Path) -> Result<(), EngineError> {
+pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(DiskError::new(DiskAction::Remove, path, error).into())

@@ -10,4 +10,5 @@ pub(in crate::engine) mod parallel;
 mod plan_file;
 pub(in crate::engine) mod plan_hash;
 pub(in crate::engine) mod plan_store;
+pub(in crate::engine) mod throttle_store;
 pub(in crate::engine) mod verify_store;

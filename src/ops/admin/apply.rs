@@ -3,6 +3,7 @@
 
 use super::facts::{MoveOutcome, follow_move, own_value, replica_sizes, retention_check_interval};
 use super::gate::Gate;
+use super::throttle::Balancing;
 use super::workflow::krescue_command;
 use crate::client::{Alter, Client, ClientError, ConfigChange, ConfigResource, Deleted, Recipient};
 use crate::engine::{Confirmed, LiveStore, audit_admin};
@@ -25,7 +26,7 @@ pub(crate) const FROM_DASHBOARD: &str = "(on screen)";
 pub enum MoveEnd<'a> {
     /// The apply waits. The callback receives the records left to copy, and the estimated seconds if they are known.
     Follow(&'a mut dyn FnMut(i64, Option<u64>)),
-    /// The apply returns once the broker has started to copy.
+    /// The apply returns once the broker has started to copy. A balance starts its moves in turns, so it always waits.
     LeaveRunning,
 }
 
@@ -112,11 +113,22 @@ impl LiveApply<'_> {
             let (by, plan) = ((&who, clock::now()), (self.hash, self.plan, loss));
             audit_admin(state_dir, by, plan, self.confirmed, (self.line, outcome))
         };
+        let balancing = match &self.plan.act {
+            LiveAction::Balance(moves) => Some((
+                Balancing::prepare(self.context, self.client, self.plan, moves).await?,
+                moves,
+            )),
+            _ => None,
+        };
         // The audit entry and the old values are written first, because the answer may never come or krescue may be
         // killed.
         audit("begun", None)?;
         store.keep_old_values(plan, &before, &who, clock::now())?;
-        let mut done = match self.send_change(end).await {
+        let sent = match balancing {
+            Some((balancing, moves)) => balancing.run(self.client, moves, end).await,
+            None => self.send_change(end).await,
+        };
+        let mut done = match sent {
             Ok(done) => done,
             Err(error) => {
                 // A refusal may be the answer to a retry whose first attempt succeeded.
@@ -239,8 +251,9 @@ impl LiveApply<'_> {
                 return Ok(super::groups::set(client, positions).await);
             }
             LiveAction::AbortTransaction(abort) => return super::abort::send(client, abort).await,
-            LiveAction::Balance(moves) => return super::balance::send(client, moves, end).await,
-            LiveAction::TopicConfigs { .. } | LiveAction::Cordon { .. } => String::new(),
+            LiveAction::TopicConfigs { .. }
+            | LiveAction::Cordon { .. }
+            | LiveAction::Balance(_) => String::new(),
         };
         Ok(ApplyResult::all(vec![text]))
     }

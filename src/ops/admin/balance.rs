@@ -1,19 +1,15 @@
-//! Plans and applies the moves that even out the log dirs of a running broker.
+//! Plans the moves that even out the log dirs of a running broker.
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::apply::{ApplyResult, MoveEnd};
-use super::facts::{MAX_MISSING_POLLS, POLL_INTERVAL};
 use super::plan::{cordoned, lossless_plan};
-use crate::client::{Client, ClientError, DirReplica, LogDirReport};
+use crate::client::{Client, DirReplica, LogDirReport};
 use crate::disk::{Volume, VolumeSpace};
-use crate::observe::cluster::MoveMeter;
-use crate::ops::{ErrorCode, OpError, clock};
+use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
-use crate::plan::{LiveAction, LivePlan, ReplicaMove, ReplicaMoves};
+use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves};
 use crate::present::balance::BalanceReport;
-use crate::present::text::plural;
 use crate::terms::{TopicPartition, shell};
 
 /// Returns the balance of `broker`, and its plan if it has any move.
@@ -21,6 +17,7 @@ pub(crate) async fn plan_live_balance(
     client: &Client,
     broker: i32,
     tolerance: u8,
+    pace: Pace,
 ) -> Result<(BalanceReport, Option<LivePlan>), OpError> {
     let metadata = client.metadata(None).await?;
     let dirs = client.log_dirs(broker).await?;
@@ -86,7 +83,12 @@ pub(crate) async fn plan_live_balance(
     });
     let moves: Vec<_> = moves.collect();
     let plan = (!moves.is_empty()).then(|| {
-        let act = LiveAction::Balance(ReplicaMoves { broker, moves });
+        let act = LiveAction::Balance(ReplicaMoves {
+            broker,
+            moves,
+            at_once: pace.at_once,
+            throttle: pace.throttle,
+        });
         lossless_plan(metadata.cluster_id, act, None)
     });
     let lacks_dir = dirs.iter().any(|dir| dir.error.is_some());
@@ -101,8 +103,13 @@ pub(crate) async fn plan_live_balance(
 }
 
 /// Returns the plan with the report as its note, or a refusal if there is nothing to move.
-pub(super) async fn plan(client: &Client, broker: i32, tolerance: u8) -> Result<LivePlan, OpError> {
-    let (report, plan) = plan_live_balance(client, broker, tolerance).await?;
+pub(crate) async fn plan(
+    client: &Client,
+    broker: i32,
+    tolerance: u8,
+    pace: Pace,
+) -> Result<LivePlan, OpError> {
+    let (report, plan) = plan_live_balance(client, broker, tolerance, pace).await?;
     let mut plan = plan.ok_or_else(|| OpError::refused(report.explanation()))?;
     plan.notes.push(report.explanation());
     Ok(plan)
@@ -116,9 +123,9 @@ fn local_volume(dir: &LogDirReport) -> Option<String> {
 }
 
 /// The replicas of a broker, by log dir and partition.
-type Places<'a> = BTreeMap<(&'a Path, &'a TopicPartition), &'a DirReplica>;
+pub(super) type Places<'a> = BTreeMap<(&'a Path, &'a TopicPartition), &'a DirReplica>;
 
-fn places(dirs: &[LogDirReport]) -> Places<'_> {
+pub(super) fn places(dirs: &[LogDirReport]) -> Places<'_> {
     let all = dirs.iter().flat_map(|dir| {
         let replicas = dir.replicas.iter();
         replicas.map(|replica| ((dir.path.as_path(), &replica.partition), replica))
@@ -157,78 +164,4 @@ pub(super) async fn check(client: &Client, planned: &ReplicaMoves) -> Result<(),
         }
     }
     Ok(())
-}
-
-/// Starts the moves, and waits for them if `end` says so.
-pub(super) async fn send(
-    client: &Client,
-    planned: &ReplicaMoves,
-    end: MoveEnd<'_>,
-) -> Result<ApplyResult, ClientError> {
-    let broker = planned.broker;
-    let (mut started, mut left) = (Vec::new(), Vec::new());
-    for it in &planned.moves {
-        match client
-            .move_replica(broker, &it.partition, Path::new(&it.to))
-            .await
-        {
-            Ok(()) => started.push(it),
-            Err(error) if started.is_empty() => return Err(error),
-            Err(error) => left.push(error.in_one_line()),
-        }
-    }
-    let partitions = |count: usize| plural(count as u64, "partition", "partitions");
-    let MoveEnd::Follow(on_progress) = end else {
-        let count = partitions(started.len());
-        let text =
-            format!("broker {broker} is copying {count}; the Replicas pane shows the progress");
-        return Ok(ApplyResult::new(vec![text], left));
-    };
-    let abandoned = follow(client, broker, &started, on_progress).await?;
-    let done = format!(
-        "broker {broker} has moved {}; Kafka deletes the old copies after 60 s",
-        partitions(started.len() - abandoned.len())
-    );
-    left.extend(abandoned.iter().map(|it| {
-        format!(
-            "{} was not moved to {}, because the move was canceled or the log dir failed",
-            it.partition, it.to
-        )
-    }));
-    Ok(ApplyResult::new(vec![done], left))
-}
-
-/// Polls until no move is copying any more, and returns those that did not arrive.
-async fn follow<'a>(
-    client: &Client,
-    broker: i32,
-    moves: &[&'a ReplicaMove],
-    on_progress: &mut dyn FnMut(i64, Option<u64>),
-) -> Result<Vec<&'a ReplicaMove>, ClientError> {
-    let (mut meter, mut idle_polls) = (MoveMeter::default(), 0);
-    loop {
-        let dirs = client.log_dirs(broker).await?;
-        let places = places(&dirs);
-        let (mut missing, mut records_left) = (Vec::new(), None);
-        for it in moves {
-            match places.get(&(Path::new(&it.to), &it.partition)) {
-                Some(copy) if copy.is_future => {
-                    records_left = Some(records_left.unwrap_or(0) + copy.offset_lag.max(0));
-                }
-                Some(_) => {}
-                None => missing.push(*it),
-            }
-        }
-        // While a copy replaces its replica, the broker may briefly report neither.
-        if let Some(records) = records_left {
-            idle_polls = 0;
-            meter.note(clock::now(), records);
-            on_progress(records, meter.moved_in());
-        } else if missing.is_empty() || idle_polls == MAX_MISSING_POLLS {
-            return Ok(missing);
-        } else {
-            idle_polls += 1;
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
 }

@@ -1,5 +1,7 @@
 //! Measures the space that a change has freed on the running brokers, and explains why the other segments remain.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::apply::ApplyResult;
 use super::facts::{replica_sizes, retention_check_interval, topic_values};
 use crate::client::Client;
@@ -11,7 +13,10 @@ use crate::ops::{Context, OpError, clock};
 use crate::plan::retention::{
     LogRetention, RetainedLog, RetentionReason, RetentionVerdict, WhatIf, WhatIfScope,
 };
-use crate::plan::{FALLBACK_TIMEOUT_MS, FreeingProgress, LivePlan, ReplicaSize, freed_by_broker};
+use crate::plan::{
+    BrokerResult, DeletionTimes, FALLBACK_TIMEOUT_MS, FreeingProgress, LivePlan, NothingFreed,
+    ReplicaSize, freed_by_broker,
+};
 use crate::present::retention;
 use crate::present::text::{bytes, offset, plural};
 use crate::terms::{Timestamp, TopicPartition};
@@ -37,6 +42,22 @@ impl AppliedChange {
     /// Returns the topic and the partition whose segments are deleted, or `None` if no freed space can be measured.
     pub(crate) fn measurable(&self) -> Option<(&str, Option<i32>)> {
         self.plan.frees().filter(|_| !self.before.is_empty())
+    }
+}
+
+/// What the brokers have freed at one moment.
+pub(crate) struct FreedSample {
+    pub(crate) so_far: FreeingProgress,
+    pub(crate) brokers: Vec<BrokerResult>,
+}
+
+impl FreedSample {
+    /// Checks whether the deletion has finished and its files are gone. A topic under load always has some that wait.
+    pub(crate) fn is_over(&self) -> bool {
+        let waits = |it: &BrokerResult| {
+            it.freed == Some(0) && it.pending.is_some_and(|pending| pending.until.is_some())
+        };
+        self.so_far.is_over() && !self.brokers.iter().any(waits)
     }
 }
 
@@ -96,17 +117,48 @@ impl FreedWatch {
         }
     }
 
-    /// Queries the current size of the replicas on every broker.
-    pub(crate) async fn sample(&self, client: &Client) -> FreeingProgress {
+    /// Queries the current size of the replicas on every broker. `times` holds what earlier samples saw.
+    pub(crate) async fn sample(&self, client: &Client, times: &mut DeletionTimes) -> FreedSample {
+        let cluster = self.obstacles(client).await;
         let now = replica_sizes(client, &self.topic).await;
-        FreeingProgress {
+        let so_far = FreeingProgress {
             since: self.since,
             at: clock::now(),
             every_ms: self.every_ms,
             delay_ms: self.delay_ms,
             promised: self.promised,
             brokers: freed_by_broker(&self.before, &now),
+        };
+        let brokers = times.results(&so_far, &cluster);
+        FreedSample { so_far, brokers }
+    }
+
+    /// Returns every broker that is up or has a replica, with the reason if it cannot delete.
+    async fn obstacles(&self, client: &Client) -> BTreeMap<i32, Option<NothingFreed>> {
+        let topics = std::slice::from_ref(&self.topic);
+        let Ok(metadata) = client.metadata(Some(topics)).await else {
+            return BTreeMap::new();
+        };
+        let up: BTreeSet<i32> = metadata.brokers.iter().map(|it| it.id).collect();
+        let is_affected =
+            |key: &TopicPartition| self.partition.is_none_or(|it| it == key.partition);
+        let mut found = BTreeMap::new();
+        for (_, partition) in metadata.partitions.iter().filter(|it| is_affected(it.0)) {
+            for broker in &partition.replicas {
+                let obstacle = found.entry(*broker).or_insert(None);
+                if !up.contains(broker) {
+                    *obstacle = Some(NothingFreed::BrokerDown);
+                } else if partition.offline.contains(broker) {
+                    *obstacle = Some(NothingFreed::DirOffline);
+                }
+            }
         }
+        // A topic that is hidden or gone does not prove that a broker has no replica.
+        let others = (!found.is_empty()).then_some(NothingFreed::NoReplica);
+        for broker in up {
+            found.entry(broker).or_insert(others);
+        }
+        found
     }
 
     /// Explains why segments remain in this host's replicas, with one line for each partition and reason.

@@ -14,6 +14,8 @@ pub(crate) mod mirrors;
 pub(crate) mod move_route;
 pub(crate) mod next_step;
 pub(crate) mod plan;
+pub(crate) mod throttle;
+mod turns;
 pub(crate) mod workflow;
 
 pub use apply::{LiveApply, MoveEnd};

@@ -5,6 +5,7 @@ use std::path::Path;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
+use crate::ops::volumes::growable::growable;
 use crate::ops::volumes::usage;
 use crate::plan::volumes::{VolumeReport, VolumeRow};
 use crate::present::text::bytes;
@@ -57,7 +58,7 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
             ),
         ));
     }
-    if let Some(growable) = VolumeReport::growable(row) {
+    if let Some(growable) = growable(row) {
         let command = match fs {
             "xfs" => format!("xfs_growfs {}", shell::quote(&mount)),
             "btrfs" => format!("btrfs filesystem resize max {}", shell::quote(&mount)),

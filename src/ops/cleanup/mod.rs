@@ -17,7 +17,7 @@ mod ways;
 pub(crate) use inspection::{CleanupInspection, dirs_of_volume, group_reader};
 pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
-pub(crate) use planning::reclaimable;
+pub(crate) use planning::{backup_space, reclaimable};
 pub(crate) use planning::{check_real_clock, depends_on_given_time};
 pub(crate) use space::{
     OFFLINE_RULE, add_catch_up, headroom, offline_problems, space_needs, still_missing,

@@ -121,10 +121,23 @@ impl CleanupInspection {
     /// Returns the quarantine dir if it is on a volume to be freed.
     pub(super) fn quarantine_on_same_volume(&self) -> Option<&Path> {
         let dir = self.spec.quarantine.as_deref()?;
-        let device = device_of(dir.ancestors().find(|path| path.exists())?);
-        let mut on = self.spec.on.iter();
-        on.any(|on| device_of(on) == device).then_some(dir)
+        shares_a_volume(dir, &self.spec.on).then_some(dir)
     }
+}
+
+fn shares_a_volume(quarantine: &Path, log_dirs: &[PathBuf]) -> bool {
+    let existing = quarantine.ancestors().find(|path| path.exists());
+    existing.is_some_and(|it| log_dirs.iter().any(|dir| device_of(dir) == device_of(it)))
+}
+
+/// Returns the bytes that the backup of a cleanup of all log dirs may take. It is 0 if that backup would be refused.
+#[cfg(feature = "tui")]
+pub(crate) fn backup_space(context: &Context, inspection: &Inspection) -> u64 {
+    let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
+    let quarantine = quarantine.filter(|dir| !shares_a_volume(dir, &inspection.log_dirs));
+    let mut dirs = quarantine.iter().flat_map(|dir| dir.ancestors());
+    let space = dirs.find_map(|dir| crate::disk::VolumeSpace::of(dir).ok());
+    space.map_or(0, |space| space.free)
 }
 
 /// Refuses to apply a cleanup with `--now`.

@@ -7,7 +7,7 @@ use crate::ops::Context;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
-use crate::plan::{AdminRequest, LiveAction, QuotaLimit};
+use crate::plan::DeletionTimes;
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact, remedy_of};
@@ -133,7 +133,7 @@ async fn for_temporary_change(
     let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
     let changes = store.active_changes().into_iter().rev();
     let mut ours = changes.filter(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
-    let (request, change) = ours.find_map(|it| Some((restore_request(&it)?, it)))?;
+    let (request, change) = ours.find_map(|it| Some((it.plan.restore_request()?, it)))?;
     let what = change.plan.description();
     let reason = if !has_free_space(report) {
         "Restore it once every volume is known to have free space"
@@ -153,19 +153,6 @@ async fn for_temporary_change(
     Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
 }
 
-fn restore_request(change: &ActiveChange) -> Option<AdminRequest> {
-    match &change.plan.act {
-        LiveAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore {
-            topic: topic.clone(),
-        }),
-        LiveAction::ProducerQuota { client_id, .. } => Some(AdminRequest::Quota {
-            client_id: client_id.clone(),
-            cap: QuotaLimit::Restore,
-        }),
-        _ => None,
-    }
-}
-
 /// Checks whether every broker has reported every log dir as online and not nearly full.
 fn has_free_space(report: &ReplicaReport) -> bool {
     report.sample.brokers.iter().all(|(id, broker)| {
@@ -180,7 +167,10 @@ fn has_free_space(report: &ReplicaReport) -> bool {
 /// Checks whether the brokers have deleted the segments that `change` was made to delete.
 async fn has_finished(client: &Client, change: ActiveChange) -> bool {
     match FreedWatch::of_newest(client, &[change]).await {
-        Ok(Some(watch)) => watch.sample(client).await.is_over(),
+        Ok(Some(watch)) => {
+            let mut times = DeletionTimes::default();
+            watch.sample(client, &mut times).await.so_far.is_over()
+        }
         Ok(None) => true,
         Err(_) => false,
     }

@@ -174,7 +174,11 @@ pub(crate) fn inspect(
         dirs: log_dirs(inspection, listing, &unreadable),
         running_jobs: running.map(|job| job.id.to_string()).collect(),
         killed_job: jobs.last().and_then(|job| killed_job(context, job)),
-        in_force: state_dir.map_or_else(Vec::new, |dir| active_changes(dir)),
+        in_force: [
+            state_dir.map_or_else(Vec::new, |dir| active_changes(dir)),
+            crate::ops::admin::throttle::reminders(context),
+        ]
+        .concat(),
         ends,
         vote: reads_ends
             .then(|| log_ends::vote(inspection, &facts))

@@ -1,5 +1,7 @@
 //! Measures the volumes of the log dirs and what fills them.
 
 pub(crate) mod cluster;
+pub(crate) mod growable;
+pub(crate) mod load;
 pub(crate) mod usage;
 pub(crate) mod walk;

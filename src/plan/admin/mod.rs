@@ -6,13 +6,16 @@ mod mirrors;
 mod moves;
 mod plan;
 mod request;
+mod results;
 mod transaction;
 
 pub use freed::{BrokerFreed, FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub use mirrors::{LiveMirrors, MirrorBelow};
+pub(crate) use moves::{DEFAULT_AT_ONCE, MOVE_THROTTLE, Pace};
 pub use moves::{ReplicaMove, ReplicaMoves};
 pub use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan};
 pub use request::{AdminRequest, QuotaLimit, RecordsTo, parse_topic_setting};
+pub(crate) use results::{BrokerResult, DeletionTimes, NothingFreed};
 pub use transaction::TransactionAbort;
 pub(crate) use transaction::{abort_arguments, kafka_abort_command};

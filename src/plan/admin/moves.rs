@@ -5,6 +5,18 @@ use serde::{Deserialize, Serialize};
 use crate::format::quantity::{counted, size_text};
 use crate::terms::{TopicPartition, shell};
 
+/// The broker's setting that limits moves between its log dirs, in bytes per second.
+pub(crate) const MOVE_THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
+/// The number of partitions that move at the same time, unless the operator gives another.
+pub(crate) const DEFAULT_AT_ONCE: u16 = 2;
+
+/// How fast a running broker is balanced.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct Pace {
+    pub(crate) at_once: Option<u16>,
+    pub(crate) throttle: Option<u64>,
+}
+
 /// The moves that even out the log dirs of a broker.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -13,6 +25,12 @@ pub struct ReplicaMoves {
     pub broker: i32,
     /// One entry for each replica that moves.
     pub moves: Vec<ReplicaMove>,
+    /// How many partitions move at the same time, if the operator chose that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) at_once: Option<u16>,
+    /// The value of [`MOVE_THROTTLE`] during the moves.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) throttle: Option<u64>,
 }
 
 /// The move of one replica to another log dir.
@@ -32,6 +50,10 @@ pub struct ReplicaMove {
 }
 
 impl ReplicaMoves {
+    pub(crate) fn at_once(&self) -> usize {
+        self.at_once.unwrap_or(DEFAULT_AT_ONCE).max(1).into()
+    }
+
     pub(super) fn description(&self) -> String {
         format!(
             "broker {}: move {} ({}) to even out its log dirs",
@@ -59,8 +81,11 @@ impl ReplicaMoves {
         };
         let entries: Vec<_> = self.moves.iter().map(entry).collect();
         let file = serde_json::json!({ "version": 1, "partitions": entries });
+        let throttle = self.throttle.map_or_else(String::new, |rate| {
+            format!(" --replica-alter-log-dirs-throttle {rate}")
+        });
         format!(
-            "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json",
+            "printf %s {} > balance.json; kafka-reassign-partitions.sh {options} --execute --reassignment-json-file balance.json{throttle}",
             shell::quote(file.to_string())
         )
     }

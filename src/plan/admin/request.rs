@@ -250,6 +250,22 @@ impl AdminRequest {
     }
 }
 
+impl LivePlan {
+    /// Returns the request that restores the topic settings or the quota from before this plan.
+    pub(crate) fn restore_request(&self) -> Option<AdminRequest> {
+        match &self.act {
+            LiveAction::TopicConfigs { topic, .. } => Some(AdminRequest::Restore {
+                topic: topic.clone(),
+            }),
+            LiveAction::ProducerQuota { client_id, .. } => Some(AdminRequest::Quota {
+                client_id: client_id.clone(),
+                cap: QuotaLimit::Restore,
+            }),
+            _ => None,
+        }
+    }
+}
+
 /// Parses a topic setting `KEY=VALUE`. Times and sizes may have units.
 ///
 /// # Errors

@@ -13,8 +13,9 @@ use crate::terms::{Timestamp, permission_denied, shell};
 
 /// The free bytes that Kafka needs to start. With less, its first write to a mapped index faults.
 const MIN_STARTUP_BYTES: u64 = 16 << 10;
-/// A file system counts as growable if its device is larger by more than 1/N of its size.
-const GROWABLE_SHARE: u64 = 16;
+/// The tables of a file system take at most 1/N of its size, and its journal at most this many bytes.
+const TABLES_SHARE: u64 = 12;
+const MAX_JOURNAL_BYTES: u64 = 2 << 30;
 /// The minimum size at which reserved space, holes and open deleted files are reported.
 const MIN_REPORTED_BYTES: u64 = 1 << 20;
 
@@ -267,11 +268,22 @@ impl VolumeReport {
         findings
     }
 
-    /// Returns how many bytes the file system can be grown by on its device, as it is now.
+    /// Returns about how many bytes the file system can be grown by on its device, as it is now.
+    ///
+    /// The reported size leaves out the file system's journal and tables, so a difference that they may explain is `None`.
     pub fn growable(row: &VolumeRow) -> Option<u64> {
-        let (device, space) = (row.facts.device_bytes?, row.facts.space?);
-        let beyond = device.checked_sub(space.total)?;
-        (beyond > space.total / GROWABLE_SHARE).then_some(beyond)
+        let (device, total) = (row.facts.device_bytes?, row.facts.space?.total);
+        let beyond = device.checked_sub(total)?;
+        (beyond > total / TABLES_SHARE + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)
+    }
+
+    /// Returns the log dirs that share the volume of `first`, starting with `first`.
+    pub(crate) fn on_volume_of<'a>(
+        &'a self,
+        first: &'a VolumeRow,
+    ) -> impl Iterator<Item = &'a VolumeRow> {
+        let shares = |row: &&VolumeRow| row.shares_with.as_ref() == Some(&first.facts.dir);
+        std::iter::once(first).chain(self.rows.iter().filter(shares))
     }
 }
 
@@ -380,12 +392,7 @@ fn grow(rows: &mut [VolumeRow], samples: &[UsedSample], now: Timestamp, full_at:
                 day: sum.day.saturating_add(of.day),
             })
         });
-        // The space above the `full_at` percentage does not count as free.
-        let whole = space.used().saturating_add(space.free);
-        let kept = u128::from(whole) * u128::from(100 - full_at.min(100)) / 100;
-        let free = space
-            .free
-            .saturating_sub(u64::try_from(kept).unwrap_or(u64::MAX));
+        let free = space.free_below(full_at);
         for (window, (growth_of, full_in)) in
             row.growth.iter_mut().zip(&mut row.full_in).enumerate()
         {

@@ -1,5 +1,6 @@
 //! The text about changes to the running cluster, for the command line and the dashboard.
 
+pub(crate) mod freed;
 pub mod freeing;
 mod next_check;
 pub(crate) mod report;
@@ -9,14 +10,17 @@ pub use next_check::{next_check_countdown, next_check_text};
 use jiff::tz::TimeZone;
 
 use super::account;
-use super::balance::move_text;
+use super::balance::{move_text, pace_notes};
 use super::confirm::class_word;
 use crate::plan::loss::LossAccount;
-use crate::plan::{BrokerFreed, Class, LiveAction, LiveMirrors, LivePlan};
+use crate::plan::{BrokerFreed, BrokerResult, Class, LiveAction, LiveMirrors, LivePlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, date_time, offset, plural};
 use crate::terms::{Timestamp, shell};
+
+/// What a restore of topic settings cannot do.
+pub(crate) const NOT_RESTORED: &str = "Records that Kafka has deleted do not come back.";
 
 /// The command line lists this many groups or mirrored partitions and counts the rest.
 const MAX_RISKS: usize = 8;
@@ -134,9 +138,19 @@ pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
     let whole_segments = (plan.loss.bytes > Some(0)).then_some(
         "Each replica frees at most this size, because Kafka deletes whole segments only.",
     );
-    let own = recreated.into_iter().chain(whole_segments).chain(of_action);
-    let own = own.map(str::to_owned);
-    plan.notes.iter().cloned().chain(own).collect()
+    let is_restore = plan.restores.is_some() && plan.topic().is_some();
+    let own = [
+        is_restore.then_some(NOT_RESTORED),
+        recreated,
+        whole_segments,
+        of_action,
+    ];
+    let own = own.into_iter().flatten().map(str::to_owned);
+    let pace = match &plan.act {
+        LiveAction::Balance(planned) => pace_notes(planned),
+        _ => Vec::new(),
+    };
+    plan.notes.iter().cloned().chain(own).chain(pace).collect()
 }
 
 /// Returns the command that previews the plan's retention limits on the topic's first partition, if it sets any.
@@ -251,24 +265,7 @@ pub fn freed_line(of: &BrokerFreed, promised: Option<u64>) -> String {
 
 /// Summarizes what a change has freed so far.
 pub fn freed_so_far(freeing: &Freeing, now: Timestamp) -> String {
-    let so_far = &freeing.so_far;
-    let brokers = so_far.brokers.iter().map(|of| {
-        let freed = of.freed().map_or_else(|| "unknown".to_owned(), bytes);
-        format!("{freed} on broker {}", of.broker)
-    });
-    let brokers = brokers.collect::<Vec<_>>().join(", ");
-    let expected = so_far.promised.map_or_else(String::new, |promised| {
-        format!(" (expected at most {} each)", bytes(promised))
-    });
-    let status = match freeing.stays {
-        Some(_) => "Deletion has finished".to_owned(),
-        None => format!(
-            "Waiting: {}",
-            next_check_countdown(so_far.since, so_far.every_ms, now)
-        ),
-    };
-    let object = freeing.plan.object();
-    format!("Freed from {object}: {brokers}{expected}. {status}. Type :freed for details.")
+    freed::summary(freeing, &BrokerResult::all(&freeing.so_far), now)
 }
 
 /// The kind of a line in the result of an applied plan.
@@ -293,6 +290,8 @@ pub fn outcome_lines(
     freeing: Option<&Freeing>,
     now: Timestamp,
 ) -> Vec<(OutcomeKind, &'static str, String)> {
+    let brokers = freeing.map_or_else(Vec::new, |it| BrokerResult::all(&it.so_far));
+    let freeing = freeing.map(|it| (it, brokers.as_slice()));
     result_lines(
         (plan, &LossAccount::of_admin_plan(plan)),
         done,
@@ -305,7 +304,7 @@ pub fn outcome_lines(
 pub(crate) fn result_lines(
     (plan, loss): (&LivePlan, &LossAccount),
     done: &[String],
-    freeing: Option<&Freeing>,
+    freeing: Option<(&Freeing, &[BrokerResult])>,
     now: Timestamp,
 ) -> Vec<(OutcomeKind, &'static str, String)> {
     let mut lines = vec![
@@ -318,14 +317,13 @@ pub(crate) fn result_lines(
     let is_current = |line: &&String| freeing.is_none() || !next_check::is_next_check(line);
     let done = done.iter().filter(is_current);
     lines.extend(done.map(|line| (OutcomeKind::Done, "Done", line.clone())));
-    if let Some(freeing) = freeing {
+    if let Some((freeing, brokers)) = freeing {
         let so_far = &freeing.so_far;
         if freeing.stays.is_none() {
             let text = next_check_countdown(so_far.since, so_far.every_ms, now);
             lines.push((OutcomeKind::Freed, "Waiting", text));
         }
-        let freed = so_far.brokers.iter();
-        let freed = freed.map(|of| freed_line(of, so_far.promised));
+        let freed = brokers.iter().map(freed::line);
         lines.extend(freed.map(|text| (OutcomeKind::Freed, "Freed", text)));
         let stays = freeing.stays.iter().flatten();
         lines.extend(stays.map(|text| (OutcomeKind::Stays, "Remains", text.clone())));

@@ -3,8 +3,10 @@
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 
+use crate::app::live_actions::change_of;
 use crate::app::operation::MenuItem;
 use crate::app::state::State;
+use crate::present::admin;
 use crate::present::command_line::short_hash;
 use crate::present::facts::{BackupFacts, BrokerChoice};
 use crate::present::loss::names_text;
@@ -85,24 +87,36 @@ pub(super) fn applied_plans(
         let (mark, style) = row_mark(index == cursor, theme);
         let when = text::age(item.at, state.now);
         let can_undo = item.why_not.as_ref().map_or("yes", |_| "no");
-        let text = row(
-            &title(item, state),
-            &when,
-            &text::bytes(item.bytes),
-            can_undo,
-        );
+        let (title, backup) = match change_of(state, item) {
+            Some(plan) => (
+                text::capitalized(&plan.description()),
+                "settings".to_owned(),
+            ),
+            None => (title(item, state), text::bytes(item.bytes)),
+        };
+        let text = row(&title, &when, &backup, can_undo);
         dialog.body.line(vec![mark, Span::styled(text, style)]);
     }
     dialog.keep_visible = Some(cursor + 1);
     dialog.keys = vec![CHOOSE, CANCEL];
     if let Some(item) = items.get(cursor) {
-        let facts = format!(
-            "Plan {}, applied by {} on {}. It changed {}.",
+        let (hash, when) = (
             short_hash(&item.plan),
-            item.who,
             text::date_time(item.at, &state.setup.zone),
-            partitions(item)
         );
+        let facts = match change_of(state, item) {
+            Some(plan) => {
+                let limit = plan.topic().map_or("", |_| admin::NOT_RESTORED);
+                format!(
+                    "Plan {hash}, applied to the running cluster on {when}. The undo sets the old values again. {limit}"
+                )
+            }
+            None => format!(
+                "Plan {hash}, applied by {} on {when}. It changed {}.",
+                item.who,
+                partitions(item)
+            ),
+        };
         dialog.pinned.text(facts, theme.text);
         if let Some(why) = &item.why_not {
             let text = with_period(&format!("It cannot be undone: {why}"));

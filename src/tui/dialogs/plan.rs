@@ -18,8 +18,8 @@ use ratatui::text::Span;
 
 use crate::app::plan_text::{Tone, line};
 use crate::app::state::forms::review::{Review, Unfolded};
-use crate::app::state::{LiveDialog, PlanDialog, Prompt, State};
-use crate::present::admin;
+use crate::app::state::{LiveDialog, Overlay, PlanDialog, Prompt, State};
+use crate::plan::LiveAction;
 use crate::present::admin::OutcomeKind;
 use crate::present::confirm::Phrase;
 use crate::tui::kit::Dialog;
@@ -85,10 +85,10 @@ fn add_outcome(dialog: &mut Dialog, live: &LiveDialog, state: &State, theme: &Th
             ("FAILED", theme.danger)
         }
         Some(Ok(done)) => {
-            let freeing = state.freeing(&live.hash);
-            let loss = state.view.dialogs.admin_loss(&live.hash, &live.plan);
-            let lines = admin::result_lines((&live.plan, &loss), done, freeing, state.now);
-            for (kind, label, text) in lines {
+            for (kind, label, mut text) in state.result_lines(live, done) {
+                if kind == OutcomeKind::Next && live.plan.restore_request().is_some() {
+                    text = format!("Close this dialog and press U, or run {text}");
+                }
                 let tone = match kind {
                     OutcomeKind::Act | OutcomeKind::Freed | OutcomeKind::Next => Tone::Plain,
                     OutcomeKind::Done => Tone::Good,
@@ -180,6 +180,10 @@ impl PlanView<'_> {
         } else {
             KeyHint::new("w", "Enable changes")
         };
+        let is_balance = matches!(
+            self.state.view.top(),
+            Some(Overlay::Live(live)) if matches!(live.plan.act, LiveAction::Balance(_))
+        );
         let can_proceed = self.refused.is_none() || review.needs_write_mode();
         let keys = [
             can_proceed.then_some(proceed),
@@ -195,6 +199,7 @@ impl PlanView<'_> {
             review
                 .is_recovery
                 .then_some(KeyHint::new("h", "After recovery")),
+            is_balance.then_some(KeyHint::new("t", "Throttle")),
             Some(if can_proceed { CANCEL } else { CLOSE }),
         ];
         dialog.keys = keys.into_iter().flatten().collect();

@@ -25,6 +25,8 @@ const LABEL_WIDTH: usize = 16;
 const VALUE_WIDTH: usize = 15;
 /// From this height on, a blank line separates the fields from their effect.
 const SPACIOUS: u16 = 24;
+/// From this age on, in ms, the preview says how old its segments are.
+const OLD_MS: i64 = 15_000;
 /// The step that a page key reports. Any step above 1 scrolls the form.
 const PAGE: u16 = 2;
 
@@ -115,15 +117,24 @@ impl FormView<'_> {
         );
         self.add_field(body, FormRow::Size, &form.size, size);
         if self.state.world.presence() == Some(&Presence::Down) {
-            let (value, note) = match form.copies {
-                Copies::Kept => ("keep a copy", "allows undo"),
-                Copies::None => ("keep no copy", "cannot be undone"),
+            let space = self.state.view.segments.backup_space;
+            let can_back_up = form.can_back_up(space);
+            let (value, note) = match (form.copies, can_back_up) {
+                (Copies::Kept, true) => ("keep a copy", "allows undo"),
+                (Copies::Kept, false) => {
+                    ("keep a copy", "needs --quarantine DIR on another volume")
+                }
+                (Copies::None, true) => ("keep no copy", "cannot be undone"),
+                (Copies::None, false) => (
+                    "keep no copy",
+                    "cannot be undone: no space for a copy elsewhere",
+                ),
             };
             let note = match form.focus {
                 FormRow::Backup => format!("{note} (Space changes this)"),
                 _ => note.to_owned(),
             };
-            let style = if form.copies == Copies::None {
+            let style = if form.copies == Copies::None || !can_back_up {
                 theme.warn
             } else {
                 theme.text
@@ -186,9 +197,9 @@ impl FormView<'_> {
 
     /// Adds what the typed limits would free. Without any, it adds what has expired.
     fn add_effect(&self, body: &mut Prose) {
-        if self.state.shown().retention.is_none() {
+        let Some(facts) = &self.state.shown().retention else {
             return;
-        }
+        };
         let (theme, impact) = (self.theme, &self.form.impact);
         let is_preview = self.state.view.segments.is_preview();
         let name = if is_preview {
@@ -202,10 +213,12 @@ impl FormView<'_> {
         } else {
             theme.title
         };
-        body.hanging(
-            label(name),
-            vec![Span::styled(words::amount(impact.deleted), style)],
-        );
+        let mut amount = vec![Span::styled(words::amount(impact.deleted), style)];
+        if self.state.now.0.saturating_sub(facts.at.0) >= OLD_MS {
+            let age = text::age(facts.at, self.state.now);
+            amount.push(Span::styled(format!(" (read {age})"), theme.warn));
+        }
+        body.hanging(label(name), amount);
         let comparison = if is_preview {
             words::comparison(impact)
         } else {

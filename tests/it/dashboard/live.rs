@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
+use krescue::app::state::forms::FormRequest;
 use krescue::app::state::{Overlay, PROMPT_GUARD_MS, TemporaryChange};
 use krescue::app::{Effect, Event};
 use krescue::plan::{
@@ -311,6 +312,62 @@ fn a_temporary_change_is_shown_until_it_is_restored() {
         topic: "orders".to_owned(),
     };
     assert_eq!(session.take_acts(), [Effect::PlanLive(wish)]);
+}
+
+#[test]
+fn the_undo_key_restores_a_setting_and_says_that_records_stay_deleted() {
+    let mut session = at_orders();
+    session.type_keys("U");
+    session.event(Event::InForce(vec![TemporaryChange {
+        plan: shortened(),
+        since: Timestamp(NOW.0 - 7_200_000),
+    }]));
+    session.event(Event::Kept(Vec::new()));
+    let warning = "Records that Kafka has deleted do not come back.";
+    session.assert_readable(warning);
+    keep("live-undo", &mut session);
+    session.take();
+    session.type_keys("\n");
+    let restore = AdminRequest::Restore {
+        topic: "orders".to_owned(),
+    };
+    assert_eq!(session.take_acts(), [Effect::PlanLive(restore)]);
+    let plan = LivePlan {
+        act: shortened().inverse().unwrap(),
+        restores: Some(shortened().hash()),
+        loss: LiveLoss {
+            bytes: Some(0),
+            records: Some(0),
+        },
+        ..shortened()
+    };
+    planned(&mut session, plan);
+    session.assert_readable(warning);
+}
+
+#[test]
+fn the_plan_of_a_balance_offers_ever_lower_throttles_and_then_none() {
+    for (shown, next) in [
+        (None::<u64>, Some(200 << 20)),
+        (Some(100 << 20), Some(50 << 20)),
+        (Some(1 << 20), None),
+    ] {
+        let mut session = at_orders();
+        let act =
+            serde_json::json!({"act": "balance", "broker": 3, "moves": [], "throttle": shown});
+        let act: LiveAction = serde_json::from_value(act).unwrap();
+        planned(&mut session, LivePlan { act, ..shortened() });
+        session.assert_readable("t Throttle");
+        session.type_keys("t");
+        let request = FormRequest::Balance {
+            broker: 3,
+            throttle: next,
+        };
+        assert!(
+            session.take().contains(&Effect::ReadForm(request)),
+            "{shown:?}"
+        );
+    }
 }
 
 #[test]

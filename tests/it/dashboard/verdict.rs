@@ -439,13 +439,7 @@ fn the_worst_problem_comes_first_and_a_second_one_is_mentioned() {
         ),
     ] {
         let mut session = running();
-        let mut volumes = super::volumes::facts(false);
-        for row in &mut volumes.report.rows {
-            row.full_in = [Some(full_in); 2];
-            row.facts.space.as_mut().unwrap().free = 1 << 30;
-            row.state = krescue::plan::volumes::DirState::Online;
-        }
-        session.event(Event::Volumes(Ok(Arc::new(volumes))));
+        super::volumes::fill_in(&mut session, full_in);
         sample(&mut session, &[1, 3], &[1, 3]);
         let verdict = verdict(&session);
         assert!(

@@ -157,8 +157,14 @@ fn retention_frees_nothing_in_an_offline_log_dir() {
     }
     let shown = cluster.run("--state-dir kept retention t --json");
     let freed = shown.kind("freed");
-    let brokers: Vec<_> = freed.iter().map(|it| &it["broker"]).collect();
-    assert_eq!(brokers, [3], "nothing is promised for the offline dir");
+    let brokers = freed.iter();
+    let brokers = brokers.map(|it| json!([it["broker"], it["freed_bytes"], it["reason"]]));
+    let expected = [
+        json!([1, 0, "broker_down"]),
+        json!([2, 0, "dir_offline"]),
+        json!([3, 0, "check_pending"]),
+    ];
+    assert_eq!(brokers.collect::<Vec<_>>(), expected);
 }
 
 #[test]

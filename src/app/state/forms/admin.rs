@@ -1,8 +1,11 @@
 //! The facts about a plan for the running cluster that the plan itself does not hold.
 
 use super::DialogsView;
-use crate::plan::LivePlan;
+use crate::app::state::{LiveDialog, State};
 use crate::plan::loss::LossAccount;
+use crate::plan::{BrokerResult, LivePlan};
+use crate::present::admin::freeing::Freeing;
+use crate::present::admin::{OutcomeKind, freed, result_lines};
 
 /// The loss account of a plan for the running cluster, and the gate's answer.
 #[derive(Debug, Clone)]
@@ -14,7 +17,41 @@ pub struct AdminCheck {
     pub(crate) refusal: Option<String>,
 }
 
+/// What a change has done on each broker.
+#[derive(Debug, Clone)]
+pub struct BrokerResults {
+    /// The hash of the plan.
+    pub(crate) hash: String,
+    pub(crate) brokers: Vec<BrokerResult>,
+}
+
+impl State {
+    /// Summarizes what a change has freed so far.
+    pub(crate) fn freed_summary(&self, freeing: &Freeing) -> String {
+        freed::summary(freeing, &self.view.dialogs.results_of(freeing), self.now)
+    }
+
+    /// Returns the result of the plan in `dialog`, whose apply reported `done`.
+    pub(crate) fn result_lines(
+        &self,
+        dialog: &LiveDialog,
+        done: &[String],
+    ) -> Vec<(OutcomeKind, &'static str, String)> {
+        let (dialogs, freeing) = (&self.view.dialogs, self.freeing(&dialog.hash));
+        let loss = dialogs.admin_loss(&dialog.hash, &dialog.plan);
+        let brokers = freeing.map_or_else(Vec::new, |it| dialogs.results_of(it));
+        let freeing = freeing.map(|it| (it, brokers.as_slice()));
+        result_lines((&dialog.plan, &loss), done, freeing, self.now)
+    }
+}
+
 impl DialogsView {
+    /// Returns the result of each broker. Without a report, that is what the last sample alone shows.
+    pub(crate) fn results_of(&self, freeing: &Freeing) -> Vec<BrokerResult> {
+        let reported = self.broker_results.get(&freeing.hash).cloned();
+        reported.unwrap_or_else(|| BrokerResult::all(&freeing.so_far))
+    }
+
     /// Returns the loss account of a plan. Without a check, that is what the plan alone shows.
     pub(crate) fn admin_loss(&self, hash: &str, plan: &LivePlan) -> LossAccount {
         let check = self.admin_checks.get(hash);

@@ -11,11 +11,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::plan::cleanup::RowName;
-use crate::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget};
+use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
 use crate::terms::KafkaVersion;
 
-pub use self::admin::AdminCheck;
+pub use self::admin::{AdminCheck, BrokerResults};
 use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
@@ -55,6 +55,8 @@ pub struct DialogsView {
     pub(crate) applied_titles: HashMap<String, String>,
     /// What is known about the plans for the running cluster that this session has made, by hash.
     pub(crate) admin_checks: HashMap<String, AdminCheck>,
+    /// What those plans have freed, by hash.
+    pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
 }
 
 impl DialogsView {
@@ -125,6 +127,13 @@ pub enum FormRequest {
     AcceptLoss,
     /// Plans a cleanup with rows that are neither stale files nor old segments.
     Cleanup(CleanupSelection),
+    /// Plans the balance of a running broker with a throttle. The plan arrives like any other for the running cluster.
+    Balance {
+        /// The id of the broker.
+        broker: i32,
+        /// The throttle in bytes per second, if any.
+        throttle: Option<u64>,
+    },
     /// Makes all later checks and plans for this Kafka version. It has no answer.
     UseVersion(KafkaVersion),
 }
@@ -150,6 +159,8 @@ pub enum FormReply {
     Refused(Refused),
     /// A plan for the running cluster was checked. The plan itself follows.
     Admin(AdminCheck),
+    /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.
+    Freed(BrokerResults),
 }
 
 /// The result of a [`FormRequest`].

@@ -85,6 +85,8 @@ pub(crate) struct RetentionForm {
     pub(crate) current_time: CurrentLimit,
     pub(crate) current_size: CurrentLimit,
     pub(crate) copies: Copies,
+    /// Whether the operator has set `copies`.
+    is_backup_chosen: bool,
     pub(crate) impact: Impact,
     pub(crate) status: FormStatus,
     /// The first paragraph shown, for a terminal that is too low for all of them.
@@ -111,6 +113,7 @@ impl RetentionForm {
             current_time: CurrentLimit::Unknown,
             current_size: CurrentLimit::Unknown,
             copies: Copies::Kept,
+            is_backup_chosen: false,
             impact: Impact::default(),
             status: FormStatus::Editing,
             scroll: 0,
@@ -133,6 +136,22 @@ impl RetentionForm {
         self.current_size = CurrentLimit::of(limits.iter().map(size));
         self.current_time.propose(&mut self.time, time_limit_text);
         self.current_size.propose(&mut self.size, size_limit_text);
+    }
+
+    /// Checks whether a backup of what the limits delete fits into `space` bytes.
+    pub(crate) fn can_back_up(&self, space: Option<u64>) -> bool {
+        space.is_none_or(|space| space > self.impact.offline.on_disk)
+    }
+
+    /// Proposes a backup only if the plan can have one.
+    pub(crate) fn propose_backup(&mut self, space: Option<u64>) {
+        if !self.is_backup_chosen {
+            self.copies = if self.can_back_up(space) {
+                Copies::Kept
+            } else {
+                Copies::None
+            };
+        }
     }
 
     /// Returns the typed limits. A proposed value is the current setting, so it is not tried.
@@ -214,6 +233,7 @@ impl RetentionForm {
                 | InputRequest::GoToPrevChar
                 | InputRequest::GoToNextChar = request
                 {
+                    self.is_backup_chosen = true;
                     self.copies = match self.copies {
                         Copies::Kept => Copies::None,
                         Copies::None => Copies::Kept,

@@ -159,6 +159,8 @@ pub struct SegmentsView {
     /// The form that was closed with Enter. Its limits stay available to `:shorten`, but leave the map.
     pub(crate) submitted: Option<RetentionForm>,
     pub(crate) last_read: LastRead,
+    /// The bytes that the backup of a cleanup may take, once that is known.
+    pub(crate) backup_space: Option<u64>,
     /// The facts that the outlooks were computed from.
     facts: Option<Arc<RetentionFacts>>,
     actual: Outlook,
@@ -197,6 +199,7 @@ impl SegmentsView {
             let tried = Outlook::new(&facts.host, limits, &scope);
             if let Some(form) = &mut self.form {
                 form.impact = Impact::new(&facts.host, &scope, &self.actual, &tried);
+                form.propose_backup(self.backup_space);
             }
             self.tried = Some(tried);
         }

@@ -1,6 +1,7 @@
 //! The state of the Volumes pane: the log dirs, and the drill-down by kind, topic, partition and segment.
 
 mod history;
+mod load;
 mod model;
 mod sort;
 
@@ -21,7 +22,8 @@ use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
 
 pub(crate) use history::{History, Measure};
 use history::{Samples, Writes};
-pub(crate) use model::{DirNotes, NEARLY_FULL, Volume};
+pub(crate) use load::Loads;
+pub(crate) use model::{DirNotes, Volume};
 pub use sort::{VolumeColumn, VolumeSort};
 
 /// Facts about volumes that arrive between two walks.
@@ -43,6 +45,8 @@ pub enum VolumeUpdate {
     Candidates(Arc<CleanupCandidates>),
     /// The offer again, with the other ways to free space. Searching for those can take long.
     Alternatives(Box<FreeOffer>),
+    /// The bytes that the backup of a cleanup of all log dirs may take. It is 0 if a backup would free nothing.
+    BackupSpace(u64),
 }
 
 /// When the volumes are read and sampled next.
@@ -52,6 +56,8 @@ pub(crate) struct Polling {
     pub(crate) walked_at: Option<Timestamp>,
     /// When the last sample arrived; `None` before the first walk and while a sample is under way.
     pub(crate) sampled_at: Option<Timestamp>,
+    /// How long the last walk took, in ms.
+    pub(crate) walk_ms: i64,
     /// Whether another walk must follow the current one, because files changed after it began.
     pub(crate) is_walk_queued: bool,
 }
@@ -85,6 +91,9 @@ pub struct VolumesView {
     pub files: Option<FilesOfLog>,
     pub(crate) polling: Polling,
     pub(crate) samples: Samples,
+    pub(crate) loads: Loads,
+    /// The used bytes of the volume of each log dir when its files were counted.
+    pub(crate) counted: BTreeMap<PathBuf, u64>,
     pub(crate) reclaimable: BTreeMap<PathBuf, u64>,
     dir_selected: Option<PathBuf>,
     selected: Option<UsageKey>,
@@ -118,6 +127,8 @@ impl Default for VolumesView {
             files: None,
             polling: Polling::default(),
             samples: Samples::default(),
+            loads: Loads::default(),
+            counted: BTreeMap::new(),
             reclaimable: BTreeMap::new(),
             dir_selected: None,
             selected: None,
@@ -270,7 +281,7 @@ impl VolumesView {
             self.open.is_some() || self.filter.lets_pass(texts.into_iter())
         };
         let mut rows: Vec<_> = report.rows.iter().enumerate().filter(passes).collect();
-        self.of_dirs.sort_dirs(&mut rows);
+        self.of_dirs.sort_dirs(&mut rows, &self.loads);
         rows.into_iter().map(|(index, _)| index).collect()
     }
 

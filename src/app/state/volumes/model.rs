@@ -8,13 +8,12 @@ use super::history::{History, Measure, Samples, Sources, Writes};
 use crate::app::state::volume_items::topic_of;
 use crate::log::{Finding, UsageKind};
 use crate::plan::volumes::{SpaceFacts, VolumeReport, VolumeRow};
+use crate::present::volumes::NEARLY_FULL;
 
 /// The number of largest topics that are kept for each volume.
 const MAX_LARGEST: usize = 40;
 /// If Kafka has less than one part in this many of the used bytes, the history shows Kafka's bytes alone.
 const MIN_KAFKA_SHARE: u64 = 20;
-/// From this usage on a volume is nearly full, in percent.
-pub(crate) const NEARLY_FULL: u64 = 90;
 
 /// One of the largest topics of a volume.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -33,6 +32,8 @@ pub(crate) struct Volume {
     pub(crate) space: Option<SpaceFacts>,
     /// The allocated bytes of Kafka's files, without the stale ones.
     pub(crate) topics: u64,
+    /// The part of `topics` in internal topics, the metadata log and checkpoints.
+    pub(crate) system: u64,
     pub(crate) stale: u64,
     /// The bytes that are not Kafka's; `None` until all of Kafka's files are counted.
     pub(crate) other: Option<u64>,
@@ -72,8 +73,11 @@ impl Volume {
             let (rows, dirs): (Vec<usize>, Vec<&VolumeRow>) = members.unzip();
             let kafka: u64 = dirs.iter().map(|row| row.kafka()).sum();
             let stale: u64 = dirs.iter().map(|row| row.leftovers().allocated).sum();
+            let of_users = dirs.iter().map(|row| row.kinds.of(UsageKind::Topics));
+            let of_users: u64 = of_users.map(|usage| usage.allocated).sum();
             Self {
                 rows,
+                system: kafka.saturating_sub(stale).saturating_sub(of_users),
                 space: head.facts.space,
                 topics: kafka.saturating_sub(stale),
                 stale,

@@ -109,12 +109,14 @@ impl VolumeSort {
     }
 
     /// Sorts log dirs, each with its index in the configuration. Unknown values come last.
-    pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)]) {
+    pub(super) fn sort_dirs(self, rows: &mut [(usize, &VolumeRow)], loads: &super::Loads) {
         let size = |row: &VolumeRow| row.facts.space.map(|space| space.total);
         let free = |row: &VolumeRow| row.facts.space.map_or(u64::MAX, |space| space.free);
         let used = |row: &VolumeRow| row.facts.space.map(|space| space.used_percent());
-        let full_in =
-            |row: &VolumeRow| row.full_in.into_iter().flatten().next().unwrap_or(u64::MAX);
+        let full_in = |row: &VolumeRow| {
+            let seconds = loads.of(row).and_then(|it| it.full_in);
+            (!row.is_full(), seconds.unwrap_or(u64::MAX))
+        };
         rows.sort_by(|(first, a), (second, b)| {
             let order = match self.column {
                 VolumeColumn::State => b.state.cmp(&a.state),

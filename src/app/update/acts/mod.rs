@@ -11,7 +11,7 @@ use crate::app::state::{
     BrokerActivity, Choice, CommandLine, HandOverChoice, LogId, Overlay, Pending, ShownPlan, State,
     WorkKind,
 };
-use crate::app::{command, operation};
+use crate::app::{command, live_actions, operation};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
@@ -199,7 +199,7 @@ fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Ve
 }
 
 /// Plans the undo of an applied plan.
-pub(super) fn undo(state: &mut State, hash: String, effects: &mut Vec<Effect>) {
+fn undo(state: &mut State, hash: String, effects: &mut Vec<Effect>) {
     let request = PlanRequest {
         undoes: Some(hash),
         ..request_without_hand_over(Scope::All)
@@ -210,7 +210,7 @@ pub(super) fn undo(state: &mut State, hash: String, effects: &mut Vec<Effect>) {
 /// Shows the applied plans, unless another dialog was opened in the meantime.
 pub(super) fn show_applied_plans(
     state: &mut State,
-    items: Vec<BackupFacts>,
+    mut items: Vec<BackupFacts>,
     effects: &mut Vec<Effect>,
 ) {
     if state.view.pending != Pending::ShowKept {
@@ -221,8 +221,10 @@ pub(super) fn show_applied_plans(
     if !state.view.overlays.is_empty() {
         return;
     }
+    items.extend(live_actions::restorable(state));
+    items.sort_by_key(|item| std::cmp::Reverse(item.at));
     if items.is_empty() {
-        let text = "Nothing to undo: the state dir has no applied plan with a backup.";
+        let text = "Nothing to undo: the state dir has no backup and no saved setting.";
         notify(state, effects, Level::Note, text);
         return;
     }

@@ -103,6 +103,7 @@ pub(in crate::app::update) fn on_action(
         }
         Action::Choose('d') => toggle(state, Unfolded::Details),
         Action::Choose('c' | 'y') => toggle(state, Unfolded::Command),
+        Action::Choose('t') => live::next_throttle(state, effects),
         Action::Choose('h') => next_hand_over(state, effects),
         Action::OpenCommand => keys::open_command(state),
         Action::SaveScreen => effects.push(Effect::SaveScreen),

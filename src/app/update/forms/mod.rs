@@ -138,6 +138,10 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
             dialogs.admin_checks.insert(check.hash.clone(), check);
             return;
         }
+        FormReply::Freed(results) => {
+            dialogs.broker_results.insert(results.hash, results.brokers);
+            return;
+        }
         FormReply::PlanFacts(facts) => return dialogs.facts = Some(facts),
         FormReply::Planning { done, total } => return dialogs.progress = Some((done, total)),
         FormReply::Refused(refused) => return on_refused(state, refused, effects),

@@ -21,7 +21,7 @@ pub(in crate::app::update) fn open_form(
     partition: Option<String>,
     effects: &mut Vec<Effect>,
 ) {
-    super::read_if_missing(state, effects);
+    super::read(state, effects);
     let facts = state.shown().retention.clone();
     if facts.is_none() && !state.view.segments.is_reading {
         let text = no_facts(state);

@@ -19,6 +19,9 @@ const RUNNING_PAUSE_MS: i64 = 60_000;
 const STOPPED_PAUSE_MS: i64 = 300_000;
 /// A pause is also at least this many times as long as the last read, which limits the load on a large host.
 const PAUSE_PER_READ: i64 = 200;
+/// The same two values while the retention form shows a preview.
+const FORM_PAUSE_MS: i64 = 5_000;
+const FORM_PAUSE_PER_READ: i64 = 5;
 
 /// Reads the facts unless they are there or being read.
 pub(in crate::app::update) fn read_if_missing(state: &mut State, effects: &mut Vec<Effect>) {
@@ -58,13 +61,15 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effec
     let (Some(started), Some(ended)) = (last.started, last.ended) else {
         return;
     };
-    let pause = if is_stopped(state) {
-        STOPPED_PAUSE_MS
+    let (pause, per_read) = if state.view.segments.form.is_some() {
+        (FORM_PAUSE_MS, FORM_PAUSE_PER_READ)
+    } else if is_stopped(state) {
+        (STOPPED_PAUSE_MS, PAUSE_PER_READ)
     } else {
-        RUNNING_PAUSE_MS
+        (RUNNING_PAUSE_MS, PAUSE_PER_READ)
     };
     let took = ended.0.saturating_sub(started.0);
-    let is_due = now.0.saturating_sub(ended.0) >= pause.max(took.saturating_mul(PAUSE_PER_READ));
+    let is_due = now.0.saturating_sub(ended.0) >= pause.max(took.saturating_mul(per_read));
     let is_shown = matches!(state.view.pane, PaneId::Overview | PaneId::Segments);
     if is_due && is_shown && state.world.running().is_none() {
         read(state, effects);

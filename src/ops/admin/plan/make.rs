@@ -6,7 +6,7 @@ use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::config_changes_of;
 use crate::ops::admin::{abort, balance};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{AdminRequest, LiveAction, LiveLoss, LiveMirrors, LivePlan};
+use crate::plan::{AdminRequest, LiveAction, LiveLoss, LiveMirrors, LivePlan, Pace};
 
 /// Makes the plan of a request. The brokers validate a config change first, without applying it.
 ///
@@ -55,7 +55,9 @@ pub(crate) async fn plan_request(
             start_offset,
         } => abort::plan(client, partition, *start_offset).await?.into(),
         AdminRequest::Balance { broker, tolerance } => {
-            balance::plan(client, *broker, *tolerance).await?.into()
+            balance::plan(client, *broker, *tolerance, Pace::default())
+                .await?
+                .into()
         }
     };
     if plan.restores.is_some() {

@@ -17,7 +17,6 @@ use ratatui::text::Span;
 
 use crate::app::state::MapScale;
 use crate::app::{Action, State};
-use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::tui::chrome::header::with_keys;
@@ -121,7 +120,7 @@ fn headline(tally: &Tally, is_preview: bool, theme: &Theme) -> Span<'static> {
 fn add_freed(text: &mut Prose, state: &State, topic: Option<&String>, theme: &Theme) {
     let is_shown = |freeing: &&Freeing| topic.is_none_or(|topic| freeing.is_of(topic));
     if let Some(freeing) = state.shown().freeing.iter().rfind(is_shown) {
-        text.text(admin::freed_so_far(freeing, state.now), theme.busy);
+        text.text(state.freed_summary(freeing), theme.busy);
     }
 }
 

@@ -124,7 +124,7 @@ impl<'a> Page<'a> {
             return cells;
         }
         let used = row.facts.space.map(|space| space.used_percent());
-        let full_in = match Projection::of(world, row) {
+        let full_in = match Projection::of(self.state, row) {
             _ if row.is_full() => Cell::text("now", theme.danger),
             Some(it) if it.is_soon() => Cell::text(it.time(), theme.warn),
             Some(it) => plain(it.time()),

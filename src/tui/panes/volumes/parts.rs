@@ -1,13 +1,13 @@
 //! The components that the Volumes pane and its summary share.
 
-use crate::present::volumes::{VolumesFacts, known};
+use crate::present::volumes::{FILLING_UP, NEARLY_FULL, VolumesFacts, known};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::chart;
-use crate::app::state::volumes::{NEARLY_FULL, Volume};
+use crate::app::state::volumes::Volume;
 use crate::app::volume_pane::Projection;
 use crate::app::{State, volume_pane as words};
 use crate::present::text;
@@ -18,6 +18,8 @@ use crate::tui::theme::Theme;
 pub(super) const SIDE_BY_SIDE: u16 = 72;
 /// The smallest height of a chart with its caption and axis.
 pub(super) const MIN_CHART_HEIGHT: u16 = 6;
+/// A part that is usually tiny is named from 1/N of the volume on.
+const NAMED_SHARE: u64 = 50;
 const LEGEND_GAP: &str = "   ";
 
 /// One part of a volume's bar.
@@ -28,27 +30,36 @@ struct Part {
     style: Style,
 }
 
-fn parts(volume: &Volume, theme: &Theme) -> [Part; 4] {
-    let uncounted = volume
-        .space
-        .map(|it| it.used().saturating_sub(volume.kafka()));
-    let other = if volume.other.is_some() {
-        "other files"
-    } else {
-        "uncounted"
-    };
+/// Returns the parts of a volume. What was written since the files were counted is not given to any kind of file.
+fn parts(volume: &Volume, theme: &Theme) -> Vec<Part> {
+    let space = volume.space;
+    let is_nearly_full = space.is_some_and(|it| it.used_percent() >= NEARLY_FULL);
+    let used = |style| if is_nearly_full { theme.danger } else { style };
+    let counted = volume.kafka().saturating_add(volume.other.unwrap_or(0));
+    let uncounted = space.map(|it| it.used().saturating_sub(counted));
+    let is_large = |bytes: u64| space.is_some_and(|it| bytes > it.total / NAMED_SHARE);
+    let topics = volume.topics.saturating_sub(volume.system);
+    let free = space.map(|it| it.free);
     let parts = [
-        ("topics", Some(volume.topics), '█', theme.bar),
-        ("stale Kafka files", Some(volume.stale), '▓', theme.warn),
-        (other, volume.other.or(uncounted), '▒', theme.busy),
-        ("free", volume.space.map(|it| it.free), '░', theme.bar_rest),
+        Some(("topics", Some(topics), '█', used(theme.bar))),
+        is_large(volume.system).then_some(("system", Some(volume.system), '█', theme.dim)),
+        Some(("stale Kafka files", Some(volume.stale), '▓', theme.warn)),
+        (volume.other).map(|it| ("other files", Some(it), '▒', used(theme.busy))),
+        (volume.other.is_none() || uncounted.is_some_and(is_large)).then_some((
+            "uncounted",
+            uncounted,
+            '▒',
+            theme.dim,
+        )),
+        Some(("free", free, '░', theme.bar_rest)),
     ];
-    parts.map(|(name, bytes, glyph, style)| Part {
+    let part = |(name, bytes, glyph, style)| Part {
         name,
         bytes,
         glyph,
         style,
-    })
+    };
+    parts.into_iter().flatten().map(part).collect()
 }
 
 /// Returns the stacked bar of a volume.
@@ -60,7 +71,10 @@ pub(super) fn bar(volume: &Volume, width: u16, theme: &Theme) -> Vec<Span<'stati
             theme.warn,
         )];
     }
-    let parts = parts(volume, theme).map(|it| (it.bytes.unwrap_or(0), it.glyph, it.style));
+    let parts = parts(volume, theme).into_iter();
+    let parts: Vec<_> = parts
+        .map(|it| (it.bytes.unwrap_or(0), it.glyph, it.style))
+        .collect();
     stacked_bar(&parts, width)
 }
 
@@ -105,15 +119,15 @@ pub(super) fn legend(
 /// Returns the style of a usage in percent.
 pub(crate) fn usage_style(percent: u64, theme: &Theme) -> Style {
     match percent {
-        100.. => theme.danger,
-        NEARLY_FULL.. => theme.warn.patch(theme.title),
+        NEARLY_FULL.. => theme.danger,
+        FILLING_UP.. => theme.warn.patch(theme.title),
         _ => theme.title,
     }
 }
 
 /// Returns the headline of the frame.
 pub(super) fn headline(state: &State, theme: &Theme) -> Option<Span<'static>> {
-    let (urgency, text) = words::headline(state.shown())?;
+    let (urgency, text) = words::headline(state)?;
     Some(Span::styled(text, theme.urgency(urgency)))
 }
 
@@ -184,7 +198,7 @@ pub(super) fn projection(
     facts: &VolumesFacts,
     volume: &Volume,
 ) -> Option<Projection> {
-    Projection::of(state.shown(), volume.dirs(&facts.report).next()?)
+    Projection::of(state, volume.dirs(&facts.report).next()?)
 }
 
 /// Draws the largest topics of a volume, and its history beside them if there is room.

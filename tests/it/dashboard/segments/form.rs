@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crossterm::event::KeyCode;
+use krescue::app::state::VolumeUpdate;
 use krescue::app::{Effect, Event, PaneId, PlanRequest, Scope};
 use krescue::cluster::LogConfig;
 use krescue::plan::AdminRequest;
@@ -197,6 +198,42 @@ fn the_form_says_that_a_cleanup_skips_active_segments() {
     session.assert_readable(
         "It skips 1 segment (active or tiered). With their index files they take 700 MiB on disk.",
     );
+}
+
+#[test]
+fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
+    // One day deletes 700 MiB of the partition.
+    for (mib, copies) in [(0, Copies::None), (600, Copies::None), (800, Copies::Kept)] {
+        let mut session = on_pane();
+        let space = VolumeUpdate::BackupSpace(mib << 20);
+        session.event(Event::VolumeUpdate(Box::new(space)));
+        session.type_keys("W1d");
+        session.assert_readable(if copies == Copies::None {
+            "cannot be undone"
+        } else {
+            "allows undo"
+        });
+        session.type_keys("\n");
+        assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], copies)]);
+    }
+}
+
+#[test]
+fn the_segments_are_read_when_the_form_opens_and_while_it_is_open() {
+    let mut session = on_pane();
+    let is_read = |session: &mut Session| session.take().contains(&Effect::ReadRetention);
+    session.take();
+    session.type_keys("W1d");
+    assert!(is_read(&mut session));
+    let mut fewer = facts();
+    fewer
+        .host
+        .logs
+        .retain(|log| log.facts.dir_name != "orders-2");
+    session.event(Event::Retention(Ok(Arc::new(fewer))));
+    session.assert_readable("This broker holds no segments of orders-2.");
+    session.later(5_000);
+    assert!(is_read(&mut session));
 }
 
 #[test]

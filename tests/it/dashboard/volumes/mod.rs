@@ -1,5 +1,6 @@
 //! The Volumes pane, on the overview and in full.
 
+mod forecast;
 mod free_space;
 
 use std::collections::BTreeMap;
@@ -168,6 +169,18 @@ fn update(session: &mut Session, update: VolumeUpdate) {
     session.event(Event::VolumeUpdate(Box::new(update)));
 }
 
+/// Lets the first volume fill at 1 MiB/s, with `seconds` left at the end.
+pub(super) fn fill_in(session: &mut Session, seconds: u64) {
+    let volumes = vec![volume(0, seconds + 4, orders(1_000))];
+    session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
+        report: VolumeReport::of(volumes, &[], NOW, 100),
+        ..facts(false)
+    }))));
+    measure(session, seconds + 4);
+    session.later(4_000);
+    measure(session, seconds);
+}
+
 fn start_broker(session: &mut Session) {
     session.event(Event::Opened(Box::new(BrokerFacts {
         presence: Presence::Running { pid: Some(812) },
@@ -227,7 +240,7 @@ fn the_pane_shows_a_bar_for_each_volume_and_the_sizes_of_the_selected_one() {
     for size in SIZES {
         let texts = [
             "data1 is offline",
-            "█ topics 1.60 TiB",
+            "█ topics 1.52 TiB",
             "▓ stale",
             "90.8 GiB",
             "░ free 0 B",
@@ -404,21 +417,12 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
         let texts = [
             headline,
             "USED  measured",
-            "Full in 3 h at +17.5 GiB/h",
+            "Full in 3 h 10 min at +17.5 GiB/h",
             "10 min ago",
         ];
         assert_shows(&mut session, size, &texts);
     }
     keep("volumes-filling", &mut session);
-}
-
-#[test]
-fn writes_project_a_full_volume_only_while_the_broker_runs() {
-    // 1,000 MiB were written in 10 minutes.
-    let mut session = with_volumes(vec![volume(0, 12_500, orders(1_024_000))]);
-    assert_eq!(volume_pane::trouble(&session.state.world), None);
-    start_broker(&mut session);
-    assert_shows(&mut session, (80, 24), &["data1 is full in about 2 h"]);
 }
 
 #[test]
