@@ -34,6 +34,7 @@ mod faults;
 mod fidelity;
 mod formatting;
 mod full_disk;
+mod growable;
 mod half_truncated;
 mod hand_over;
 mod imaging;

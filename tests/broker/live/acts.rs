@@ -169,7 +169,7 @@ fn freed(ran: &RunOutput, broker: i64) -> Value {
 }
 
 /// Returns the temporary changes that `status` reports on broker 3's host.
-fn in_force(trio: &mut Trio) -> Vec<Value> {
+pub(super) fn in_force(trio: &mut Trio) -> Vec<Value> {
     let config = trio.broker(3).properties();
     let words = ["--config", config.to_str().unwrap(), "status", "--json"];
     let ran = RunOutput::of(trio.command(&words).output().unwrap());

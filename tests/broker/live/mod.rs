@@ -26,6 +26,7 @@ mod runbooks;
 mod scale;
 mod security;
 mod segments;
+mod space;
 
 use std::fs;
 
