@@ -43,8 +43,8 @@ pub use admin::{
     parse_topic_setting,
 };
 pub(crate) use admin::{
-    BrokerResult, DEFAULT_AT_ONCE, DeletionTimes, MOVE_THROTTLE, NothingFreed, Pace,
-    abort_arguments, kafka_abort_command,
+    BrokerResult, DeletionTimes, MOVE_THROTTLE, NothingFreed, Pace, abort_arguments,
+    kafka_abort_command,
 };
 pub use admin::{ReplicaMove, ReplicaMoves, TransactionAbort};
 pub use cold_start::{

@@ -89,7 +89,8 @@ fn run(version: &str) {
     assert!(row(&listed, 5, "replica:consumed-0").is_none(), "{text}");
     assert!(row(&listed, 5, "replica:audit-0").is_none(), "{text}");
 
-    let given_up = listed
+    let all = cleanup(&mut trio, &["--free", "1TiB"]);
+    let given_up = all
         .lines
         .iter()
         .filter(|it| it["order"] == 1 || it["order"] == 3);

@@ -8,7 +8,7 @@ use crate::cli::admin_run::AdminRun;
 use crate::cli::args::BalanceArgs;
 use crate::cli::output;
 use crate::cli::report::balance::{end_without_moves, write_balance};
-use crate::cli::report::{JsonReport, Report as _, Summary};
+use crate::cli::report::{JsonReport, Summary};
 use crate::ops::admin::balance::plan_live_balance;
 use crate::ops::admin::move_route::inspect_local_broker;
 use crate::ops::admin::throttle;

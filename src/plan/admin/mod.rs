@@ -12,7 +12,7 @@ mod transaction;
 pub use freed::{BrokerFreed, FALLBACK_TIMEOUT_MS, FreeingProgress, ReplicaSize, freed_by_broker};
 pub use groups::{GroupPosition, GroupPositions, SavedCommit};
 pub use mirrors::{LiveMirrors, MirrorBelow};
-pub(crate) use moves::{DEFAULT_AT_ONCE, MOVE_THROTTLE, Pace};
+pub(crate) use moves::{MOVE_THROTTLE, Pace};
 pub use moves::{ReplicaMove, ReplicaMoves};
 pub use plan::{CORDONED_LOG_DIRS, GroupBelow, KeyChange, LiveAction, LiveLoss, LivePlan};
 pub use request::{AdminRequest, QuotaLimit, RecordsTo, parse_topic_setting};

@@ -8,7 +8,7 @@ use crate::terms::{TopicPartition, shell};
 /// The broker's setting that limits moves between its log dirs, in bytes per second.
 pub(crate) const MOVE_THROTTLE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 /// The number of partitions that move at the same time, unless the operator gives another.
-pub(crate) const DEFAULT_AT_ONCE: u16 = 2;
+const DEFAULT_AT_ONCE: u16 = 2;
 
 /// How fast a running broker is balanced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -48,6 +48,7 @@ const OTHER_LINES: u16 = 13;
 const DETAIL_LINES: u16 = 4;
 /// A name is not shortened below this width. A row that is then too long wraps.
 const MIN_NAME_WIDTH: u16 = 12;
+const ADD_WAY: &str = "Press Space if this is no longer needed here.";
 
 /// Returns the action of a key.
 pub(super) fn on_key(dialog: &FreeDialog, key: KeyEvent) -> Option<Action> {
@@ -351,10 +352,8 @@ impl Page<'_> {
         let pinned: &mut Prose = &mut self.dialog.pinned;
         let Some(class) = form.class() else {
             let text = match form.fields.focus {
-                FreeFocus::Way(_) => {
-                    "Nothing is selected. Press Space if this is no longer needed here."
-                }
-                _ => "Type an amount to see what would be deleted.",
+                FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
+                _ => "Type an amount to see what would be deleted.".to_owned(),
             };
             if form.error.is_none() && form.row_count() > 0 {
                 pinned.text(text, theme.title);
@@ -381,6 +380,12 @@ impl Page<'_> {
         pinned.line(spans);
         if let Some(missing) = words::still_missing(offer, gain) {
             pinned.text(format!("{missing}."), theme.warn);
+        }
+        if let FreeFocus::Way(at) = form.fields.focus
+            && gain < offer.target
+            && form.fields.ways.get(at).is_some_and(|it| !it.is_marked)
+        {
+            pinned.text(ADD_WAY, theme.title);
         }
     }
 

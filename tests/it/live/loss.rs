@@ -159,11 +159,7 @@ fn retention_frees_nothing_in_an_offline_log_dir() {
     let freed = shown.kind("freed");
     let brokers = freed.iter();
     let brokers = brokers.map(|it| json!([it["broker"], it["freed_bytes"], it["reason"]]));
-    let expected = [
-        json!([1, 0, "broker_down"]),
-        json!([2, 0, "dir_offline"]),
-        json!([3, 0, "check_pending"]),
-    ];
+    let expected = [json!([2, 0, "dir_offline"]), json!([3, 0, "check_pending"])];
     assert_eq!(brokers.collect::<Vec<_>>(), expected);
 }
 

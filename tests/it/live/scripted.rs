@@ -400,9 +400,10 @@ impl Script {
         [short(0), int(0), int(self.leader), int(1), replicas, isr].concat()
     }
 
-    /// Returns the replica of the broker that is down, if it has one.
+    /// Returns the replicas that are offline: on the broker that is down, or in a failed log dir.
     fn down(&self) -> Vec<u8> {
-        list(self.replicas.contains(&1).then(|| int(1)))
+        let is_offline = |id: &i32| *id == 1 || self.dir_offline == Some(*id);
+        list(self.replicas.iter().copied().filter(is_offline).map(int))
     }
 
     fn log_dirs(&mut self, id: i32) -> Vec<u8> {

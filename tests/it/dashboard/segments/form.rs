@@ -121,6 +121,7 @@ fn esc_leaves_no_trace() {
         session.type_keys("W1d");
         session.press(KeyCode::Up);
         assert_ne!(session.screen(120, 32), before);
+        session.event(Event::Retention(Ok(Arc::new(facts()))));
         session.press(KeyCode::Esc);
         assert_eq!(session.screen(120, 32), before);
         session.type_keys("3:shorten\n");

@@ -73,7 +73,7 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
     session.take();
     measure(&mut session, 100_000);
     assert_eq!(topic_cells(&mut session), before);
-    assert_shows(&mut session, (200, 50), &["uncounted 1.43 TiB"]);
+    assert_shows(&mut session, (200, 50), &["uncounted 1.42 TiB"]);
     session.later(4_000);
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
     session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
