@@ -19,10 +19,8 @@ use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, aud
 use crate::engine::{Confirmed, EngineError, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::{LivePlan, ReplicaSize};
-use crate::terms::Timestamp;
+use crate::terms::{Timestamp, limits};
 
-/// The largest file that is read, in bytes.
-const MAX_LEN: u64 = 16 << 20;
 const MIN_PREFIX: usize = 8;
 
 /// An active change to a running cluster, whose old values can be restored.
@@ -280,7 +278,7 @@ pub(super) fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<()
     Ok(sync_dir(dir)?)
 }
 
-fn names(dir: &Path) -> Vec<String> {
+pub(super) fn names(dir: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
     let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
     names
@@ -288,16 +286,20 @@ fn names(dir: &Path) -> Vec<String> {
         .collect()
 }
 
-fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
+pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, EngineError> {
     use std::io::Read as _;
     let failed = |error| DiskError::new(DiskAction::Read, path, error);
     let mut bytes = Vec::new();
     let file = File::open(path).map_err(failed)?;
-    file.take(MAX_LEN).read_to_end(&mut bytes).map_err(failed)?;
+    let mut bounded = file.take(limits::ADMIN_PLAN.bytes() + 1);
+    if bounded.read_to_end(&mut bytes).map_err(failed)? > limits::ADMIN_PLAN.len() {
+        let text = format!("the file exceeds the limit of {}", limits::ADMIN_PLAN);
+        return Err(failed(std::io::Error::other(text)).into());
+    }
     serde_json::from_slice(&bytes).map_err(|error| EngineError::damaged(path, &error))
 }
 
-fn remove(path: &Path) -> Result<(), EngineError> {
+pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(DiskError::new(DiskAction::Remove, path, error).into())
