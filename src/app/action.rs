@@ -214,4 +214,6 @@ pub enum FormKind {
     Undo,
     /// Accepts the losses that have already happened.
     AcceptLoss,
+    /// Copies the selected log dir to the other disks.
+    Evacuate,
 }

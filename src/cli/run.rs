@@ -52,6 +52,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     };
     let ends_in_summary = match &invocation.added {
         Some(AddedCommand::AcceptLoss(args)) => args.json,
+        Some(AddedCommand::Evacuate(args)) => args.json,
         None => invocation.args.command.as_ref().is_some_and(prints_lines),
     };
     let exit = execute(invocation, &mut out).unwrap_or_else(|error| {
@@ -63,6 +64,12 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
         error.exit
     });
     tracing::debug!(target: "krescue", code = exit.code(), "Exiting");
+    if crate::disk::has_stuck_call() {
+        let _ = out.flush();
+        output::warn(
+            "krescue is done, but the kernel may keep its process until the disk answers.",
+        );
+    }
     exit
 }
 
@@ -83,6 +90,9 @@ fn print_usage_error(error: &clap::Error, words: &[OsString]) {
 fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
     let log_file = invocation.output.log_file.as_deref();
     output::start_logging(log_file, invocation.console())?;
+    if invocation.console() == output::Console::Text {
+        crate::disk::report_hangs_to(output::warn);
+    }
     // A job runs in another working directory.
     if let Some(path) = log_file.and_then(|path| std::path::absolute(path).ok()) {
         crate::engine::set_job_log_file(path);
@@ -240,12 +250,21 @@ fn dispatch_added(
     global: &GlobalArgs,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
-    let AddedCommand::AcceptLoss(args) = command;
-    let flags = Flags {
-        quarantine: args.quarantine.clone(),
-        ..Flags::default()
+    let context = |quarantine| {
+        let flags = Flags {
+            quarantine,
+            ..Flags::default()
+        };
+        Context::read(global, flags)
     };
-    command::accept_loss(&Context::read(global, flags)?, &args, out)
+    match command {
+        AddedCommand::AcceptLoss(args) => {
+            command::accept_loss(&context(args.quarantine.clone())?, &args, out)
+        }
+        AddedCommand::Evacuate(args) => {
+            command::evacuate(&context(args.quarantine.clone())?, &args, out)
+        }
+    }
 }
 
 fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Result<Exit, OpError> {

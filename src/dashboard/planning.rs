@@ -20,6 +20,7 @@ use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::PreparedPlan;
+use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::{self, Refusal};
 use crate::ops::offline::options::repair_options;
 use crate::ops::offline::prepare::{self, Observer, Planner, Purpose};
@@ -90,6 +91,9 @@ impl Worker {
         match (&self.asked, &self.step) {
             (Asked::Plan(wanted), _) => request_of(&self.context, inspection, wanted),
             (Asked::Form(FormRequest::AcceptLoss), _) => Ok(Request::AcceptLoss),
+            (Asked::Form(FormRequest::Evacuate(dir)), _) => Ok(Request::Evacuate(
+                EvacuationRequest::new(dir.clone(), Vec::new()),
+            )),
             (Asked::Form(FormRequest::Cleanup(it)), _) => {
                 Ok(cleanup_request(inspection, &it.request, &it.rows))
             }

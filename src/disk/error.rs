@@ -111,6 +111,17 @@ impl DiskError {
         self.source.kind() == io::ErrorKind::NotFound
     }
 
+    /// Checks whether the disk could not read a part of a file.
+    pub(crate) fn is_bad_sector(&self) -> bool {
+        self.action == DiskAction::Read && self.source.raw_os_error() == Some(nix::libc::EIO)
+    }
+
+    /// Checks whether the disk hangs, cannot read, or has a corrupt file system.
+    pub(crate) fn is_disk_failure(&self) -> bool {
+        use nix::libc::{EBADMSG, EIO, EUCLEAN};
+        self.is_hang() || matches!(self.source.raw_os_error(), Some(EIO | EBADMSG | EUCLEAN))
+    }
+
     /// Checks whether the volume or the quota has no block or no inode left.
     pub(crate) fn is_out_of_space(&self) -> bool {
         matches!(

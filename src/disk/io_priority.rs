@@ -7,6 +7,7 @@ pub fn become_idle_reader() {
     const WHO_PROCESS: nix::libc::c_int = 1;
     const THIS_THREAD: nix::libc::c_int = 0;
     const CLASS_IDLE: nix::libc::c_int = 3 << 13;
+    super::hang::expect_slow_answers();
     // SAFETY: the call takes three numbers and touches no memory of ours.
     let _ = unsafe {
         nix::libc::syscall(

@@ -9,6 +9,7 @@ use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
 use super::error::{DiskAction, DiskError};
+use super::hang::{Care, guarded};
 use super::ownership::Ownership;
 use super::session::check_writable;
 use super::storage::Storage;
@@ -117,16 +118,21 @@ impl LogDirLock {
 /// Returns the state of a log dir's lock without acquiring it or changing the file.
 pub fn lock_state(dir: &Path) -> Result<LockState, DiskError> {
     let path = dir.join(LOCK_FILE);
+    let state = guarded(Care::Remote, (DiskAction::Open, &path), state_of_path);
+    state.map_err(DiskError::of(DiskAction::Open, &path))?
+}
+
+fn state_of_path(path: &Path) -> Result<LockState, DiskError> {
     let file = match OpenOptions::new()
         .read(true)
         .custom_flags(libc::O_NONBLOCK)
-        .open(&path)
+        .open(path)
     {
         Ok(file) => file,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(LockState::Free),
-        Err(error) => return Err(DiskError::new(DiskAction::Open, &path, error)),
+        Err(error) => return Err(DiskError::new(DiskAction::Open, path, error)),
     };
-    state_of(&file).map_err(|error| DiskError::new(DiskAction::Lock, &path, error.into()))
+    state_of(&file).map_err(|error| DiskError::new(DiskAction::Lock, path, error.into()))
 }
 
 /// Queries for a conflicting lock. This works on a read-only descriptor.

@@ -56,6 +56,16 @@ impl LogDirListing {
         })
     }
 
+    /// Returns the listing of a log dir that is not created yet.
+    pub(crate) fn empty(path: &Path) -> Self {
+        Self {
+            path: path.to_owned(),
+            entries: Vec::new(),
+            sub_dirs: Vec::new(),
+            has_marker: false,
+        }
+    }
+
     /// Returns whether the clean shutdown marker exists. As in Kafka, any file type counts except a dangling symlink.
     pub fn has_marker(&self) -> bool {
         self.has_marker

@@ -5,7 +5,9 @@
 #[cfg(feature = "tui")]
 mod allocator;
 mod compat;
+mod direct;
 mod error;
+mod hang;
 mod io_priority;
 mod listing;
 mod lock;
@@ -24,10 +26,15 @@ mod storage;
 mod tree_usage;
 mod unpack;
 mod volume;
+mod watchdog;
 
 #[cfg(feature = "tui")]
 pub(crate) use allocator::share_malloc_arenas;
+pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};
+pub(crate) use hang::{
+    has_stuck_call, report_hangs_to, unless_hung, watch_failing_dir, watch_log_dirs,
+};
 pub use io_priority::become_idle_reader;
 pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};

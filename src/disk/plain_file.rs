@@ -2,19 +2,25 @@
 
 use std::fs::{File, OpenOptions};
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd as _};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use rustix::io::retry_on_intr;
+use rustix::io::{Errno, ReadWriteFlags, retry_on_intr};
 
+use super::direct;
+use super::error::DiskAction;
+use super::hang::{Care, care_of, guarded, on_helper};
 use super::listing::file_stat;
 use super::storage::{EntryKind, ReadAt};
 
 /// An open regular file.
 #[derive(Debug)]
 pub(super) struct PlainFile {
-    file: File,
+    file: Arc<File>,
+    /// Its path and the care of its log dir, if that is watched for hangs.
+    watched: Option<(PathBuf, Care)>,
     /// Its length when it was opened.
     opened_len: u64,
 }
@@ -22,6 +28,14 @@ pub(super) struct PlainFile {
 impl PlainFile {
     /// Opens a regular file for reading. It does not block if the path is a FIFO.
     pub(super) fn open(path: &Path) -> io::Result<Self> {
+        let file = guarded(Care::Remote, (DiskAction::Open, path), Self::open_here)??;
+        Ok(Self {
+            watched: care_of(path).map(|care| (path.to_owned(), care)),
+            ..file
+        })
+    }
+
+    fn open_here(path: &Path) -> io::Result<Self> {
         let file = OpenOptions::new()
             .read(true)
             .custom_flags(nix::libc::O_NONBLOCK | nix::libc::O_CLOEXEC)
@@ -37,15 +51,42 @@ impl PlainFile {
             ));
         }
         Ok(Self {
-            file,
+            file: Arc::new(file),
+            watched: None,
             opened_len: stat.len,
         })
+    }
+
+    /// Checks whether the end of a range is missing from the page cache, so that its read has to wait for the disk.
+    fn must_wait(&self, position: u64, len: usize) -> bool {
+        let end = position.saturating_add(len as u64).min(self.opened_len);
+        let mut byte = [0];
+        let last = &mut [io::IoSliceMut::new(&mut byte)];
+        end > position
+            && rustix::io::preadv2(&*self.file, last, end - 1, ReadWriteFlags::NOWAIT)
+                == Err(Errno::AGAIN)
     }
 }
 
 impl ReadAt for PlainFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        read_full(&self.file, buffer, position)
+        let len = buffer.len();
+        let may_hang = |care: Care| care > Care::UncachedReads || self.must_wait(position, len);
+        let Some((path, _)) = self.watched.as_ref().filter(|(_, care)| may_hang(*care)) else {
+            return read_full(&self.file, buffer, position);
+        };
+        // A read that is abandoned can still write to its buffer, so it needs one of its own.
+        let file = Arc::clone(&self.file);
+        let bytes = on_helper(DiskAction::Read, path, move |_| {
+            let mut bytes = vec![0; len];
+            let read = read_full(&file, &mut bytes, position)?;
+            bytes.truncate(read);
+            io::Result::Ok(bytes)
+        })??;
+        if let Some(start) = buffer.get_mut(..bytes.len()) {
+            start.copy_from_slice(&bytes);
+        }
+        Ok(bytes.len())
     }
 
     fn file_len(&self) -> io::Result<u64> {
@@ -64,8 +105,8 @@ impl ReadAt for PlainFile {
     fn next_data(&self, position: u64) -> io::Result<Option<u64>> {
         match rustix::fs::seek(self.file.as_fd(), rustix::fs::SeekFrom::Data(position)) {
             Ok(data) => Ok(Some(data)),
-            Err(rustix::io::Errno::NXIO) => Ok(None),
-            Err(rustix::io::Errno::INVAL) => Ok(Some(position)),
+            Err(Errno::NXIO) => Ok(None),
+            Err(Errno::INVAL) => Ok(Some(position)),
             Err(error) => Err(error.into()),
         }
     }
@@ -73,7 +114,7 @@ impl ReadAt for PlainFile {
     fn data_end(&self, position: u64) -> io::Result<u64> {
         match rustix::fs::seek(self.file.as_fd(), rustix::fs::SeekFrom::Hole(position)) {
             Ok(hole) => Ok(hole),
-            Err(rustix::io::Errno::NXIO | rustix::io::Errno::INVAL) => self.file_len(),
+            Err(Errno::NXIO | Errno::INVAL) => self.file_len(),
             Err(error) => Err(error.into()),
         }
     }
@@ -94,6 +135,8 @@ impl ReadAt for PlainFile {
 }
 
 /// Reads until `buffer` is full or the file ends, continuing after signals and short reads.
+///
+/// After an I/O error it reads past the page cache, so that only the pages with bad sectors fail.
 fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
     let mut done = 0;
     while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
@@ -103,6 +146,12 @@ fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize>
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             // Return the readable prefix first. The next read then fails at the exact position.
             Err(_) if done > 0 => break,
+            Err(error) if error.raw_os_error() == Some(nix::libc::EIO) => {
+                let path = format!("/proc/self/fd/{}", file.as_raw_fd());
+                let read = direct::open(Path::new(&path))
+                    .and_then(|it| direct::read_pages(&it, rest, position));
+                return read.map_err(|_| error);
+            }
             Err(error) => return Err(error),
         }
     }

@@ -10,6 +10,7 @@ use std::path::Path;
 use rustix::io::retry_on_intr;
 
 use super::error::{DiskAction, DiskError};
+use super::hang::{Care, guarded};
 use super::listing;
 use super::ownership::Ownership;
 use super::plain_file::PlainFile;
@@ -177,11 +178,15 @@ impl Storage for RealStorage {
         dir: &Path,
         spares: fn(&str) -> bool,
     ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
-        listing::list(dir, spares)
+        let list = move |dir: &Path| listing::list(dir, spares);
+        guarded(Care::Failing, (DiskAction::List, dir), list)
+            .map_err(DiskError::of(DiskAction::List, dir))?
     }
 
     fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        listing::stat(path).map_err(DiskError::of(DiskAction::Stat, path))
+        let stat = guarded(Care::Remote, (DiskAction::Stat, path), listing::stat);
+        stat.flatten()
+            .map_err(DiskError::of(DiskAction::Stat, path))
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {

@@ -4,6 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use super::error::{DiskAction, DiskError};
+use super::hang::{Care, guarded};
 use super::mounts::{missing_mount, mount_of, read_mounts};
 
 /// The file system that holds a log dir.
@@ -49,6 +50,11 @@ pub struct VolumeSpace {
 impl Volume {
     /// Finds the volume of a dir.
     pub fn of(dir: &Path) -> Result<Self, DiskError> {
+        let call = guarded(Care::Remote, (DiskAction::Stat, dir), Self::of_here);
+        call.map_err(DiskError::of(DiskAction::Stat, dir))?
+    }
+
+    fn of_here(dir: &Path) -> Result<Self, DiskError> {
         let stat = DiskError::of(DiskAction::Stat, dir);
         let real = std::fs::canonicalize(dir).map_err(stat)?;
         let device = std::fs::metadata(&real)
@@ -129,6 +135,11 @@ impl Volume {
 impl VolumeSpace {
     /// Reads the capacity and free space of the volume that holds `path`.
     pub fn of(path: &Path) -> Result<Self, DiskError> {
+        let call = guarded(Care::Remote, (DiskAction::Stat, path), Self::of_here);
+        call.map_err(DiskError::of(DiskAction::Stat, path))?
+    }
+
+    fn of_here(path: &Path) -> Result<Self, DiskError> {
         let stat = rustix::fs::statvfs(path)
             .map_err(|error| DiskError::new(DiskAction::Stat, path, error.into()))?;
         let block = stat.f_frsize.max(1);

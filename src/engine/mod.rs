@@ -52,9 +52,11 @@ pub use mirror_facts::{
     FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits,
     read_uncopied,
 };
+pub(crate) use planning::bad_sectors::is_unreadable_index;
 pub use planning::cleanup_job::{
     CleanupDraft, CleanupSpec, GroupsLookup, ProofLookup, make_cleanup,
 };
+pub(crate) use planning::evacuation::{EvacuationSpec, plan_evacuation};
 pub use planning::index_repair::{WrongIndex, is_wrong_index, plan_indexes};
 pub use planning::plan_job::{PlanHandle, plan_here, start_plan};
 pub use planning::plan_spec::{
@@ -72,7 +74,9 @@ pub(crate) use planning::{
 };
 pub(crate) use planning::{plan_job::start_plan_reusing, reuse::EarlierScan};
 pub(crate) use read::dir_facts::read_accepted_losses;
+pub(crate) use read::file_stamp::stamps_of;
 pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
+pub(crate) use read::gaps::read_around_bad_sectors;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
 pub use read::metadata_dir::{follow_metadata_dir, read_metadata_dir};
 pub(crate) use read::metadata_dir::{read_current_files, read_valid_records};

@@ -9,6 +9,7 @@ pub mod cleanup;
 mod cold_start;
 mod compat;
 mod content;
+pub(crate) mod evacuation;
 mod follower;
 mod inputs;
 pub(crate) mod loss;

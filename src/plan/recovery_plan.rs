@@ -275,7 +275,7 @@ impl RecoveryPlan {
         let mut moves = self
             .partitions()
             .filter(|log| matches!(log.verdict, Verdict::Move(_)));
-        self.act == PlanKind::Move && moves.nth(1).is_some()
+        self.act == PlanKind::Move && moves.nth(1).is_some() && self.evacuation().is_none()
     }
 
     /// Returns whether the result depends on the Kafka version, so that applying the plan requires a known one.
@@ -296,6 +296,10 @@ impl RecoveryPlan {
         // It deletes nothing, but the start that it allows gives the records up.
         if self.accepts_losses() {
             return Some(Class::C);
+        }
+        // An evacuation removes nothing from the source.
+        if let Some(evacuation) = self.evacuation() {
+            return evacuation.copies().next().map(|_| Class::A);
         }
         if let (PlanKind::Metadata(method), None) = (self.act, &self.undoes) {
             let has_steps = self.partitions().any(|log| !log.steps.is_empty())

@@ -39,6 +39,12 @@ pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
     if let Some(undone) = &plan.undoes {
         return format!("undo {}", short_hash(undone));
     }
+    if let Some(it) = plan.evacuation() {
+        return shell::join(crate::plan::evacuation::command_words(
+            &it.source.path,
+            it.targets(),
+        ));
+    }
     if plan.is_balance() {
         return "balance".to_owned();
     }

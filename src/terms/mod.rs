@@ -31,6 +31,8 @@ mod timestamp;
 pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};
 pub use partition::{TopicPartition, Uuid};
-pub(crate) use permission::permission_denied;
+pub(crate) use permission::{
+    DISK_HANGS, permission_denied, reports_bad_sector, reports_disk_failure,
+};
 pub use producer::{ProducerEpoch, ProducerId};
 pub use timestamp::Timestamp;

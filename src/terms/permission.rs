@@ -1,4 +1,4 @@
-//! Recognizes "permission denied" in `Finding`, `DirProblem`, `DirState` and `SmallFile`.
+//! Recognizes "permission denied" and the errors of a failing disk in `Finding`, `DirProblem`, `DirState` and `SmallFile`.
 //!
 //! These types are public and exhaustive, and hold an error only as text. Where the `io::Error` is at hand, test its kind.
 
@@ -8,6 +8,20 @@ const EACCES: &str = "(os error 13)";
 /// Returns `text` up to the end of a "permission denied" error, or `None` if it reports no such error.
 pub(crate) fn permission_denied(text: &str) -> Option<&str> {
     text.get(..text.find(EACCES)? + EACCES.len())
+}
+
+/// How the message of a call that got no answer begins its cause.
+pub(crate) const DISK_HANGS: &str = "the disk hangs";
+
+/// Checks whether `text` reports `EIO`.
+pub(crate) fn reports_bad_sector(text: &str) -> bool {
+    text.contains("(os error 5)")
+}
+
+/// Checks whether `text` reports a bad sector, a hang, or a corrupt file system (`EBADMSG`, `EUCLEAN`).
+pub(crate) fn reports_disk_failure(text: &str) -> bool {
+    let others = [DISK_HANGS, "(os error 74)", "(os error 117)"];
+    reports_bad_sector(text) || others.iter().any(|it| text.contains(it))
 }
 
 #[cfg(test)]

@@ -145,11 +145,18 @@ pub const COMMANDS: [CommandHelp; 50] = [
 ];
 
 /// The commands that [`COMMANDS`] cannot take, because its length is part of its public type.
-const MORE_COMMANDS: [CommandHelp; 1] = [help(
-    "accept-loss",
-    "",
-    "Accept the loss of records that are gone already",
-)];
+const MORE_COMMANDS: [CommandHelp; 2] = [
+    help(
+        "evacuate",
+        "",
+        "Copy the selected log dir off its failing disk",
+    ),
+    help(
+        "accept-loss",
+        "",
+        "Accept the loss of records that are gone already",
+    ),
+];
 
 /// Returns every command.
 pub(crate) fn all_commands() -> impl Iterator<Item = CommandHelp> {

@@ -67,6 +67,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("mend", []) => Action::Do(Operation::Mend),
         ("metadata", []) => Action::Do(Operation::RepairMetadata),
         ("accept-loss", []) => Action::OpenForm(FormKind::AcceptLoss),
+        ("evacuate", []) => Action::OpenForm(FormKind::Evacuate),
         ("plan", []) => Action::Do(Operation::ShowPlan),
         ("hand-over", [word]) => Action::SetHandOver(hand_over(word)?),
         ("balance", []) => Action::Do(Operation::Balance),

@@ -145,6 +145,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Vec<Effect>) {
         FormKind::Retention => segments::open_form(state, partition, effects),
         FormKind::FreeSpace => free_space::open(state, None, None, effects),
         FormKind::AcceptLoss => forms::open_accept_loss(state, effects),
+        FormKind::Evacuate => forms::open_evacuation(state, effects),
         FormKind::Undo => forms::open_undo(state, effects),
     }
 }

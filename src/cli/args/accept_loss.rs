@@ -10,6 +10,8 @@ use crate::settings::Quarantine;
 pub(in crate::cli) enum AddedCommand {
     /// Accept the loss of records that are gone, to allow a start
     AcceptLoss(AcceptLossArgs),
+    /// Copy the partitions of a failing disk to other disks
+    Evacuate(super::EvacuateArgs),
 }
 
 /// Arguments of `accept-loss`.

@@ -11,6 +11,7 @@ mod delete_records;
 #[cfg(feature = "tui")]
 mod demo;
 mod dump;
+mod evacuate;
 mod explain;
 mod export;
 mod findings;
@@ -51,6 +52,7 @@ pub(super) use delete_records::delete_records;
 #[cfg(feature = "tui")]
 pub(super) use demo::demo;
 pub use dump::{DumpDepth, dump};
+pub(super) use evacuate::evacuate;
 pub(super) use explain::explain;
 pub(super) use export::export;
 pub(super) use generate::{completions, man};

@@ -125,7 +125,8 @@ impl PlanText<'_> {
         let is_done = matches!(applied.exit, Exit::Ok | Exit::Findings) && unfinished.is_empty();
         if is_done {
             paragraph(self.out, 0, good(summary::result(self.plan)))?;
-            if self.plan.undoes.is_none() {
+            // What an evacuation could not read is in the account of the salvage that follows.
+            if self.plan.undoes.is_none() && self.plan.evacuation().is_none() {
                 paragraph(self.out, 0, account::result_text(self.loss))?;
             }
             if let Some(text) = summary::new_log_end(self.plan) {
@@ -157,7 +158,7 @@ impl PlanText<'_> {
         if let Some(command) = self.way_back(applied) {
             writeln!(self.out, "To undo: {}", output::command(command))?;
         }
-        if is_done && start_warning(self.plan).is_none() {
+        if is_done && start_warning(self.plan).is_none() && self.plan.config_change().is_none() {
             self.how_to_start()
         } else {
             Ok(())

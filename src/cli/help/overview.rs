@@ -23,6 +23,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         &[
             "recover",
             "salvage",
+            "evacuate",
             "accept-loss",
             "truncate",
             "metadata",

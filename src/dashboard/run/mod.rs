@@ -206,6 +206,12 @@ enum Wake {
 impl Dashboard {
     fn new(opening: &mut Opening) -> (Self, UnboundedReceiver<Message>) {
         let (messages, receiver) = unbounded_channel();
+        let sender = messages.clone();
+        crate::disk::report_hangs_to(move |text| {
+            tracing::warn!(target: "engine", "{text}");
+            let level = crate::app::Level::Warn;
+            let _ = sender.send(Message::Event(Event::Notice { level, text }));
+        });
         let (replay, why) = match &opening.show {
             Show::Recording { recording, speed } => {
                 let first = recording

@@ -53,9 +53,10 @@ impl Dashboard {
             FormRequest::Repairs { .. } | FormRequest::Recovery { .. } => {
                 advised.filter(|it| matches!(it.step.request, Request::Recover(_)))
             }
-            FormRequest::Truncation { .. } | FormRequest::Cleanup(_) | FormRequest::AcceptLoss => {
-                None
-            }
+            FormRequest::Truncation { .. }
+            | FormRequest::Cleanup(_)
+            | FormRequest::AcceptLoss
+            | FormRequest::Evacuate(_) => None,
         };
         let step = step.map(|it| it.step.clone());
         self.form = self.start_worker(Asked::Form(request), step);

@@ -16,7 +16,7 @@ use super::new_owner::new_owner_in_log;
 use super::recheck::recheck_corruption;
 use super::relocation::{begin_copy, copy_out, rename_dir};
 use super::repair::entry_path;
-use super::salvage::{copy_part, rewrite_of, without_bad_sectors};
+use super::salvage::copy_part;
 use super::staging_dir::StagingDir;
 use super::stamps::{StampError, check_partition};
 use crate::disk::{DiskError, Ownership, Piece, Storage};
@@ -263,13 +263,12 @@ impl<'a> PartitionApply<'a> {
             in_place: matches!(step.action, StepAction::SetLen { .. }),
             quarantine: step.quarantine,
         };
-        let readable =
-            without_bad_sectors(shared.storage, rewrite_of(self.plan, name), &path, stat.len);
-        let quarantine = QuarantineDir {
-            storage: &readable,
-            ..quarantine
+        // A cleanup is meant to free the file's space.
+        let backup = match self.plan.verdict {
+            Verdict::Delete(_) => quarantine.back_up(cut)?,
+            _ => quarantine.back_up_or_keep(cut, self.log_dir)?,
         };
-        self.backups.insert(number, quarantine.back_up(cut)?);
+        self.backups.insert(number, backup);
         Ok(())
     }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use super::dir_progress::check_resumed_dir;
+use super::evacuation::{check_targets, lock_targets};
 use super::log_progress::{AppliedSteps, Identity, StepMatcher};
 use super::permission::{check_dir_permissions, check_log_permissions};
 use super::relocation::is_moved_name;
@@ -70,6 +71,19 @@ pub(in crate::engine) fn check_and_lock(
     let mut notes = Vec::new();
     let (all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
     check_not_in_use(&all)?;
+    if let Some(evacuation) = plan.evacuation() {
+        let journal = JournalContents::read(state_dir, &stored.hash).map_err(|it| it.sentence())?;
+        let is_resumed = journal.is_some_and(|it| it.is_interrupted());
+        check_targets(storage, evacuation).map_err(|it| it.text)?;
+        return Ok(CheckedPlan {
+            _locks: lock_targets(storage, evacuation, &all, is_resumed)?,
+            notes,
+            volumes: Volumes::of(std::iter::empty()),
+            sync_paths: BTreeMap::new(),
+            quarantine,
+            resumed: HashMap::new(),
+        });
+    }
     if plan.beside_broker
         && let Some(user) = users_in(&all).first()
     {
@@ -278,7 +292,7 @@ pub(super) fn check_volume(
     let Some(volume) = volume else { return Ok(()) };
     if volume.read_only && is_changed(dir) {
         return Err(format!(
-            "{} is mounted read-only ({}): find out why, then remount it read-write",
+            "{} is mounted read-only ({}): find out why, then remount it read-write, or copy the log dir to another disk with krescue evacuate",
             volume.mount_point.display(),
             dir.path.display()
         ));

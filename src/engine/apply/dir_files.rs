@@ -45,7 +45,7 @@ pub(in crate::engine) fn back_up_dir_files(
             Err(error) => return Err(error),
         };
         let stamp = stamp(name, &stat);
-        let kept = quarantine.back_up(RemovedRange {
+        let cut = RemovedRange {
             path: &path,
             stamp: &stamp,
             from: 0,
@@ -53,8 +53,8 @@ pub(in crate::engine) fn back_up_dir_files(
             // `HandOver::Clean` empties the marker in place, which would also empty a hard link to it.
             in_place: name == CLEAN_SHUTDOWN_MARKER,
             quarantine: Quarantine::Keep,
-        })?;
-        Ok(kept.file)
+        };
+        Ok(quarantine.back_up_or_keep(cut, &plan.path)?.file)
     };
     let mut kept = DirBackups::default();
     if plan.removes_marker {
@@ -336,7 +336,8 @@ fn remove_temp_checkpoints(storage: &dyn Storage, plan: &LogDirPlan) -> Result<(
     Ok(())
 }
 
-fn write_checkpoint(
+/// Durably creates or replaces a file at the top of a log dir.
+pub(super) fn write_checkpoint(
     storage: &dyn Storage,
     log_dir: &Path,
     name: &str,

@@ -1,6 +1,6 @@
 //! The reasons why an apply ends before its last step.
 
-use crate::disk::DiskError;
+use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
 
 /// The reason why a partition's steps were not all applied.
@@ -26,6 +26,15 @@ impl ApplyFailure {
 
 impl From<DiskError> for ApplyFailure {
     fn from(error: DiskError) -> Self {
+        let is_read = matches!(
+            error.action,
+            DiskAction::Read | DiskAction::List | DiskAction::Open
+        );
+        if is_read && error.is_disk_failure() {
+            let advice =
+                "If the disk is failing, krescue evacuate copies its log dir around the errors";
+            return Self::Failed(format!("{}. {advice}", error.message()));
+        }
         Self::Failed(error.message())
     }
 }

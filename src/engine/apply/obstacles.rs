@@ -41,6 +41,9 @@ pub(crate) fn check_obstacles(
     also_locked: &[PathBuf],
 ) -> Result<(), Obstacle> {
     let (_, quarantine) = check_places(state_dir, plan, also_locked)?;
+    if let Some(evacuation) = plan.evacuation() {
+        return super::evacuation::check_targets(&RealStorage, evacuation);
+    }
     let mut devices = Devices::new();
     for dir in &plan.log_dirs {
         check_volume(dir, Volume::of(&dir.path).ok().as_ref(), &mut Vec::new())?;

@@ -89,7 +89,7 @@ pub(in crate::engine) fn check_log_permissions(
     Ok(())
 }
 
-fn check_dir_writable(dir: &Path) -> Result<(), String> {
+pub(super) fn check_dir_writable(dir: &Path) -> Result<(), String> {
     check_access(dir, Access::WRITE_OK | Access::EXEC_OK)
 }
 
@@ -117,7 +117,7 @@ fn check_new_file_owner(log_dir: &Path, path: &Path) -> Result<(), String> {
 }
 
 /// Checks that the current user can give a file to `uid` and `gid`.
-fn check_chown(path: &Path, uid: u32, gid: u32) -> Result<(), String> {
+pub(super) fn check_chown(path: &Path, uid: u32, gid: u32) -> Result<(), String> {
     let user = geteuid();
     if user.is_root() {
         return Ok(());

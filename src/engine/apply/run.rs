@@ -217,8 +217,12 @@ type LogSlot<'a> = (usize, &'a PartitionPlan, Mutex<PartitionApply<'a>>);
 impl<'a> ApplyJob<'a> {
     /// Applies the checked plan. `ready` holds the locks until this returns.
     fn run(&self, ready: &CheckedPlan) -> JobOutcome {
-        match self.run_phases(ready) {
-            Ok(()) => match self.unchanged_count() {
+        let incomplete = match self.plan().evacuation() {
+            Some(plan) => super::evacuation::evacuate(&self.shared, self.audit, plan),
+            None => self.run_phases(ready).map(|()| 0),
+        };
+        match incomplete {
+            Ok(incomplete) => match incomplete + self.unchanged_count() {
                 0 => JobOutcome::Done,
                 left => JobOutcome::DoneButLeft { left },
             },

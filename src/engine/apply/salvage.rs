@@ -7,9 +7,11 @@ use super::log_failure::ApplyFailure;
 use crate::disk::{DiskAction, DiskError, Ownership, Piece, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
+use crate::engine::read::gaps::pages;
 use crate::engine::read::patched::{PatchedStorage, positioned};
 use crate::engine::read::segment_file::SegmentFile;
 use crate::format::checksum::crc32c;
+use crate::format::zeros::are_zeros;
 use crate::log::{SegmentSource as _, valid_at};
 use crate::plan::PartitionPlan;
 use crate::plan::salvage::{Part, Rewrite, SalvagedRange};
@@ -33,7 +35,7 @@ pub(super) fn repaired_mtime(plan: &PartitionPlan, file: &str) -> Option<i64> {
 }
 
 /// Returns storage in which the bad sectors of the file at `path`, which has `len` bytes, read as zeros.
-pub(super) fn without_bad_sectors<'a>(
+fn without_bad_sectors<'a>(
     storage: &'a dyn Storage,
     rewrite: Option<&Rewrite>,
     path: &Path,
@@ -113,6 +115,17 @@ fn recheck_damage(
     let disk = storage.open(path)?;
     for range in ranges.clone() {
         disk.drop_cached(range.position, checked(range));
+    }
+    for position in rewrite.unreadable.iter().flat_map(pages) {
+        let mut page = [0; 4096];
+        // The plan has taken these bytes for zeros, which is what a copy from a failing disk has there.
+        if disk.read_at(&mut page, position).is_ok() && !are_zeros(&page) {
+            return Err(ApplyFailure::Damaged(format!(
+                "{} could not be read at byte {position} when the plan was made, but can be now. Check the cable and \
+                 the kernel log, then create a new plan",
+                path.display()
+            )));
+        }
     }
     let readable = without_bad_sectors(storage, Some(rewrite), path, len);
     let mut file = SegmentFile::open(&readable, path, len)?.strict();

@@ -2,4 +2,5 @@
 
 pub(in crate::engine) mod journal;
 pub(in crate::engine) mod kept_plans;
+pub(in crate::engine) mod original;
 pub(in crate::engine) mod quarantine;

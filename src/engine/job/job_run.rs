@@ -16,7 +16,7 @@ use super::context::{Emit, JobContext};
 use super::job_dir::JobDir;
 use super::job_spec::JobId;
 use super::progress_file::ProgressFile;
-use crate::disk::{DiskAction, DiskError, RealStorage};
+use crate::disk::{DiskAction, DiskError, RealStorage, report_hangs_to, watch_log_dirs};
 use crate::engine::apply::run::apply;
 use crate::engine::store::plan_store::PlanStore;
 use crate::engine::{EngineError, JobEvent, JobOutcome, Phase};
@@ -59,6 +59,8 @@ fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome,
     let context = Arc::new(JobContext::new(&log_dirs, events.emit()));
     let progress = ProgressFile::create(&dir.file("progress"), &context.progress())?;
     stop_on_signals(&context);
+    let reporter = Arc::clone(&context);
+    report_hangs_to(move |text| reporter.emit(JobEvent::Note { text }));
     let ended = AtomicBool::new(false);
     let outcome = std::thread::scope(|scope| {
         let ticker = scope.spawn(|| {
@@ -76,6 +78,8 @@ tracing::info!(target: "engine", "A stop was requested. The job ends after its c
             ended: &ended,
             ticker: ticker.thread(),
         };
+        // The calls on a log dir that hangs fail with their own error.
+        watch_log_dirs(&log_dirs);
         apply(&RealStorage, state_dir, &stored, &spec, policy, &context)
     });
     context.emit(JobEvent::Ended {

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
+use super::bad_sectors::is_unreadable_index;
 use super::dir_plan::{bare_dir_plan, failed_dir_plan};
 use super::discover::{DirReading, Discovered, discover_partitions};
 use super::log_target::LogTarget;
@@ -15,6 +16,7 @@ use super::plan_spec::PlanSpec;
 use crate::disk::{ReadRateLimiter, RealStorage, Storage, WindowBuffer};
 use crate::engine::job::context::JobContext;
 use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::read::gaps::read_through;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::store::contents::Contents;
 use crate::engine::store::plan_store::{DraftPlan, PlanStore};
@@ -26,6 +28,9 @@ use crate::plan::{
     SegmentSummary, Step, StepAction, Verdict,
 };
 use crate::terms::Offset;
+
+/// The offset index is removed first, because only its absence makes Kafka scan the segment.
+const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
 
 /// An index file to rebuild.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -193,7 +198,22 @@ fn plan_rebuild(
         if of_it.iter().all(Option::is_none) && !has_wrong_txn_index {
             continue;
         }
-        let found = match scan(reader, target, *base, *len, &mut buffer) {
+        let scanned = scan(reader, target, *base, *len, &mut buffer);
+        // An index with a bad sector must go even if the segment is damaged too, because a salvage reads it.
+        let is_bad = |kind| {
+            let name = segment_file_name(*base, kind);
+            files.contains(&name)
+                && read_through(reader.storage, &target.path().join(name))
+                    .is_err_and(|it| it.is_bad_sector())
+        };
+        if !matches!(scanned, Ok(Some(_))) && INDEXES.into_iter().any(is_bad) {
+            let kinds = INDEXES
+                .into_iter()
+                .filter(|it| *it != FileKind::TxnIndex || has_wrong_txn_index);
+            plan.steps.extend(removal_steps(target, *base, kinds));
+            continue;
+        }
+        let found = match scanned {
             Ok(found) => found,
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
             Err(ReadFailure::Unreadable(cause) | ReadFailure::BadSector(cause)) => {
@@ -215,7 +235,10 @@ fn plan_rebuild(
             continue;
         };
         if has_wrong_txn_index {
-            plan.steps.extend(removal_steps(target, *base));
+            let kinds = INDEXES
+                .into_iter()
+                .filter(|it| *it != FileKind::TimeIndex || is_bad(*it));
+            plan.steps.extend(removal_steps(target, *base, kinds));
             continue;
         }
         for (entry, bytes) in of_it.into_iter().zip(indexes) {
@@ -232,6 +255,16 @@ fn plan_rebuild(
             });
         }
     }
+    for name in files {
+        if let PartitionFile::Segment {
+            offset,
+            kind: kind @ FileKind::Snapshot,
+        } = PartitionFile::parse(name)
+        {
+            plan.steps
+                .extend(removal_steps(target, offset, [kind].into_iter()));
+        }
+    }
     plan.stamps.sort_by(|a, b| a.name.cmp(&b.name));
     if plan.steps.is_empty() {
         plan.verdict = nothing();
@@ -239,11 +272,12 @@ fn plan_rebuild(
     Ok(plan)
 }
 
-/// Returns the steps that make the next recovery rebuild a transaction index, which takes the state of the producers.
-///
-/// The offset index is removed first, because only its absence makes Kafka scan the segment.
-fn removal_steps(target: &LogTarget, base: Offset) -> impl Iterator<Item = Step> {
-    let kinds = [FileKind::Index, FileKind::TxnIndex].into_iter();
+/// Returns the steps that make the next recovery rebuild files. A transaction index takes the state of the producers.
+fn removal_steps(
+    target: &LogTarget,
+    base: Offset,
+    kinds: impl Iterator<Item = FileKind>,
+) -> impl Iterator<Item = Step> {
     let entries = kinds.filter_map(move |kind| target.entry(&segment_file_name(base, kind)));
     entries.map(|entry| Step {
         file: entry.stamp.name.clone(),
@@ -295,9 +329,10 @@ pub fn is_wrong_index(finding: &Finding) -> bool {
         PartitionFile::Segment { kind, .. } => Some(kind),
         _ => None,
     };
-    finding.code == FindingCode::IndexCorrupt
-        && matches!(
-            finding.file.as_ref().and_then(kind),
-            Some(FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex)
-        )
+    is_unreadable_index(finding)
+        || finding.code == FindingCode::IndexCorrupt
+            && matches!(
+                finding.file.as_ref().and_then(kind),
+                Some(FileKind::Index | FileKind::TimeIndex | FileKind::TxnIndex)
+            )
 }

@@ -1,6 +1,7 @@
 //! Builds plans: finds the partitions, runs the recovery state machine on each, and combines the results by log dir.
 //! Nothing in a log dir is changed.
 
+pub(in crate::engine) mod bad_sectors;
 mod cleanup_choice;
 pub(in crate::engine) mod cleanup_findings;
 pub(in crate::engine) mod cleanup_job;
@@ -9,6 +10,7 @@ mod cleanup_uploaded;
 pub(in crate::engine) mod cleanup_ways;
 pub(in crate::engine) mod dir_plan;
 pub(in crate::engine) mod discover;
+pub(in crate::engine) mod evacuation;
 pub(in crate::engine) mod index_repair;
 pub(in crate::engine) mod log_damage;
 pub(in crate::engine) mod log_driver;

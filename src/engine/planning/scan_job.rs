@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use super::bad_sectors::{check_indexes, salvage_with_gaps};
 use super::dir_plan::{dir_plan, distrusted_marker, failed_dir_plan, stop_finding};
 use super::discover::{DirReading, Discovered, discover_partitions, same_dirs};
 use super::log_damage::{DamageReport, ScannedDamage};
@@ -15,7 +16,7 @@ use super::log_target::LogTarget;
 use super::plan_job::panic_text;
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use super::reuse::{EarlierScan, Reusable};
-use super::salvage::{keep_acknowledged, plan_salvage};
+use super::salvage::keep_acknowledged;
 use crate::disk::{ReadRateLimiter, Storage, WindowBuffer, become_idle_reader};
 use crate::engine::diagnostics::{log_partition_plan, log_planning_end, log_planning_start};
 use crate::engine::job::context::JobContext;
@@ -315,12 +316,16 @@ tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan
         } else if self.spec.reading == Reading::Structure {
             plan_structure(target)
         } else if target.inputs.on_loss == OnLoss::Salvage {
-            plan_salvage(driver, &self.spec.salvage, &mut damage, buffer)?
+            salvage_with_gaps(driver, &self.spec.salvage, &mut damage, buffer)?
         } else {
             let plan = driver.plan(&mut damage, buffer)?;
             keep_acknowledged(driver, &self.spec.salvage, plan, buffer)?
         };
         finish(self.spec, target, &mut plan);
+        let is_unreadable = matches!(plan.verdict, Verdict::Unreadable { .. });
+        if is_unreadable || self.spec.reading == Reading::Everything && !self.is_live() {
+            check_indexes(self.storage, target, &mut plan);
+        }
         // A salvage reports the damage itself.
         let is_salvage = self.spec.salvage.is_standalone || plan.verdict.salvage().is_some();
         if failure.is_none() && !is_salvage {

@@ -17,10 +17,13 @@ use crate::engine::apply::metadata_log::MetadataLog;
 use crate::engine::apply::repair::{applied_repairs, is_new_name};
 use crate::engine::apply::stamps::{StampError, changed, check_names};
 use crate::engine::backup::journal::{JournalContents, JournalDir};
+use crate::engine::backup::original::is_original;
 use crate::engine::read::dir_facts::stamps;
 use crate::engine::read::file_stamp::{list_log, stamp, stamps_of};
 use crate::engine::store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, RECOVERY_POINT_CHECKPOINT};
+use crate::format::quantity::size_text;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{
     Content, DirUndo, FileStamp, HandOver, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan,
     Repair, SavedFile, Step, StepAction, StopState, Verdict,
@@ -84,6 +87,12 @@ fn can_undo(
         let undone = undone.get(..8).unwrap_or(undone);
         return refused(format!(
             "it is itself the undo of plan {undone}: create that plan again instead"
+        ));
+    }
+    if let Some(evacuation) = stored.plan.evacuation() {
+        let source = evacuation.source.path.display();
+        return refused(format!(
+            "an evacuation does not change {source}: to use it again, move the copies out of the other log dirs"
         ));
     }
     if stored.plan.is_balance() {
@@ -328,7 +337,7 @@ impl Undo<'_> {
                     why: "not changed by that plan".to_owned(),
                 },
             },
-            findings: Vec::new(),
+            findings: unrestorable(log, &steps),
             steps,
             log_start_offset: None,
             log_end_offset: None,
@@ -340,6 +349,15 @@ impl Undo<'_> {
     /// Returns the inverse of a step; `None` if it needs none, such as the removal of a temporary file.
     fn inverse(&self, step: &Step, kept: Option<&SavedFile>) -> Result<Option<Step>, EngineError> {
         let needed = || {
+            let original = kept
+                .and_then(|it| it.path.as_deref())
+                .filter(|it| is_original(it));
+            if let Some(path) = original.filter(|it| self.storage.stat(it).is_err()) {
+                let (file, path) = (&step.file, path.display());
+                return Err(self.refused(format!(
+                    "{file} had bad sectors, and its only backup {path} is gone"
+                )));
+            }
             let kept = kept.cloned().map(Box::new);
             kept.ok_or_else(|| self.refused(format!("there is no backup of {}", step.file)))
         };
@@ -400,6 +418,24 @@ impl Undo<'_> {
             ),
         }
     }
+}
+
+/// Reports the segments whose backup is a copy with zeros in place of the bytes that could not be read.
+fn unrestorable(log: &PartitionPlan, steps: &[Step]) -> Vec<Finding> {
+    let lacking = steps.iter().filter_map(|step| {
+        let StepAction::Restore { kept, .. } = &step.action else {
+            return None;
+        };
+        let rewrite = log.verdict.salvage()?.rewrite_of(&step.file)?;
+        let bytes: u64 = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
+        let size = size_text(bytes);
+        let text = match kept.sha256 {
+            Some(_) => format!("The undo cannot restore {size} of this segment. They were unreadable, so the backup has zeros there."),
+            None => format!("The undo puts the original file back, of which {size} could not be read."),
+        };
+        (bytes > 0).then(|| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text).file(&step.file))
+    });
+    lacking.collect()
 }
 
 fn stamp_of<'a>(stamps: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {

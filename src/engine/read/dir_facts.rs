@@ -71,34 +71,42 @@ impl DirFacts {
 
     /// Reads a log dir's top-level files. It fails only if the directory cannot be listed.
     pub(in crate::engine) fn read(storage: &dyn Storage, path: &Path) -> Result<Self, DiskError> {
-        let listing = LogDirListing::read(storage, path)?;
+        let mut facts = Self::of_listing(LogDirListing::read(storage, path)?);
+        if facts.listing.file(ACCEPTED_LOSSES).is_some() {
+            facts.accepted = read_accepted_losses(storage, path);
+        }
+        facts.read_checkpoints(storage);
+        facts.check_entry_names(storage);
+        Ok(facts)
+    }
+
+    /// Returns the facts of a log dir that is not created yet.
+    pub(in crate::engine) fn of_missing(path: &Path) -> Self {
+        Self::of_listing(LogDirListing::empty(path))
+    }
+
+    fn of_listing(listing: LogDirListing) -> Self {
+        let path = &listing.path;
         let stop = if listing.has_marker() {
             StopState::Clean
         } else {
             StopState::Unclean
         };
-        let mut facts = Self {
-            path: path.to_owned(),
+        Self {
+            path: path.clone(),
             stop,
             volume: Volume::of(path).ok(),
             recovery_points: OffsetCheckpoint::default(),
             log_starts: OffsetCheckpoint::default(),
             high_watermarks: OffsetCheckpoint::default(),
             cleaner_offsets: OffsetCheckpoint::default(),
-            accepted: if listing.file(ACCEPTED_LOSSES).is_some() {
-                read_accepted_losses(storage, path)
-            } else {
-                AcceptedLosses::default()
-            },
+            accepted: AcceptedLosses::default(),
             checkpoint_io_error: false,
             unreadable: None,
             findings: Vec::new(),
             stamps: stamps(&listing),
             listing,
-        };
-        facts.read_checkpoints(storage);
-        facts.check_entry_names(storage);
-        Ok(facts)
+        }
     }
 
     fn read_checkpoints(&mut self, storage: &dyn Storage) {

@@ -16,7 +16,7 @@ pub(in crate::engine) fn stamp(name: impl Into<String>, stat: &FileStat) -> File
 }
 
 /// Returns the stamps of a listing, in its order.
-pub(in crate::engine) fn stamps_of(listed: &[Listed]) -> Vec<FileStamp> {
+pub(crate) fn stamps_of(listed: &[Listed]) -> Vec<FileStamp> {
     let stamp = |entry: &Listed| stamp(&entry.name, &entry.stat);
     listed.iter().map(stamp).collect()
 }

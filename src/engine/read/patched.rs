@@ -1,14 +1,14 @@
 //! A view of the disk in which some files consist of parts of the old file and of new bytes.
 //!
-//! Planning reads a salvaged partition through it as it will be. An apply backs up a segment through it, with zeros in
-//! place of its bad sectors.
+//! Planning reads a salvaged partition through it as it will be. An apply reads a damaged segment through it, with zeros
+//! in place of its bad sectors.
 
 use std::collections::HashMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::disk::{DiskAction, DiskError, FileStat, Listed, Ownership, Piece, ReadAt, Storage};
+use crate::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, Storage};
 use crate::plan::Content;
 use crate::plan::salvage::Part;
 
@@ -105,41 +105,11 @@ impl Storage for PatchedStorage<'_> {
         }))
     }
 
-    /// A patched file can only be copied from its start, and only if it has no new bytes.
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
-        let Some(parts) = self.files.get(from) else {
-            return self.inner.copy_range(from, position, len, to);
-        };
-        if position > 0 || parts.iter().any(|it| matches!(it, Part::New(_))) {
-            return Err(DiskError::new(
-                DiskAction::Copy,
-                from,
-                io::ErrorKind::Unsupported.into(),
-            ));
-        }
-        self.inner.copy_range(from, 0, 0, to)?;
-        for (start, part) in positioned(parts) {
-            if let Part::Kept { position, len } = *part {
-                let piece = Piece {
-                    from: position,
-                    len,
-                    to: start,
-                };
-                self.inner.copy_into(from, piece, to)?;
-            }
-        }
-        self.inner.set_len(to, len)
+        self.inner.copy_range(from, position, len, to)
     }
 
-    /// A link would have the old bytes.
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        if self.files.contains_key(from) {
-            return Err(DiskError::new(
-                DiskAction::Link,
-                from,
-                io::ErrorKind::Unsupported.into(),
-            ));
-        }
         self.inner.link(from, to)
     }
 

@@ -122,7 +122,7 @@ impl SegmentFile {
         let total: u64 = self.unreadable.iter().map(|it| it.end - it.start).sum();
         if total > MAX_UNREADABLE {
             return Err(io::Error::other(format!(
-                "more than {} are unreadable, so copy the volume with a tool such as ddrescue first",
+                "more than {} are unreadable, so copy the log dir to another disk with krescue evacuate first",
                 size_text(MAX_UNREADABLE)
             )));
         }

@@ -98,5 +98,6 @@ pub(crate) fn real_paths(paths: &[PathBuf]) -> BTreeSet<PathBuf> {
 
 /// Resolves symbolic links. A path that does not exist is returned unchanged.
 pub(crate) fn real_path(path: &Path) -> PathBuf {
-    canonical_path(path).unwrap_or_else(|_| path.to_owned())
+    let real = crate::disk::unless_hung(path, |path| canonical_path(path).ok());
+    real.flatten().unwrap_or_else(|| path.to_owned())
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use super::hung_dirs::check_answering;
 use super::launch::{Launch, Launches};
 use super::old_listeners::derive_listeners;
 use super::{
@@ -19,7 +20,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::Holders;
 use crate::plan::version_source::guessed;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
-use crate::settings::{SettingsError, check_log_dirs};
+use crate::settings::SettingsError;
 use crate::terms::{KafkaVersion, Timestamp, TopicPartition, shell};
 
 const DAY_MS: i64 = 86_400_000;
@@ -100,7 +101,7 @@ impl Inspection {
         mut candidate: Candidate,
         beside: ReadWhileRunning,
     ) -> Result<Self, OpError> {
-        let checked = check_log_dirs(&candidate.broker.log_dirs)?;
+        let checked = check_answering(&candidate.broker.log_dirs)?;
         let broken = checked.broken;
         if let Some(state_dir) = &context.settings.state_dir {
             crate::settings::check_state_dir(state_dir, &checked.usable)?;

@@ -17,7 +17,7 @@ use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
-use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
+use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::loss::{Cause, LossAccount, RecordState};
 use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::present::account::outlook;
@@ -96,16 +96,17 @@ impl Advisor<'_> {
         if let Err(error) = check_stopped(self.inspection) {
             return Proposal::outside(&error);
         }
-        let on_host = || found.blocking().filter(|it| remedy(it) == Remedy::Host);
-        let is_one_file =
-            |it: &Problem| it.finding.code == FindingCode::Unreadable && it.partition.is_some();
-        if let Some(problem) = on_host().find(|it| !is_one_file(it)) {
+        if let Some(proposal) = self.evacuation(found) {
+            return proposal;
+        }
+        let on_host = found.blocking().filter(|it| remedy(it) == Remedy::Host);
+        let (files, others): (Vec<_>, Vec<_>) = on_host
+            .partition(|it| it.finding.code == FindingCode::Unreadable && it.partition.is_some());
+        if let Some(problem) = others.first() {
             return outside(problem);
         }
-        if let Some(problem) = on_host().next() {
-            return self
-                .salvage_unreadable(problem)
-                .unwrap_or_else(|| outside(problem));
+        if let Some(proposal) = self.repair_unreadable(found, &files) {
+            return proposal;
         }
         let sources = [Self::fix, Self::metadata, Self::indexes, Self::recovery];
         let mut refused = None;
@@ -193,16 +194,6 @@ impl Advisor<'_> {
         Advisor::new(&self.context, &inspection, None, &mut self.observer)
             .free_space(&dir, shortage(&inspection, found.facts, &dir, 0))
             .unwrap_or_else(|| NextStep::NOTHING.into())
-    }
-
-    /// Returns the salvage of a partition with a bad sector. Its trial plan is empty after any other read error.
-    fn salvage_unreadable(&mut self, problem: &Problem) -> Option<Proposal> {
-        let name = problem.partition.as_deref()?;
-        let partition = DirName::parse(name).partition()?.clone();
-        let request = Request::Salvage(partition, SalvageChoices::default());
-        let code = Some(code_name(problem.finding.code));
-        let proposal = self.propose(request, &format!("salvage {name}"), code);
-        proposal.filter(|it| it.step.is_some())
     }
 
     fn fix(&mut self, found: Situation<'_>) -> Option<Candidate> {
@@ -366,7 +357,7 @@ fn shortage(inspection: &Inspection, facts: &StartupFacts, dir: &Path, repairs: 
 }
 
 /// Returns the step that a finding names itself.
-fn outside(problem: &Problem) -> Proposal {
+pub(super) fn outside(problem: &Problem) -> Proposal {
     let finding = &problem.finding;
     let text = match (finding.next.as_str(), &problem.partition) {
         ("", Some(name)) => format!("Fix this in {name}, then check again: {}", finding.text),

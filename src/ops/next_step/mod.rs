@@ -1,6 +1,7 @@
 //! Chooses the next step from the facts. A step in krescue is a request whose trial plan has passed the gate.
 
 mod by_hand;
+mod failing_disk;
 mod host;
 mod refusal;
 mod remedy;

@@ -105,7 +105,7 @@ pub(crate) fn move_back_command(context: &Context, plan: &RecoveryPlan) -> Optio
     let moves = plan
         .partitions()
         .filter(|log| matches!(log.verdict, Verdict::Move(_)));
-    if moves.count() > 1 {
+    if moves.count() > 1 || plan.evacuation().is_some() {
         return None;
     }
     plan.log_dirs.iter().find_map(|dir| {

@@ -121,9 +121,9 @@ pub(crate) fn check_plan(
     )?)
 }
 
-/// A broker that keeps running holds the locks of its other log dirs.
+/// A broker that keeps running holds the locks of its other log dirs, and a lock would write to an evacuated one.
 fn locked_dirs(inspection: &Inspection, plan: &RecoveryPlan) -> Vec<PathBuf> {
-    if plan.beside_broker {
+    if plan.beside_broker || plan.salvages_copy() {
         log_dirs_of(plan)
     } else {
         inspection.guarded.clone()

@@ -14,6 +14,7 @@ pub(crate) mod backups;
 pub(crate) mod balance;
 mod cluster_losses;
 mod commands;
+pub(crate) mod evacuation;
 pub(crate) mod gate;
 mod job;
 pub(crate) mod options;

@@ -118,7 +118,7 @@ pub(crate) fn inspect(context: &Context, request: &Request) -> Result<Inspection
     let beside = ReadWhileRunning::StructureOnly;
     match request {
         Request::Metadata(..) => inspect_for_plan(context),
-        Request::Fix | Request::AcceptLoss => {
+        Request::Fix | Request::AcceptLoss | Request::Evacuate(_) => {
             let candidate = only_candidate(SearchResult::to_check(context)?)?;
             Inspection::of_any_state(context, candidate, beside)
         }
@@ -284,6 +284,7 @@ impl Planner<'_> {
                 self.observer.on_balance(&report)?;
                 return Ok(made.map(Draft::from));
             }
+            Request::Evacuate(request) => request.plan(self)?,
             Request::Metadata(action, sources) => {
                 let node = MetadataRequest::open(context, inspection, sources)?;
                 match action {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::commands::{flag, global_arguments};
+use super::evacuation::EvacuationRequest;
 use crate::engine::WrongIndex;
 use crate::ops::Context;
 use crate::ops::metadata::Sources;
@@ -49,6 +50,8 @@ pub(crate) enum Request {
     Balance {
         tolerance: u8,
     },
+    /// Copies a log dir off a failing disk, or salvages the copies.
+    Evacuate(EvacuationRequest),
     Metadata(MetadataAction, Sources),
     /// Undoes the applied plan whose hash starts with these digits.
     Undo(String),
@@ -118,6 +121,7 @@ impl Request {
             Self::Cleanup { .. } => "cleanup",
             Self::Move { .. } => "move",
             Self::Balance { .. } => "balance",
+            Self::Evacuate(_) => "evacuate",
             Self::Metadata(action, _) => action.method().command(),
             Self::Undo(_) => "undo",
         }
@@ -131,7 +135,7 @@ impl Request {
             Self::Salvage(..) => PlanKind::Salvage,
             Self::Fix | Self::RebuildIndexes(..) | Self::AcceptLoss => PlanKind::Mend,
             Self::Cleanup { .. } => PlanKind::CleanUp,
-            Self::Move { .. } | Self::Balance { .. } => PlanKind::Move,
+            Self::Move { .. } | Self::Balance { .. } | Self::Evacuate(_) => PlanKind::Move,
             Self::Metadata(action, _) => PlanKind::Metadata(action.method()),
             Self::Undo(_) => return None,
         })
@@ -189,6 +193,7 @@ impl Request {
                 words.push(partition.to_string());
                 words.extend(option("--to", to));
             }
+            Self::Evacuate(request) => words = request.words(),
             Self::Undo(plan) => words.push(short_hash(plan).to_owned()),
             Self::AcceptLoss | Self::Balance { .. } | Self::Metadata(..) => {}
         }
@@ -235,6 +240,15 @@ impl Request {
                     };
                     words.extend(option("--transaction", format!("{first}={outcome}")));
                 }
+            }
+            Self::Evacuate(request) => {
+                words.extend(
+                    request
+                        .from
+                        .iter()
+                        .flat_map(|it| option("--from", it.display())),
+                );
+                words.extend(switch("--no-other-copy", request.no_other_copy));
             }
             Self::RebuildIndexes(partitions, _) => words.extend(selection(partitions)),
             Self::Balance { tolerance } if *tolerance != DEFAULT_TOLERANCE => {

@@ -53,6 +53,10 @@ pub(crate) fn inspect_broker_of(
 
 /// Checks whether `plan` is for `log_dirs`, in any order. An undo omits the dirs that its original could not list.
 fn is_for(plan: &RecoveryPlan, log_dirs: &[PathBuf]) -> bool {
+    // The source may be out of `log.dirs` already, and a target may not be in it yet.
+    if plan.evacuation().is_some() {
+        return plan.log_dirs.iter().any(|it| log_dirs.contains(&it.path));
+    }
     let is_planned = |dir: &PathBuf| plan.log_dirs.iter().any(|it| it.path == *dir);
     let all_exist = partition_log_dirs(plan).all(|dir| log_dirs.iter().any(|it| it == dir));
     all_exist && (plan.undoes.is_some() || plan.beside_broker || log_dirs.iter().all(is_planned))
@@ -125,7 +129,11 @@ pub(crate) fn check_stored(
             let to = destination(&inspect_broker_of(context, plan)?, to)?;
             check(is_move(plan, partition, &to))?;
         }
-        Request::Balance { .. } => check_act(stored, PlanKind::Move)?,
+        Request::Balance { .. } => {
+            check_act(stored, PlanKind::Move)?;
+            check(plan.evacuation().is_none())?;
+        }
+        Request::Evacuate(request) => check(request.has_made(plan))?,
         Request::Metadata(..) => {
             check(plan.undoes.is_none())?;
             let is_own =
@@ -191,6 +199,7 @@ fn is_salvage(
 fn is_move(plan: &RecoveryPlan, partition: &TopicPartition, to: &Path) -> bool {
     plan.act == PlanKind::Move
         && !plan.is_balance()
+        && plan.evacuation().is_none()
         && named(plan, partition)
             .any(|log| matches!(&log.verdict, Verdict::Move(relocation) if relocation.to == to))
 }

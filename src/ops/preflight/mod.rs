@@ -3,6 +3,7 @@
 pub(crate) mod checks;
 pub(crate) mod config;
 pub(crate) mod facts;
+mod failing_disk;
 pub(crate) mod ports;
 pub(crate) mod start;
 pub(crate) mod stop;

@@ -131,6 +131,7 @@ impl<'a> StartCheck<'a> {
         if let Some(plan) = plan {
             problems.extend(log_problems(plan, &self.by_rules));
             self.inspection.mark_unknown(&mut problems);
+            super::failing_disk::summarize(&self.facts, &mut problems);
         }
         let findings = problems.iter_mut().filter(|it| it.rule == LOG_RULE);
         drop_covered_advice(

@@ -326,7 +326,9 @@ impl LossAccount {
             let same = self.entries.iter().skip(from);
             same.take_while(|it| it.partition == new.partition)
                 .any(|it| {
-                    it.first_offset.is_some()
+                    // Records that are past retention are no data loss, so their entry must not hide one.
+                    (it.state != RecordState::Expired || new.state == RecordState::Expired)
+                        && it.first_offset.is_some()
                         && it.first_offset <= new.first_offset
                         && it.last_offset.is_none_or(|last| {
                             new.last_offset.is_some_and(|new_last| new_last <= last)
@@ -443,6 +445,18 @@ mod tests {
         ]);
         let firsts: Vec<_> = account.entries.iter().map(|it| it.first_offset).collect();
         assert_eq!(firsts, [Some(Offset(0)), Some(Offset(10))]);
+    }
+
+    #[test]
+    fn retention_hides_no_loss_in_either_order() {
+        let lost = entry(20, Some(30), Count::Exact(10));
+        let mut expired = entry(0, Some(50), Count::AtMost(50));
+        expired.state = RecordState::Expired;
+        for order in [[&lost, &expired], [&expired, &lost]] {
+            let mut account = LossAccount::default();
+            order.into_iter().for_each(|it| account.merge([it.clone()]));
+            assert!(account.entries.contains(&lost));
+        }
     }
 
     #[test]

@@ -135,6 +135,47 @@ fn outcome(
     }
 }
 
+fn partitions_in(dir: &LogDirFacts) -> BTreeSet<TopicPartition> {
+    dir.logs()
+        .filter_map(|log| match &log.parsed {
+            DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
+            _ => None,
+        })
+        .collect()
+}
+
+/// Gives the `problem` of a checkpoint with a bad sector its fix. `bytes` has zeros where the file cannot be read.
+pub(crate) fn rewrite_unreadable_checkpoint(
+    dir: &LogDirFacts,
+    bytes: &[u8],
+    problem: &mut Problem,
+) {
+    let mut checkpoints = dir.checkpoints.iter();
+    let Some(checkpoint) = checkpoints.find(|it| Some(it.name) == problem.finding.file.as_deref())
+    else {
+        return;
+    };
+    let here = partitions_in(dir);
+    let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |it| here.contains(it));
+    let effect = match checkpoint.name {
+        LOG_START_CHECKPOINT => {
+            " A partition without an entry starts at its first segment, so deleted records can come back."
+        }
+        _ => "",
+    };
+    problem.finding.next = format!(
+        "Run krescue preflight --fix to rewrite the file from what can be read ({} of {} partitions).{effect}",
+        salvaged.entries.len(),
+        here.len()
+    );
+    problem.fixes.push(Fix::Dir(Repair::Write {
+        file: checkpoint.name.to_owned(),
+        text: salvaged.text(),
+        replaces: Some(bytes.len() as u64),
+        reason: "has a bad sector; rewritten from what can be read".to_owned(),
+    }));
+}
+
 fn malformed(
     facts: &StartupFacts,
     dir: &LogDirFacts,
@@ -142,13 +183,7 @@ fn malformed(
     bytes: &[u8],
     error: &CheckpointError,
 ) -> Problem {
-    let here: BTreeSet<TopicPartition> = dir
-        .logs()
-        .filter_map(|log| match &log.parsed {
-            DirName::Normal(partition) | DirName::Future(partition) => Some(partition.clone()),
-            _ => None,
-        })
-        .collect();
+    let here = partitions_in(dir);
     let salvaged = salvage(bytes, checkpoint.tmp.bytes(), |partition| {
         here.contains(partition)
     });

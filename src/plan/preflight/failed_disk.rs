@@ -185,10 +185,10 @@ fn report_lost(facts: &StartupFacts, failed: &LogDirFacts, lost: Option<&[Lost]>
             .severity(Severity::Loss)
             .dir(&failed.path)
             .partition(&lost.partition.to_string())
-            .next(
-                "Copy the partition off the disk before you try anything else. ddrescue copies \
-                 what is still readable.",
-            ),
+            .next(format!(
+                "Copy it off the disk before you try anything else: krescue evacuate {} --to DIR",
+                shell::quote(&failed.path)
+            )),
         );
     }
     let bytes: Option<u64> = shared.iter().map(|lost| lost.bytes).sum();

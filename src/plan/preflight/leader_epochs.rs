@@ -9,15 +9,19 @@ use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
 use crate::format::quantity::counted;
 use crate::log::FindingCode;
 use crate::plan::{Content, Quarantine, Step, StepAction};
+use crate::terms::reports_bad_sector;
 
 /// A warning against the common workaround.
 const NOT_EMPTIED: &str = "Do not just empty the file: the broker would start, but without its epochs the replica may \
      diverge from its leader.";
 
-/// Returns whether the checkpoint is malformed, so that its repair needs the epochs from the batches.
+/// Returns whether the checkpoint is malformed or has a bad sector, so that its repair needs the epochs from the batches.
 pub fn needs_log_epochs(epochs: &SmallFile) -> bool {
-    let bytes = epochs.bytes();
-    bytes.is_some_and(|bytes| leader_epoch_checkpoint::parse(bytes).is_err())
+    match epochs {
+        SmallFile::Missing => false,
+        SmallFile::Bytes(bytes) => leader_epoch_checkpoint::parse(bytes).is_err(),
+        SmallFile::Unreadable(cause) => reports_bad_sector(cause),
+    }
 }
 
 /// Reports each leader epoch checkpoint that Kafka cannot read.
@@ -30,12 +34,20 @@ pub(super) fn leader_epochs(facts: &StartupFacts) -> Vec<Problem> {
                 SmallFile::Unreadable(cause) => {
                     let at_boot = offline(facts, &dir.path);
                     let text = format!("{cause}. {}.", effect_text(at_boot));
-                    problems.push(
-                        Problem::new(FindingCode::Unreadable, at_boot, text)
-                            .dir(&dir.path)
-                            .partition(&log.dir_name)
-                            .file(LEADER_EPOCH_CHECKPOINT),
-                    );
+                    let problem = Problem::new(FindingCode::Unreadable, at_boot, text)
+                        .dir(&dir.path)
+                        .partition(&log.dir_name)
+                        .file(LEADER_EPOCH_CHECKPOINT);
+                    let file = log
+                        .entries
+                        .iter()
+                        .find(|it| it.name == LEADER_EPOCH_CHECKPOINT);
+                    problems.push(match file.filter(|_| reports_bad_sector(cause)) {
+                        Some(file) => {
+                            with_rebuild(problem, log, (&[], file.len), "has a bad sector")
+                        }
+                        None => problem,
+                    });
                 }
                 SmallFile::Bytes(bytes) => {
                     if let Err(error) = leader_epoch_checkpoint::parse(bytes) {
@@ -81,6 +93,16 @@ fn malformed(
     .partition(&log.dir_name)
     .file(LEADER_EPOCH_CHECKPOINT)
     .line(line_of(error));
+    with_rebuild(problem, log, (bytes, bytes.len() as u64), "malformed")
+}
+
+/// Adds the fix that rebuilds a checkpoint of `len` bytes, of which `bytes` could be read.
+fn with_rebuild(
+    problem: Problem,
+    log: &PartitionFacts,
+    (bytes, len): (&[u8], u64),
+    why: &str,
+) -> Problem {
     match &log.epochs_in_log {
         None => problem.next(format!(
             "The file cannot be rebuilt because the partition's batches could not be read. \
@@ -97,11 +119,11 @@ fn malformed(
                 file: LEADER_EPOCH_CHECKPOINT.to_owned(),
                 action: StepAction::Write {
                     content: Content::new(leader_epoch_checkpoint::encode(&entries)),
-                    replaces: Some(bytes.len() as u64),
+                    replaces: Some(len),
                 },
                 quarantine: Quarantine::Keep,
                 after_sync: true,
-                reason: "malformed; rewritten from the batches".to_owned(),
+                reason: format!("{why}; rewritten from the batches"),
             })])
         }
     }

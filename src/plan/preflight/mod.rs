@@ -8,6 +8,7 @@
 mod access;
 mod checkpoints;
 mod duplicates;
+mod evacuation;
 mod facts;
 mod failed_disk;
 mod fixes;
@@ -29,6 +30,8 @@ mod stray;
 mod testing;
 mod volumes;
 
+pub(crate) use checkpoints::rewrite_unreadable_checkpoint;
+pub(crate) use evacuation::{EVACUATION, config_change, drop_evacuated_duplicates, evacuated};
 pub use facts::{
     Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirState, EntryFacts, ExpectedMount,
     HostFacts, Limit, LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts,

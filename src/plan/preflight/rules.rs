@@ -4,8 +4,8 @@ use super::facts::StartupFacts;
 use super::metadata_log::{MetadataLogFacts, check_metadata_log};
 use super::problem::{Problem, Rule};
 use super::{
-    access, checkpoints, duplicates, identity, leader_epochs, limits, metadata_log, names,
-    partitions, ports, space, stray, volumes,
+    access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, metadata_log,
+    names, partitions, ports, space, stray, volumes,
 };
 
 const METADATA_LOG: &str = "metadata_log";
@@ -13,6 +13,10 @@ const STRAY: &str = "stray";
 
 /// All rules, in reporting order.
 pub const RULES: &[Rule] = &[
+    Rule {
+        name: evacuation::EVACUATION,
+        check: evacuation::evacuation,
+    },
     Rule {
         name: "inodes",
         check: space::inodes,

@@ -178,7 +178,8 @@ pub(super) fn read_only(facts: &StartupFacts) -> Vec<Problem> {
                 .dir(&dir.path)
                 .next(format!(
                     "Check for a disk error with dmesg | grep -i 'remount\\|error'. If there is \
-                     one, run fsck first. Otherwise run: mount -o remount,rw {mount}",
+                     one, copy the partitions to another disk with krescue evacuate before you run fsck. \
+                     Otherwise run: mount -o remount,rw {mount}",
                     mount = shell::quote(&volume.mount_point)
                 )),
         );

@@ -38,13 +38,13 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
     {
         let bytes = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
         let text = format!(
-            "The disk cannot read {} of this segment. The backup has zeros in their place.",
+            "The disk cannot read {} of this segment. krescue deletes no byte that it cannot back up, so the old file stays in the log dir as .krescue-original-*.",
             size_text(bytes)
         );
         findings.push(
             effect(text)
                 .file(&rewrite.file)
-                .next("Check the kernel log, and replace the disk."),
+                .next("Check the kernel log, and replace the disk. krescue evacuate copies its partitions to another one."),
         );
     }
     let is_unproven = |it: &SalvagedRange| {

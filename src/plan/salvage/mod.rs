@@ -180,7 +180,7 @@ pub(crate) struct Rewrite {
     pub(crate) parts: Vec<Part>,
     /// The length up to which the new file has valid batches. A torn tail can follow.
     pub(crate) valid_len: u64,
-    /// The bad sectors of the old file, in ascending order. Its backup has zeros there.
+    /// The bad sectors of the old file, in ascending order.
     pub(crate) unreadable: Vec<Range<u64>>,
 }
 

@@ -27,6 +27,7 @@ pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
         ),
         PlanKind::Mend => row("Fixes", fixes(plan)),
         PlanKind::Metadata(_) => metadata_repair(plan),
+        PlanKind::Move if let Some(it) = plan.evacuation() => super::evacuation::effect(it),
         PlanKind::Move => row("Moves", moves(plan)),
         PlanKind::Recover | PlanKind::Truncate | PlanKind::Salvage => {
             let roundings = plan.partitions().filter_map(rounding);

@@ -3,6 +3,7 @@
 pub(crate) mod compare;
 pub(crate) mod decision;
 pub(crate) mod effect;
+mod evacuation;
 pub(crate) mod metadata;
 pub(crate) mod options;
 pub(crate) mod partition;

@@ -96,6 +96,9 @@ pub(crate) fn title(plan: &RecoveryPlan) -> String {
         (PlanKind::Mend, _) if plan.accepts_losses() => "Accept the loss".to_owned(),
         (PlanKind::Mend, _) => "Fix startup problems".to_owned(),
         (PlanKind::Metadata(_), _) => "Repair the metadata log".to_owned(),
+        (PlanKind::Move, _) if let Some(it) = plan.evacuation() => {
+            format!("Evacuate {}", it.source.path.display())
+        }
         (PlanKind::Move, _) => format!("Move {object}"),
     }
 }
@@ -120,6 +123,7 @@ impl Risk {
             }
             (None, _) => good("Only checkpoints and shutdown markers change."),
             (_, PlanKind::Metadata(method)) => metadata::risk(method),
+            _ if plan.evacuation().is_some() => good("The source is only read."),
             (Some(Class::C), PlanKind::Move) => ONLY_COPY,
             (_, PlanKind::Move) => good(MOVED),
             (_, PlanKind::CleanUp) => cleanup_risk(plan),
@@ -230,6 +234,10 @@ fn cleanup_risk(plan: &RecoveryPlan) -> RiskText {
 fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
     let (tone, text) = match &plan.quarantine {
         _ if plan.undoes.is_some() || !has_work(plan) => return None,
+        _ if plan.evacuation().is_some() => (
+            Tone::Plain,
+            "None is needed, because the source stays as it is.".to_owned(),
+        ),
         _ if plan.has_move() && !plan.deletes_kept_data() => (
             Tone::Plain,
             "None. To undo the move, move the partition back.".to_owned(),

@@ -70,6 +70,9 @@ impl Effect {
             PlanKind::Recover => effect("recover", "Recovered", partitions),
             PlanKind::Salvage => effect("salvage", "Salvaged", partitions),
             PlanKind::Truncate => effect("truncate", "Truncated", partitions + &target),
+            PlanKind::Move if let Some(it) = plan.evacuation() => {
+                effect("copy", "Copied", super::evacuation::object(it))
+            }
             PlanKind::Move if plan.is_balance() => effect("move", "Moved", partitions),
             PlanKind::Move => effect("move", "Moved", partitions + &target),
             PlanKind::CleanUp => effect("free", "Freed", bytes(PlanSummary::of(plan).freed_bytes)),
@@ -113,6 +116,9 @@ pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
             "Nothing to salvage: no damaged range was found. A torn tail is left to krescue recover."
         }
         PlanKind::Truncate => "Nothing to truncate.",
+        PlanKind::Move if plan.evacuation().is_some() => {
+            "Nothing to copy: every partition has its copy."
+        }
         PlanKind::Move => "Nothing to move: the partition is already in that log dir.",
         PlanKind::CleanUp => "Nothing to delete.",
         PlanKind::Mend => "There is nothing that krescue can repair.",
@@ -132,6 +138,7 @@ pub(crate) fn unresolved(plan: &RecoveryPlan) -> Vec<String> {
         .map(|names| format!("krescue leaves {names} unchanged until you choose a repair."));
     let refused = names(|it| matches!(it, Verdict::Refused { .. })).map(|names| match plan.act {
         PlanKind::Recover => format!("Kafka cannot load {names}, and this plan does not fix that."),
+        _ if plan.evacuation().is_some() => format!("This plan does not copy {names}."),
         _ => format!("krescue cannot change {names} safely."),
     });
     let unreadable = names(|it| matches!(it, Verdict::Unreadable { .. }))

@@ -123,6 +123,8 @@ pub enum FormRequest {
     Step(Vec<String>),
     /// Plans the acceptance of the losses that have already happened.
     AcceptLoss,
+    /// Plans the evacuation of this log dir to the log dirs on other disks.
+    Evacuate(PathBuf),
     /// Plans a cleanup with rows that are neither stale files nor old segments.
     Cleanup(CleanupSelection),
     /// Makes all later checks and plans for this Kafka version. It has no answer.

@@ -19,7 +19,9 @@ use crate::app::{Action, Effect, State};
 use super::acts::{self, review};
 use super::{notify, segments};
 
-pub(super) use next_step::{after_refusal, on_advised, open_accept_loss, open_recover};
+pub(super) use next_step::{
+    after_refusal, on_advised, open_accept_loss, open_evacuation, open_recover,
+};
 pub(super) use recover::{on_scanned, open_repair, plan_choices_again};
 pub(super) use truncate::open_truncate;
 

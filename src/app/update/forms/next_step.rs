@@ -7,7 +7,7 @@ use crate::app::state::forms::version::{Resume, VersionForm};
 use crate::app::state::forms::{FormRequest, OpenForm};
 use crate::app::state::{Field, Overlay, Pending};
 use crate::app::update::acts;
-use crate::app::{Action, Effect, State, operation};
+use crate::app::{Action, Effect, PaneId, State, operation};
 
 use super::{current, explain, push, recover, replace};
 
@@ -95,6 +95,25 @@ pub(in crate::app::update) fn open_accept_loss(state: &mut State, effects: &mut 
         Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
         None => recover::plan(state, FormRequest::AcceptLoss, effects),
     }
+}
+
+/// Opens the plan that copies the log dir that is selected in the Volumes pane to the other disks.
+pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut Vec<Effect>) {
+    let volumes = state.shown().volumes.as_ref();
+    let selected = volumes.and_then(|it| state.view.volumes.dir(&it.report));
+    let selected = selected.filter(|_| state.view.pane == PaneId::Volumes);
+    let why = match (
+        operation::refusal(state, &Operation::Recover(Target::All)),
+        selected,
+    ) {
+        (Some(why), _) => why,
+        (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
+        (None, Some(row)) => {
+            let request = FormRequest::Evacuate(row.path.clone());
+            return recover::plan(state, request, effects);
+        }
+    };
+    explain(state, "Cannot evacuate now", vec![why]);
 }
 
 /// Handles a key of the form that asks for the Kafka version.

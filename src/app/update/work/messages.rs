@@ -74,6 +74,9 @@ fn changes((shown, loss): (&ShownPlan, &LossAccount)) -> String {
         PlanKind::Mend if plan.accepts_losses() => "Accepted the loss".to_owned(),
         PlanKind::Mend => "Applied the preflight repairs".to_owned(),
         PlanKind::Metadata(_) => "Repaired the metadata log".to_owned(),
+        PlanKind::Move if plan.evacuation().is_some() => {
+            format!("Copied {}", bytes(sum.moved_bytes))
+        }
         PlanKind::Move => format!("Moved {}", bytes(sum.moved_bytes)),
     };
     let outcomes: Vec<_> = plan.partitions().filter_map(partition_outcome).collect();

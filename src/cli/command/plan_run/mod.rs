@@ -1,5 +1,6 @@
 //! The command line's side of the route from a request to a job: show the plan, ask, apply it and report the result.
 
+mod evacuation;
 mod printing;
 
 use std::io::Write;
@@ -16,7 +17,7 @@ use crate::cli::report::balance::end_without_moves;
 use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
-use crate::ops::broker::Inspection;
+use crate::ops::broker::{Candidate, Inspection};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::{self, Refusal, Token};
 use crate::ops::offline::outcome::{exit_of_shown, exit_without_job};
@@ -44,6 +45,8 @@ pub(super) struct PlanRun<'a> {
     pub(super) unfixed_problems: usize,
     /// A step that loses less than the plan, and so is the next step in its place.
     pub(super) better_step: Option<NextStep>,
+    /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
+    pub(super) sequel: Option<(Context, Candidate)>,
     pub(super) out: &'a mut dyn Write,
 }
 
@@ -70,12 +73,18 @@ impl<'a> PlanRun<'a> {
             json,
             unfixed_problems: 0,
             better_step: None,
+            sequel: None,
             out,
         }
     }
 
     /// Runs the whole command.
     pub(super) fn run(mut self) -> Result<Exit, OpError> {
+        self.run_in_place()
+    }
+
+    /// Runs the whole command, and leaves [`Self::sequel`] to the caller.
+    pub(super) fn run_in_place(&mut self) -> Result<Exit, OpError> {
         if let Some(exit) = self.begin()? {
             return Ok(exit);
         }
@@ -87,9 +96,10 @@ impl<'a> PlanRun<'a> {
         }
         let reading = match self.request {
             Request::Salvage(..) => Reading::Everything,
-            Request::Cleanup { .. } | Request::Move { .. } | Request::Balance { .. } => {
-                Reading::Structure
-            }
+            Request::Cleanup { .. }
+            | Request::Move { .. }
+            | Request::Balance { .. }
+            | Request::Evacuate(_) => Reading::Structure,
             _ => Reading::AsBoot,
         };
         let line = inspection.run_line(self.context, self.request.command(), reading);
@@ -376,6 +386,9 @@ impl<'a> PlanRun<'a> {
     ) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = Advice::of(next, Some(shown.loss));
+        if self.end_evacuation(shown, &mut summary)? {
+            return Ok(summary.exit);
+        }
         if self.request == Request::Fix {
             self.add_verdict(shown, &mut summary)?;
         }

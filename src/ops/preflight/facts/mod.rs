@@ -163,10 +163,15 @@ fn config_facts(
         ports: listeners(broker, ports),
         controllers: controllers(broker, ports),
         dedupe_buffer: dedupe_buffer(broker),
-        is_dynamic_controller: has_role(broker, "controller")
-            && (broker.properties.get("controller.quorum.voters"))
-                .is_none_or(|voters| voters.trim().is_empty()),
+        is_dynamic_controller: is_dynamic_controller(broker),
     }
+}
+
+/// Checks whether the node is a controller whose quorum is not fixed by its configuration.
+pub(crate) fn is_dynamic_controller(broker: &BrokerConfig) -> bool {
+    has_role(broker, "controller")
+        && (broker.properties.get("controller.quorum.voters"))
+            .is_none_or(|voters| voters.trim().is_empty())
 }
 
 /// Finds the user that the broker runs as: from the process, the unit, or the owner of `meta.properties`.
@@ -312,6 +317,8 @@ pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFact
     check_config(inspection, facts, &mut problems);
     inspection.mark_unknown(&mut problems);
     Acceptances::settle(facts, &mut problems);
+    super::failing_disk::add_checkpoint_fixes(facts, &mut problems);
+    super::failing_disk::summarize(facts, &mut problems);
     let holders = inspection.holders();
     for problem in problems.iter_mut().filter(|it| it.fixes.is_empty()) {
         let name = problem.partition.as_deref().map(DirName::parse);

@@ -28,6 +28,7 @@ use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use crate::app::action::FormKind;
 use crate::app::operation::Operation;
 use crate::app::state::{Direction, VolumeColumn, VolumeSort};
 use crate::app::{Action, PaneId, State};
@@ -36,7 +37,7 @@ use crate::tui::kit::{DataTable, PaneFrame, SortOrder};
 use crate::tui::pane::{KeyHint, Pane};
 use crate::tui::theme::Theme;
 
-static OWN_KEYS: [Binding; 2] = [
+static OWN_KEYS: [Binding; 3] = [
     Binding {
         keys: &[KeyCode::Char('i')],
         shown: "i",
@@ -48,6 +49,12 @@ static OWN_KEYS: [Binding; 2] = [
         shown: "b",
         words: "even out the log dirs with the fewest moves",
         does: KeyEffect::Act(Action::Do(Operation::Balance)),
+    },
+    Binding {
+        keys: &[KeyCode::Char('e')],
+        shown: "e",
+        words: "evacuate the log dir: copy it off its failing disk",
+        does: KeyEffect::Act(Action::OpenForm(FormKind::Evacuate)),
     },
 ];
 

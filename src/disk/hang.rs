@@ -1,0 +1,334 @@
+//! Keeps a disk that stops answering from stopping krescue.
+//!
+//! No signal ends a call that waits for a disk. A call that may wait therefore runs on a helper thread, which the caller
+//! abandons after a timeout. That costs two thread switches, so [`Care`] limits it to the calls that are likely to wait.
+//! The [watchdog](super::watchdog) names any other call that hangs.
+
+use std::cell::{Cell, RefCell};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, Weak};
+use std::time::Duration;
+
+use nix::sys::signal::{SigSet, SigmaskHow};
+
+use super::error::{DiskAction, DiskError};
+use super::volume::Volume;
+use super::{direct, watchdog};
+use crate::format::file_name::META_PROPERTIES;
+use crate::terms::DISK_HANGS;
+
+/// Waits are counted in ticks, so that a suspended process does not blame the disk.
+pub(super) const TICK: Duration = Duration::from_secs(1);
+pub(super) const TIMEOUT_TICKS: u32 = 7;
+/// The timeout of a thread in the idle I/O class, which a busy disk serves last.
+const IDLE_TIMEOUT_TICKS: u32 = 40;
+/// The timeout while another call on the same log dir is stuck.
+const SHORT_TIMEOUT_TICKS: u32 = 1;
+/// With this many stuck calls, the whole log dir is given up until one of them returns.
+const MAX_STUCK: usize = 3;
+pub(super) const HELPER_NAME: &str = "krescue-disk";
+
+/// Which calls on a log dir run on a helper thread. Each level includes those before it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Care {
+    /// Reads that miss the page cache.
+    UncachedReads,
+    /// All reads and listings, for a disk that is known to fail.
+    Failing,
+    /// Every call, for FUSE and network file systems, which ask their server each time.
+    Remote,
+}
+
+/// A call that has not returned.
+struct Stuck {
+    action: DiskAction,
+    path: PathBuf,
+    log_dir: PathBuf,
+    /// The helper thread holds this until the call returns.
+    running: Weak<()>,
+}
+
+/// The cause in the error of a call that was abandoned, or not made.
+#[derive(Debug, thiserror::Error)]
+enum Hang {
+    #[error("{DISK_HANGS} (no answer within {0} s)")]
+    Timeout(u32),
+    #[error("{DISK_HANGS} (an attempt to {0} {path} has not returned)", path = .1.display())]
+    Earlier(DiskAction, PathBuf),
+}
+
+type Reporter = Arc<dyn Fn(String) + Send + Sync>;
+type Call = Box<dyn FnOnce() + Send>;
+
+static WATCHED: RwLock<Vec<(PathBuf, Care)>> = RwLock::new(Vec::new());
+static STUCK: Mutex<Vec<Stuck>> = Mutex::new(Vec::new());
+static HAS_STUCK: AtomicBool = AtomicBool::new(false);
+static REPORTER: Mutex<Option<Reporter>> = Mutex::new(None);
+
+thread_local! {
+    static HELPER: RefCell<Option<Sender<Call>>> = const { RefCell::new(None) };
+    static IS_HELPER: Cell<bool> = const { Cell::new(false) };
+    static IS_IDLE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Sets the function that receives a sentence about each call that hangs, at the moment when that is noticed.
+pub(crate) fn report_hangs_to(report: impl Fn(String) + Send + Sync + 'static) {
+    *REPORTER.lock().unwrap_or_else(PoisonError::into_inner) = Some(Arc::new(report));
+}
+
+fn reporter() -> Option<Reporter> {
+    let reporter = REPORTER.lock().unwrap_or_else(PoisonError::into_inner);
+    reporter.clone()
+}
+
+/// Reports a call that has waited for `seconds`. `effect` says what krescue does about it.
+pub(super) fn report(log_dir: &Path, action: DiskAction, path: &Path, seconds: u32, effect: &str) {
+    let (log_dir, path) = (log_dir.display(), path.display());
+    let text = format!(
+        "The disk of {log_dir} hangs: an attempt to {action} {path} got no answer within {seconds} s. {effect}"
+    );
+    tracing::debug!(target: "engine", "{text}");
+    if let Some(report) = reporter() {
+        report(text);
+    }
+}
+
+/// Starts to guard the calls on `log_dirs`, and tests their disks. Returns the error of each log dir that hangs.
+pub(crate) fn watch_log_dirs(log_dirs: &[PathBuf]) -> Vec<DiskError> {
+    for dir in log_dirs {
+        take_care(dir, Care::UncachedReads);
+    }
+    if reporter().is_some() {
+        watchdog::start();
+    }
+    let test = |dir: &PathBuf| {
+        let error = on_helper(DiskAction::Read, dir, probe).err()?;
+        Some(DiskError::new(DiskAction::Read, dir, error))
+    };
+    std::thread::scope(|scope| {
+        let tests = log_dirs.iter().map(|dir| scope.spawn(move || test(dir)));
+        let tests: Vec<_> = tests.collect();
+        let errors = tests.into_iter().filter_map(|it| it.join().ok()?);
+        errors.filter(DiskError::is_hang).collect()
+    })
+}
+
+/// Makes the disk answer once, even if everything is cached. Errors are left to the code that needs the files.
+fn probe(log_dir: &Path) {
+    let is_remote = |it: Volume| it.is_network() || it.fs_type.starts_with("fuse");
+    if Volume::of(log_dir).is_ok_and(is_remote) {
+        take_care(log_dir, Care::Remote);
+    }
+    let _ = std::fs::read_dir(log_dir).map(|mut entries| entries.next());
+    if let Ok(file) = direct::open(&log_dir.join(META_PROPERTIES)) {
+        let _ = direct::read_pages(&file, &mut [0], 0);
+    }
+}
+
+/// Guards every read and listing of a log dir whose disk is known to fail.
+pub(crate) fn watch_failing_dir(log_dir: &Path) {
+    take_care(log_dir, Care::Failing);
+}
+
+fn take_care(log_dir: &Path, care: Care) {
+    let mut watched = WATCHED.write().unwrap_or_else(PoisonError::into_inner);
+    match watched.iter_mut().find(|(dir, _)| dir == log_dir) {
+        Some((_, known)) => *known = care.max(*known),
+        None => watched.push((log_dir.to_owned(), care)),
+    }
+}
+
+fn with_watched<T>(path: &Path, take: impl FnOnce(&Path, Care) -> T) -> Option<T> {
+    // Comparing bytes is several times faster than comparing components, and every call on a file gets here.
+    let bytes = path.as_os_str().as_encoded_bytes();
+    let contains = |dir: &Path| {
+        let dir = dir.as_os_str().as_encoded_bytes();
+        let rest = bytes.strip_prefix(dir.strip_suffix(b"/").unwrap_or(dir));
+        rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'/')))
+    };
+    let watched = WATCHED.read().unwrap_or_else(PoisonError::into_inner);
+    let (dir, care) = watched.iter().find(|(dir, _)| contains(dir))?;
+    Some(take(dir, *care))
+}
+
+/// Returns the watched log dir that contains `path`.
+pub(super) fn log_dir_of(path: &Path) -> Option<PathBuf> {
+    with_watched(path, |dir, _| dir.to_owned())
+}
+
+/// Returns which calls on `path` run on a helper thread, or `None` if none does.
+pub(super) fn care_of(path: &Path) -> Option<Care> {
+    let care = with_watched(path, |_, care| care).filter(|_| !IS_HELPER.get())?;
+    let is_stuck = HAS_STUCK.load(Ordering::Relaxed) && stuck_beside(path) != Ok(0);
+    Some(if is_stuck { Care::Remote } else { care })
+}
+
+/// Gives the calls of this thread a longer timeout.
+pub(super) fn expect_slow_answers() {
+    IS_IDLE.set(true);
+}
+
+/// Runs `call`, on a helper thread if `path` is in a log dir that gets at least this `care`.
+pub(super) fn guarded<T: Send + 'static>(
+    care: Care,
+    (action, path): (DiskAction, &Path),
+    call: impl FnOnce(&Path) -> T + Send + 'static,
+) -> io::Result<T> {
+    if care_of(path) >= Some(care) {
+        on_helper(action, path, call)
+    } else {
+        Ok(call(path))
+    }
+}
+
+/// Runs `call`, which inspects `path`. The result is `None` if its disk hangs.
+pub(crate) fn unless_hung<T: Send + 'static>(
+    path: &Path,
+    call: impl FnOnce(&Path) -> T + Send + 'static,
+) -> Option<T> {
+    guarded(Care::Remote, (DiskAction::Stat, path), call).ok()
+}
+
+/// Counts the stuck calls in the log dir of `path`. Fails with the one that makes a call on `path` pointless.
+fn stuck_beside(path: &Path) -> Result<usize, (DiskAction, PathBuf)> {
+    let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
+    stuck.retain(|it| it.running.strong_count() > 0);
+    HAS_STUCK.store(!stuck.is_empty(), Ordering::Relaxed);
+    let mut beside = stuck.iter().filter(|it| path.starts_with(&it.log_dir));
+    let count = beside.clone().count();
+    match beside.find(|it| count >= MAX_STUCK || path.starts_with(&it.path)) {
+        Some(it) => Err((it.action, it.path.clone())),
+        None => Ok(count),
+    }
+}
+
+/// Runs `call` on this thread's helper, and abandons it if it does not return in time.
+pub(super) fn on_helper<T: Send + 'static>(
+    action: DiskAction,
+    path: &Path,
+    call: impl FnOnce(&Path) -> T + Send + 'static,
+) -> io::Result<T> {
+    let hangs = |cause: Hang| io::Error::new(io::ErrorKind::TimedOut, cause);
+    let earlier = |(action, path)| hangs(Hang::Earlier(action, path));
+    let ticks = match stuck_beside(path).map_err(earlier)? {
+        0 if IS_IDLE.get() => IDLE_TIMEOUT_TICKS,
+        0 => TIMEOUT_TICKS,
+        _ => SHORT_TIMEOUT_TICKS,
+    };
+    let (answer, answers) = mpsc::sync_channel(1);
+    let (running, owned) = (Arc::new(()), path.to_owned());
+    let handle = Arc::downgrade(&running);
+    let helper = HELPER.take().map_or_else(start_helper, Ok)?;
+    let sent = helper.send(Box::new(move || {
+        let _ = answer.send(call(&owned));
+        drop(running);
+    }));
+    let crashed = || io::Error::other("a helper thread crashed");
+    sent.map_err(|_| crashed())?;
+    for _ in 0..ticks {
+        match answers.recv_timeout(TICK) {
+            Ok(result) => {
+                HELPER.set(Some(helper));
+                return Ok(result);
+            }
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Err(crashed()),
+        }
+    }
+    let log_dir = log_dir_of(path).unwrap_or_else(|| path.to_owned());
+    let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
+    let is_first = stuck.iter().all(|it| it.log_dir != log_dir);
+    stuck.push(Stuck {
+        action,
+        path: path.to_owned(),
+        log_dir: log_dir.clone(),
+        running: handle,
+    });
+    HAS_STUCK.store(true, Ordering::Relaxed);
+    drop(stuck);
+    if is_first {
+        report(&log_dir, action, path, ticks, "krescue goes on without it.");
+    }
+    Err(hangs(Hang::Timeout(ticks)))
+}
+
+fn start_helper() -> io::Result<Sender<Call>> {
+    let (sender, calls) = mpsc::channel::<Call>();
+    spawn_without_signals(HELPER_NAME, move || {
+        IS_HELPER.set(true);
+        calls.into_iter().for_each(|call| call());
+    })?;
+    Ok(sender)
+}
+
+/// Starts a thread that receives no signal, because other threads wait for those.
+pub(super) fn spawn_without_signals(
+    name: &str,
+    run: impl FnOnce() + Send + 'static,
+) -> io::Result<()> {
+    let mask = SigSet::all().thread_swap_mask(SigmaskHow::SIG_BLOCK)?;
+    let spawned = std::thread::Builder::new().name(name.to_owned()).spawn(run);
+    mask.thread_set_mask()?;
+    spawned.map(drop)
+}
+
+/// Checks whether a call is stuck. The kernel then keeps this process until the call returns.
+pub(crate) fn has_stuck_call() -> bool {
+    let stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
+    stuck.iter().any(|it| it.running.strong_count() > 0)
+}
+
+impl DiskError {
+    fn hang(&self) -> Option<&Hang> {
+        self.source.get_ref()?.downcast_ref()
+    }
+
+    /// Checks whether the call failed because its disk hangs.
+    pub(crate) fn is_hang(&self) -> bool {
+        self.hang().is_some()
+    }
+
+    /// Checks whether the call was not even made, because an earlier one hangs.
+    pub(crate) fn was_skipped(&self) -> bool {
+        matches!(self.hang(), Some(Hang::Earlier(..)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stuck_call_blocks_only_its_path_and_only_until_it_returns() {
+        let dir = Path::new("/no/such/disk");
+        watch_failing_dir(dir);
+        let list = |name: &str| {
+            let path = dir.join(name);
+            guarded(Care::Failing, (DiskAction::List, &path), |_| ())
+                .map_err(DiskError::of(DiskAction::List, &path))
+        };
+        let (release, released) = mpsc::channel::<()>();
+        let path = dir.join("t-0");
+        let stuck = on_helper(DiskAction::List, &path, move |_| released.recv().ok());
+        let error = DiskError::new(DiskAction::List, &path, stuck.unwrap_err());
+        assert!(error.is_hang() && !error.was_skipped());
+        assert!(list("t-0/0.log").unwrap_err().was_skipped());
+        list("t-1").unwrap();
+        drop(release);
+        while list("t-0").is_err() {
+            std::thread::yield_now();
+        }
+    }
+
+    #[test]
+    fn a_log_dir_does_not_contain_a_sibling_with_a_longer_name() {
+        take_care(Path::new("/no/such/data1/"), Care::Remote);
+        let care = |path| care_of(Path::new(path));
+        assert_eq!(care("/no/such/data1/t-0"), Some(Care::Remote));
+        assert_eq!(care("/no/such/data1"), Some(Care::Remote));
+        assert_eq!(care("/no/such/data10/t-0"), None);
+    }
+}

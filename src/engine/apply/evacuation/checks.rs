@@ -1,0 +1,121 @@
+//! The checks before an evacuation. None of them writes to the source, or needs more of it than its top level.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use crate::disk::{LockError, LogDirListing, LogDirLock, Ownership, Storage, Volume, VolumeSpace};
+use crate::engine::apply::checks::check_volume;
+use crate::engine::apply::dir_progress::check_resumed_dir;
+use crate::engine::apply::obstacles::Obstacle;
+use crate::engine::apply::permission::{check_chown, check_dir_writable};
+use crate::engine::apply::stamps::check_log_dir;
+use crate::engine::read::dir_facts::stamps;
+use crate::engine::read::file_stamp::list_log;
+use crate::format::quantity::size_text;
+use crate::plan::evacuation::Evacuation;
+use crate::plan::{LogDirPlan, StepAction};
+
+/// Checks that every target can be written, and has space for the files that are not there yet.
+pub(in crate::engine::apply) fn check_targets(
+    storage: &dyn Storage,
+    plan: Evacuation<'_>,
+) -> Result<(), Obstacle> {
+    let source = storage.stat(&plan.source.path).map_err(|it| it.message())?;
+    let mut needs: BTreeMap<u64, (&Path, u64)> = BTreeMap::new();
+    for dir in plan.others {
+        let mut places = dir.path.ancestors();
+        let found = places.find_map(|it| Some((it, storage.stat(it).ok()?.device)));
+        let (place, device) = found.unwrap_or((&dir.path, 0));
+        check_volume(dir, Volume::of(place).ok().as_ref(), &mut Vec::new())?;
+        check_dir_writable(place)?;
+        check_chown(&dir.path, source.uid, source.gid)?;
+        let (_, bytes) = needs.entry(device).or_insert((place, 0));
+        for (log, _) in plan.copies().filter(|(_, to)| *to == dir.path) {
+            let (mut wanted, mut there) = (0, 0);
+            for step in &log.steps {
+                match &step.action {
+                    StepAction::CopyOut { allocated, .. } => wanted += allocated,
+                    StepAction::MoveDir { from, to } => {
+                        let files = [from, to].map(|it| list_log(storage, it).unwrap_or_default());
+                        there += files
+                            .iter()
+                            .flatten()
+                            .map(|it| it.stat.allocated)
+                            .sum::<u64>();
+                    }
+                    _ => {}
+                }
+            }
+            *bytes += wanted.saturating_sub(there);
+        }
+    }
+    for (place, bytes) in needs.into_values() {
+        let free = VolumeSpace::of(place).map_err(|it| it.message())?.free;
+        if free < bytes {
+            let (place, free, bytes) = (place.display(), size_text(free), size_text(bytes));
+            return Err(format!("the volume of {place} has {free} free but needs {bytes}").into());
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no broker has run since the plan was made, creates the new targets, and locks all log dirs but the source.
+pub(in crate::engine::apply) fn lock_targets(
+    storage: &dyn Storage,
+    plan: Evacuation<'_>,
+    all: &[PathBuf],
+    is_resumed: bool,
+) -> Result<Vec<LogDirLock>, String> {
+    let unchanged = |dir: &LogDirPlan| {
+        let listing = match LogDirListing::read(storage, &dir.path) {
+            Err(error) if error.is_not_found() && dir.stamps.is_empty() => return Ok(()),
+            listing => listing.map_err(|it| it.message())?,
+        };
+        let checked = if is_resumed {
+            check_resumed_dir(storage, dir, &listing)
+        } else {
+            check_log_dir(&dir.path, &dir.stamps, &stamps(&listing))
+        };
+        checked.map_err(|it| format!("{}: create a new plan", it.message()))
+    };
+    unchanged(plan.source)?;
+    plan.others.iter().try_for_each(unchanged)?;
+    let source = storage.stat(&plan.source.path).map_err(|it| it.message())?;
+    let owner = Ownership {
+        uid: source.uid,
+        gid: source.gid,
+        mode: source.mode,
+        attributes: Vec::new(),
+    };
+    let is_used = |dir: &&LogDirPlan| !dir.mends.is_empty();
+    for dir in plan
+        .others
+        .iter()
+        .filter(|it| it.stamps.is_empty())
+        .filter(is_used)
+    {
+        let created = storage.create_dir(&dir.path);
+        let created = created.and_then(|()| storage.set_owner(&dir.path, &owner));
+        created.map_err(|it| it.message())?;
+    }
+    let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
+    let changed = plan
+        .others
+        .iter()
+        .filter(|it| !it.stamps.is_empty() || is_used(it));
+    let changed: Vec<PathBuf> = changed.map(|it| real(&it.path)).collect();
+    let mut locks = Vec::new();
+    let mut dirs: Vec<PathBuf> = all.iter().map(|it| real(it)).collect();
+    dirs.retain(|it| *it != real(&plan.source.path));
+    dirs.sort();
+    dirs.dedup();
+    for dir in dirs {
+        match LogDirLock::acquire(storage, &dir) {
+            Ok(lock) => locks.push(lock),
+            Err(LockError::Disk(_)) if !changed.contains(&dir) => {}
+            Err(LockError::Disk(error)) => return Err(error.message()),
+            Err(held @ LockError::Held { .. }) => return Err(format!("{held}: stop it first")),
+        }
+    }
+    Ok(locks)
+}

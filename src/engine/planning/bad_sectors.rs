@@ -1,0 +1,93 @@
+//! Finds the indexes and snapshots that have bad sectors, and shows a salvage where an evacuation could not read.
+
+use super::log_damage::ScannedDamage;
+use super::log_driver::LogDriver;
+use super::log_target::LogTarget;
+use super::salvage::plan_salvage;
+use super::salvage::spec::SalvageSpec;
+use crate::disk::{Storage, WindowBuffer};
+use crate::engine::EngineError;
+use crate::engine::read::gaps::{WithGaps, read_through};
+use crate::engine::read::log_reader::LogReader;
+use crate::format::file_name::{FileKind, META_PROPERTIES, PartitionFile};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::{PartitionPlan, Verdict};
+use crate::terms::{reports_bad_sector, shell};
+
+/// Checks whether Kafka or krescue can rebuild a file from the segments.
+fn is_rebuildable(name: &str) -> bool {
+    matches!(PartitionFile::parse(name), PartitionFile::Segment { kind, .. } if kind != FileKind::Log)
+}
+
+/// Checks whether a finding is about a bad sector in an index or a snapshot.
+pub(crate) fn is_unreadable_index(finding: &Finding) -> bool {
+    finding.code == FindingCode::Unreadable
+        && finding.file.as_deref().is_some_and(is_rebuildable)
+        && reports_bad_sector(&finding.text)
+}
+
+/// Reads the indexes and snapshots of a partition, and gives each one with a bad sector a finding.
+pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mut PartitionPlan) {
+    let names = target.entries.iter().map(|it| &it.stamp.name);
+    for name in names.filter(|it| is_rebuildable(it)) {
+        let path = target.path().join(name);
+        let Some(error) = read_through(storage, &path)
+            .err()
+            .filter(|it| it.is_bad_sector())
+        else {
+            continue;
+        };
+        let text = error.message();
+        plan.findings.retain(|it| {
+            let is_same = it
+                .file
+                .as_ref()
+                .map_or(it.text == text, |file| file == name);
+            !is_same || !matches!(it.code, FindingCode::Unreadable | FindingCode::IndexCorrupt)
+        });
+        let partition = shell::quote(&target.dir_name);
+        let next = format!(
+            "With the broker stopped, run krescue verify --fix --partition {partition} to rebuild it."
+        );
+        let finding = Finding::new(FindingCode::Unreadable, Severity::Fatal, text);
+        plan.findings.push(finding.file(name).next(next));
+    }
+}
+
+/// Plans a salvage. In a copy from a failing disk, the ranges that could not be read count as bad sectors.
+pub(super) fn salvage_with_gaps(
+    driver: &LogDriver<'_>,
+    spec: &SalvageSpec,
+    damage: &mut ScannedDamage,
+    buffer: &mut WindowBuffer,
+) -> Result<PartitionPlan, EngineError> {
+    let target = driver.target;
+    if !spec.is_standalone {
+        return plan_salvage(driver, spec, damage, buffer);
+    }
+    let mut spec = spec.clone();
+    // The donor of several partitions is a log dir, which need not have them all.
+    if let Some(log_dir) = spec.from.take_if(|it| it.join(META_PROPERTIES).exists()) {
+        spec.from = Some(log_dir.join(&target.dir_name)).filter(|it| it.is_dir());
+    }
+    let files: Vec<_> = target.entries.iter().map(|it| it.stamp.clone()).collect();
+    let storage = match WithGaps::of(driver.reader.storage, &target.path(), &files) {
+        Ok(Some(storage)) => storage,
+        Ok(None) => return plan_salvage(driver, &spec, damage, buffer),
+        Err(error) => {
+            return Ok(target.untouched(Verdict::Unreadable {
+                cause: error.message(),
+            }));
+        }
+    };
+    let reader = LogReader {
+        storage: &storage,
+        ..*driver.reader
+    };
+    let driver = LogDriver {
+        reader: &reader,
+        ahead: 0,
+        ..*driver
+    };
+    plan_salvage(&driver, &spec, damage, buffer)
+}

@@ -1,0 +1,404 @@
+//! Plans the evacuation of a log dir from names and sizes. The job reads the failing disk, and does so only once.
+
+mod targets;
+
+use std::collections::{BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
+
+use self::targets::{OtherDir, read_others};
+use super::cleanup_log::{is_regular_file, segments_of};
+use super::dir_plan::bare_dir_plan;
+use super::log_target::is_temp_file;
+use crate::disk::{Listed, PAGE_BYTES, Storage, SubDir, watch_failing_dir};
+use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::read::file_stamp::{list_log, stamps_of};
+use crate::engine::read::gaps::{read_gap_map, reads_again};
+use crate::engine::store::plan_store::DraftPlan;
+use crate::engine::{EngineError, Replicas};
+use crate::format::file_name::{DirName, PartitionFile, delete_dir_name};
+use crate::format::meta_properties::MetaProperties;
+use crate::format::quantity::size_text;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::evacuation::{Arrival, can_gain_bytes, fingerprint, is_copy, place, unsalvaged};
+use crate::plan::relocation::Relocation;
+use crate::plan::{
+    FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
+    Step, StepAction, Verdict,
+};
+use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
+
+/// The parameters of an evacuation.
+pub(crate) struct EvacuationSpec {
+    pub(crate) source: PathBuf,
+    /// Log dirs of the broker, or empty or missing directories that become log dirs.
+    pub(crate) targets: Vec<PathBuf>,
+    /// The broker's log dirs without the source.
+    pub(crate) others: Vec<PathBuf>,
+    /// The `meta.properties` for a new log dir, with the source's directory id if that is known.
+    pub(crate) identity: Option<MetaProperties>,
+    /// Whether the quorum knows this node by the directory id of its metadata log.
+    pub(crate) is_dynamic_controller: bool,
+    pub(crate) kafka_version: KafkaVersion,
+    pub(crate) version_source: String,
+    pub(crate) now: Timestamp,
+    pub(crate) replicas: Replicas,
+}
+
+/// The plan of an evacuation, without the finding that names the new configuration.
+pub(crate) struct EvacuationDraft {
+    pub(crate) made: DraftPlan,
+    /// The targets that hold a partition afterwards.
+    pub(crate) used: BTreeSet<PathBuf>,
+    /// The target of the metadata log, if the source has it.
+    pub(crate) metadata_dir: Option<PathBuf>,
+}
+
+/// A partition dir of the source that still needs a copy.
+struct Wanted {
+    plan: PartitionPlan,
+    partition: TopicPartition,
+    files: Vec<Listed>,
+    /// The name of the copy until it is complete.
+    staging: String,
+    arrival: Arrival,
+}
+
+struct Survey<'a> {
+    storage: &'a dyn Storage,
+    spec: &'a EvacuationSpec,
+    source: &'a DirFacts,
+    dirs: Vec<OtherDir>,
+    /// The indexes in `dirs` of the log dirs that have a directory with this name.
+    holders: HashMap<String, Vec<usize>>,
+    /// The same for the future replicas of a partition.
+    futures: HashMap<TopicPartition, usize>,
+    /// The target of each partition dir that is copied already.
+    copied: HashMap<String, usize>,
+}
+
+/// Plans an evacuation without changing anything.
+///
+/// # Errors
+///
+/// The source or a target cannot be listed.
+pub(crate) fn plan_evacuation(
+    storage: &dyn Storage,
+    spec: &EvacuationSpec,
+) -> Result<EvacuationDraft, EngineError> {
+    watch_failing_dir(&spec.source);
+    let source = DirFacts::read(storage, &spec.source)?;
+    let mut survey = Survey::new(storage, spec, &source, read_others(storage, spec)?);
+    let (mut wanted, mut partitions) = (Vec::new(), Vec::new());
+    for sub_dir in source.listing.sub_dirs() {
+        match survey.inspect(&sub_dir) {
+            Some(Ok(log)) => wanted.push(log),
+            Some(Err(plan)) => partitions.push(*plan),
+            None => {}
+        }
+    }
+    let (mut dirs, mut homes) = (survey.dirs, survey.copied);
+    let targets = dirs.iter().filter(|it| it.is_target);
+    let spaces = targets.map(|it| it.space(storage));
+    let spaces = spaces.collect::<Result<Vec<_>, _>>()?;
+    let arrivals: Vec<_> = wanted.iter().map(|it| it.arrival.clone()).collect();
+    let mut arriving: HashMap<usize, Vec<&TopicPartition>> = HashMap::new();
+    for (log, index) in wanted.iter().zip(place(&arrivals, &spaces)) {
+        let Some((index, target)) = index.and_then(|it| Some((it, dirs.get(it)?))) else {
+            let cause = format!("no target has {} free", size_text(log.arrival.bytes));
+            partitions.push(log.with(Verdict::Refused { cause }));
+            continue;
+        };
+        partitions.push(log.copy_to(target));
+        homes.insert(log.plan.dir_name.clone(), index);
+        let is_stray = matches!(DirName::parse(&log.plan.dir_name), DirName::Stray(_));
+        let list = arriving.entry(index).or_default();
+        list.extend((!is_stray).then_some(&log.partition));
+    }
+    for dir in &mut dirs {
+        dir.renames.retain(|it| homes.contains_key(it.name()));
+    }
+    let path_of = |index: &usize| Some(dirs.get(*index)?.path().clone());
+    let mut metadata = homes
+        .iter()
+        .filter(|(name, _)| DirName::parse(name).is_cluster_metadata());
+    let metadata_dir = metadata.find_map(|(_, index)| path_of(index));
+    let used = homes.values().filter_map(path_of).collect();
+    partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    let mut log_dirs = vec![LogDirPlan {
+        stop: source.stop,
+        findings: checkpoint_findings(&source),
+        partitions,
+        stamps: source.stamps.clone(),
+        ..bare_dir_plan(source.path.clone())
+    }];
+    log_dirs.extend(dirs.into_iter().enumerate().filter_map(|(index, dir)| {
+        let arriving = arriving.get(&index).map(Vec::as_slice);
+        dir.plan(storage, &source, arriving.unwrap_or_default())
+    }));
+    let plan = RecoveryPlan {
+        schema: 1,
+        act: PlanKind::Move,
+        kafka_version: spec.kafka_version,
+        version_source: spec.version_source.clone(),
+        now: spec.now,
+        hand_over: HandOver::None,
+        quarantine: None,
+        undoes: None,
+        beside_broker: false,
+        log_dirs,
+    };
+    Ok(EvacuationDraft {
+        made: DraftPlan::of(plan),
+        used,
+        metadata_dir,
+    })
+}
+
+/// Reports the checkpoints of the source whose entries cannot be carried over.
+fn checkpoint_findings(source: &DirFacts) -> Vec<Finding> {
+    let is_bad = |it: &&Finding| {
+        matches!(
+            it.code,
+            FindingCode::CheckpointMalformed | FindingCode::Unreadable
+        )
+    };
+    let files = source.findings.iter().filter(is_bad);
+    let files = files.filter_map(|it| Some(format!("{} is unusable", it.file.as_ref()?)));
+    let causes = files.chain(source.unreadable.clone());
+    let finding = |cause| {
+        let text = format!(
+            "The copies get no entries from one checkpoint: {cause}. Startup may take longer, and records below a log \
+             start offset may come back."
+        );
+        Finding::new(FindingCode::CheckpointMalformed, Severity::Warning, text)
+    };
+    causes.map(finding).collect()
+}
+
+impl<'a> Survey<'a> {
+    fn new(
+        storage: &'a dyn Storage,
+        spec: &'a EvacuationSpec,
+        source: &'a DirFacts,
+        dirs: Vec<OtherDir>,
+    ) -> Self {
+        let (mut holders, mut futures) = (HashMap::<_, Vec<_>>::new(), HashMap::new());
+        for (index, dir) in dirs.iter().enumerate() {
+            for sub_dir in dir.facts.listing.sub_dirs() {
+                if let DirName::Future(partition) = sub_dir.parsed {
+                    futures.insert(partition, index);
+                }
+                holders.entry(sub_dir.name).or_default().push(index);
+            }
+        }
+        Self {
+            storage,
+            spec,
+            source,
+            dirs,
+            holders,
+            futures,
+            copied: HashMap::new(),
+        }
+    }
+
+    /// Returns what a directory of the source needs, or its plan if it is not copied. It is `None` for other directories.
+    fn inspect(&mut self, sub_dir: &SubDir) -> Option<Result<Wanted, Box<PartitionPlan>>> {
+        let (name, partition) = (&sub_dir.name, sub_dir.parsed.partition()?.clone());
+        let plan = PartitionPlan::of(name.clone(), Some(partition.clone()), Verdict::Nothing);
+        let settled = |verdict| {
+            Some(Err(Box::new(PartitionPlan {
+                verdict,
+                ..plan.clone()
+            })))
+        };
+        let skipped = |why: &str| {
+            settled(Verdict::Skipped {
+                why: why.to_owned(),
+            })
+        };
+        match sub_dir.parsed {
+            DirName::Delete(_) => return skipped("Kafka has deleted it"),
+            DirName::Future(_) if self.has_current(&partition) => {
+                return skipped("an unfinished copy of a partition in another log dir");
+            }
+            _ => {}
+        }
+        let mut files = match self.storage.list(&self.source.path.join(name)) {
+            Ok(files) => files,
+            Err(error) => {
+                return settled(Verdict::Unreadable {
+                    cause: error.message(),
+                });
+            }
+        };
+        let stamps = stamps_of(&files);
+        files.retain(|it| {
+            is_regular_file(it)
+                && !is_temp_file(it)
+                && PartitionFile::parse(&it.name) != PartitionFile::Deleted
+        });
+        let staging = delete_dir_name(&partition, &fingerprint(name, &stamps));
+        let replicas = (self.spec.replicas)(&partition);
+        let mut log = Wanted {
+            arrival: Arrival {
+                bytes: files
+                    .iter()
+                    .map(|it| it.stat.allocated.min(it.stat.len + PAGE_BYTES))
+                    .sum(),
+                is_sole: replicas.is_none_or(|it| it.others().next().is_none()),
+                allowed: Vec::new(),
+            },
+            plan: PartitionPlan {
+                segments: segments_of(&files),
+                recovery_point: self.source.recovery_points.get(&partition),
+                high_watermark: self.source.high_watermarks.get(&partition),
+                stamps,
+                ..plan.clone()
+            },
+            partition,
+            files,
+            staging,
+        };
+        Some(match self.choose_targets(&mut log, &sub_dir.parsed) {
+            Ok(()) => Ok(log),
+            Err(verdict) => Err(Box::new(log.with(*verdict))),
+        })
+    }
+
+    fn has_current(&self, partition: &TopicPartition) -> bool {
+        let name = partition.to_string();
+        self.holders.contains_key(&name) || self.storage.stat(&self.source.path.join(name)).is_ok()
+    }
+
+    /// Fills in the targets that may take `log`. Fails with the verdict of a partition that is not copied.
+    fn choose_targets(&mut self, log: &mut Wanted, parsed: &DirName) -> Result<(), Box<Verdict>> {
+        let refused = |cause: String| Err(Box::new(Verdict::Refused { cause }));
+        let name = &log.plan.dir_name;
+        for index in self.holders.get(name).cloned().unwrap_or_default() {
+            let Some(dir) = self.dirs.get_mut(index) else {
+                continue;
+            };
+            let there = dir.path().join(name);
+            let copy = match self.storage.list(&there) {
+                Ok(copy) => copy,
+                Err(error) => return refused(error.message()),
+            };
+            let stamps = stamps_of(&copy);
+            if is_copy(&log.plan.stamps, &stamps) {
+                if dir.is_target && self.can_read_more(log, &there, &stamps) {
+                    (log.arrival.allowed, log.arrival.bytes) = (vec![index], 0);
+                    return Ok(());
+                }
+                self.copied.insert(name.clone(), index);
+                let why = "copied already".to_owned();
+                return Err(Box::new(Verdict::Skipped { why }));
+            }
+            if segments_of(&copy).iter().any(|it| it.bytes > 0) {
+                return refused(format!(
+                    "{} has other records. Compare both copies with krescue preflight, and move one out of the log dirs",
+                    there.display()
+                ));
+            }
+            dir.renames.push(Repair::RenameDir {
+                name: name.clone(),
+                to: delete_dir_name(&log.partition, &fingerprint("empty", &stamps)),
+                reason: "an empty copy, which Kafka created when the disk failed".to_owned(),
+            });
+        }
+        let targets = self.dirs.iter().enumerate().filter(|(_, it)| it.is_target);
+        let future = self.futures.get(&log.partition).copied();
+        let heir = targets.clone().find(|(_, it)| it.is_heir);
+        log.arrival.allowed = match heir.filter(|_| parsed.is_cluster_metadata()) {
+            Some((index, _)) => vec![index],
+            None if parsed.is_cluster_metadata() && self.spec.is_dynamic_controller => {
+                return refused(
+                    "the quorum knows this controller by the id of its log dir. Add an empty directory to --to, which \
+                     takes over that id"
+                        .to_owned(),
+                );
+            }
+            None => targets
+                .map(|(it, _)| it)
+                .filter(|it| Some(*it) != future)
+                .collect(),
+        };
+        if log.arrival.allowed.is_empty() {
+            return refused(
+                "the only target has a -future dir of it. Delete that with krescue cleanup --leftovers".to_owned(),
+            );
+        }
+        self.resume(log);
+        Ok(())
+    }
+
+    /// Keeps `log` with the target that has its incomplete copy.
+    fn resume(&self, log: &mut Wanted) {
+        let mut begun = self.holders.get(&log.staging).into_iter().flatten();
+        let Some(index) = begun.find(|it| log.arrival.allowed.contains(it)) else {
+            return;
+        };
+        let there = self.dirs.get(*index).map(|it| it.path().join(&log.staging));
+        let files = there.and_then(|it| list_log(self.storage, &it).ok());
+        let files = files.iter().flatten();
+        let done: u64 = files.map(|it| it.stat.allocated).sum();
+        log.arrival.bytes = log.arrival.bytes.saturating_sub(done);
+        log.arrival.allowed = vec![*index];
+    }
+
+    /// Checks whether the source can read a range now that its copy in `there` lacks.
+    fn can_read_more(&self, log: &Wanted, there: &Path, copy: &[FileStamp]) -> bool {
+        can_gain_bytes(&log.plan.stamps, copy)
+            && unsalvaged(copy).any(|file| {
+                let source = self.source.path.join(&log.plan.dir_name).join(&file.name);
+                let map = read_gap_map(self.storage, &there.join(&file.name), file.len);
+                map.is_ok_and(|map| reads_again(self.storage, &source, &map))
+            })
+    }
+}
+
+impl Wanted {
+    fn with(&self, verdict: Verdict) -> PartitionPlan {
+        PartitionPlan {
+            verdict,
+            ..self.plan.clone()
+        }
+    }
+
+    fn copy_to(&self, target: &OtherDir) -> PartitionPlan {
+        let (name, staging) = (&self.plan.dir_name, target.path().join(&self.staging));
+        let step = |file: &str, action, reason: &str| Step {
+            file: file.to_owned(),
+            after_sync: matches!(action, StepAction::MoveDir { .. }),
+            action,
+            quarantine: Quarantine::Regenerable,
+            reason: reason.to_owned(),
+        };
+        let copies = self.files.iter().map(|file| {
+            let action = StepAction::CopyOut {
+                to: staging.clone(),
+                len: file.stat.len,
+                allocated: file.stat.allocated.min(file.stat.len + PAGE_BYTES),
+            };
+            step(&file.name, action, "as far as it can be read")
+        });
+        let rename = StepAction::MoveDir {
+            from: staging.clone(),
+            to: target.path().join(name),
+        };
+        let relocation = Relocation {
+            to: target.path().clone(),
+            aside: self.staging.clone(),
+            copied_bytes: self.files.iter().map(|it| it.stat.len).sum(),
+            freed: 0,
+            last_copy: self.arrival.is_sole,
+            bytes: self.plan.segments.iter().map(|it| it.bytes).sum(),
+        };
+        PartitionPlan {
+            steps: copies
+                .chain([step(name, rename, "the copy is complete")])
+                .collect(),
+            ..self.with(Verdict::Move(relocation))
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! Reads files that have unreadable ranges, and the copies that an evacuation made of them.
+
+use std::io;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use super::dir_facts::read_whole;
+use crate::disk::{
+    DiskAction, DiskError, FileStat, Listed, Ownership, PAGE_BYTES, Piece, ReadAt, Storage,
+};
+use crate::engine::backup::quarantine::with_suffix;
+use crate::plan::FileStamp;
+use crate::plan::evacuation::{GapMap, MAP_SUFFIX, unsalvaged};
+
+const PAGE: usize = 4096;
+/// The most failed reads that a look at known bad sectors may cost. Each can take seconds.
+const MAX_ATTEMPTS: usize = 64;
+/// A salvage gives up on a segment with more bad sectors, so only the end of a larger gap is shown as unreadable.
+const MAX_SHOWN_BYTES: u64 = 8 << 20;
+
+/// Reads the map of the copy at `path`, which has `len` bytes. The map is empty if the copy has none.
+pub(in crate::engine) fn read_gap_map(
+    storage: &dyn Storage,
+    path: &Path,
+    len: u64,
+) -> Result<GapMap, DiskError> {
+    let path = with_suffix(path, MAP_SUFFIX);
+    match read_whole(storage, &path, GapMap::MAX_BYTES) {
+        Err(error) if error.is_not_found() => Ok(GapMap::default()),
+        read => GapMap::parse(&read?, len).ok_or_else(|| {
+            let error = io::Error::other("this list of unreadable ranges is malformed");
+            DiskError::new(DiskAction::Read, &path, error)
+        }),
+    }
+}
+
+/// Returns the start of each page of `range`.
+pub(in crate::engine) fn pages(range: &Range<u64>) -> impl Iterator<Item = u64> + use<> {
+    range.clone().step_by(PAGE)
+}
+
+/// Checks whether the file at `path` can now be read in one of the gaps of `map`.
+pub(in crate::engine) fn reads_again(storage: &dyn Storage, path: &Path, map: &GapMap) -> bool {
+    let Ok(file) = storage.open(path) else {
+        return false;
+    };
+    let starts = map.gaps().iter().map(|it| it.range.start);
+    let rest = map.gaps().iter().flat_map(|it| pages(&it.range).skip(1));
+    let mut attempts = starts.chain(rest).take(MAX_ATTEMPTS);
+    attempts.any(|position| file.read_at(&mut [0], position).is_ok())
+}
+
+/// Reads a small file with zeros in place of its bad sectors.
+pub(crate) fn read_around_bad_sectors(storage: &dyn Storage, path: &Path, len: u64) -> Vec<u8> {
+    let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
+    if let Ok(file) = storage.open(path) {
+        for (page, position) in bytes.chunks_mut(PAGE).zip(pages(&(0..len))) {
+            if file.fill(page, position).is_err() {
+                page.fill(0);
+            }
+        }
+    }
+    bytes
+}
+
+/// Reads a file to its end without its holes, and fails at its first bad sector.
+pub(in crate::engine) fn read_through(storage: &dyn Storage, path: &Path) -> Result<(), DiskError> {
+    let file = storage.open(path)?;
+    let mut buffer = [0; 16 * PAGE];
+    let mut position = 0;
+    loop {
+        let failed = |error| DiskError::new(DiskAction::Read, path, error).at(position);
+        let Some(data) = file.next_data(position).map_err(failed)? else {
+            return Ok(());
+        };
+        match file.read_at(&mut buffer, data).map_err(failed)? {
+            0 => return Ok(()),
+            read => position = data + read as u64,
+        }
+    }
+}
+
+/// Read-only storage in which copies fail where their sources did, so that a salvage does not take the zeros for data.
+pub(in crate::engine) struct WithGaps<'a> {
+    inner: &'a dyn Storage,
+    files: Vec<(PathBuf, Vec<Range<u64>>)>,
+}
+
+impl<'a> WithGaps<'a> {
+    /// Returns the storage for the partition `dir` with these `files`; `None` if no copy there waits for its salvage.
+    pub(in crate::engine) fn of(
+        inner: &'a dyn Storage,
+        dir: &Path,
+        files: &[FileStamp],
+    ) -> Result<Option<Self>, DiskError> {
+        let mut all = Vec::new();
+        for file in unsalvaged(files) {
+            let path = dir.join(&file.name);
+            let map = read_gap_map(inner, &path, file.len)?;
+            let shown = |range: &Range<u64>| match map.bytes() {
+                0..=MAX_SHOWN_BYTES => range.clone(),
+                _ => range.start.max((range.end - 1) / PAGE_BYTES * PAGE_BYTES)..range.end,
+            };
+            all.push((path, map.gaps().iter().map(|it| shown(&it.range)).collect()));
+        }
+        Ok((!all.is_empty()).then_some(Self { inner, files: all }))
+    }
+}
+
+struct FileWithGaps {
+    file: Box<dyn ReadAt>,
+    gaps: Vec<Range<u64>>,
+}
+
+impl ReadAt for FileWithGaps {
+    fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+        let next = self.gaps.partition_point(|it| it.end <= position);
+        let readable = match self.gaps.get(next) {
+            Some(gap) if gap.start <= position => return Err(nix::errno::Errno::EIO.into()),
+            Some(gap) => usize::try_from(gap.start - position).unwrap_or(usize::MAX),
+            None => usize::MAX,
+        };
+        let len = readable.min(buffer.len());
+        (self.file).read_at(buffer.get_mut(..len).unwrap_or_default(), position)
+    }
+
+    fn file_len(&self) -> io::Result<u64> {
+        self.file.file_len()
+    }
+}
+
+fn read_only(path: &Path) -> Result<(), DiskError> {
+    let error = io::ErrorKind::ReadOnlyFilesystem.into();
+    Err(DiskError::new(DiskAction::Write, path, error))
+}
+
+impl Storage for WithGaps<'_> {
+    fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+        let file = self.inner.open(path)?;
+        Ok(match self.files.iter().find(|(it, _)| it == path) {
+            Some((_, gaps)) => Box::new(FileWithGaps {
+                file,
+                gaps: gaps.clone(),
+            }),
+            None => file,
+        })
+    }
+
+    fn list_sparing(
+        &self,
+        dir: &Path,
+        spares: fn(&str) -> bool,
+    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
+        self.inner.list_sparing(dir, spares)
+    }
+
+    fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
+        self.inner.stat(path)
+    }
+
+    fn write_file(&self, path: &Path, _: &[u8], _: &Ownership) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn copy_range(&self, _: &Path, _: u64, _: u64, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn copy_into(&self, _: &Path, _: Piece, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn set_owner(&self, path: &Path, _: &Ownership) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn set_mtime(&self, path: &Path, _: i64) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn set_len(&self, path: &Path, _: u64) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn rename(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn link(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn remove(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+
+    fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
+        read_only(path)
+    }
+}

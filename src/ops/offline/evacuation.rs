@@ -1,0 +1,417 @@
+//! Plans the evacuation of a log dir: first the copy, and then the salvage of the copies that lack bytes.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::prepare::Planner;
+use super::salvage::check_salvaged;
+use super::spec::{PlanOptions, plan_spec};
+use crate::disk::{RealStorage, Storage as _, Volume, watch_log_dirs};
+use crate::engine::{Decisions, DraftPlan, EvacuationSpec, plan_evacuation, stamps_of};
+use crate::format::file_name::{DirName, LOCK, META_PROPERTIES};
+use crate::format::meta_properties::MetaProperties;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::broker::Inspection;
+use crate::ops::broker::candidate::real_path;
+use crate::ops::broker::identity::read_meta;
+use crate::ops::preflight::facts::is_dynamic_controller;
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::evacuation::{command_words, unsalvaged};
+use crate::plan::preflight::{METADATA_LOG_DIR, config_change};
+use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
+use crate::present::offline::has_work;
+use crate::settings::{Source, Sourced};
+use crate::terms::{TopicPartition, shell};
+
+/// The operator's choices for an evacuation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct EvacuationRequest {
+    pub(crate) source: PathBuf,
+    /// No targets means all other log dirs that are writable.
+    pub(crate) targets: Vec<PathBuf>,
+    /// A log dir of another broker, for the salvage.
+    pub(crate) from: Option<PathBuf>,
+    pub(crate) no_other_copy: bool,
+}
+
+/// The directories of a request, spelled as in the broker's configuration if it has them.
+struct Dirs {
+    source: PathBuf,
+    targets: Vec<PathBuf>,
+    /// The configured log dirs without the source.
+    others: Vec<PathBuf>,
+}
+
+fn invalid(text: String) -> OpError {
+    OpError::usage(text).code(ErrorCode::LogDirInvalid)
+}
+
+impl EvacuationRequest {
+    pub(crate) fn new(source: PathBuf, targets: Vec<PathBuf>) -> Self {
+        Self {
+            source,
+            targets,
+            from: None,
+            no_other_copy: false,
+        }
+    }
+
+    /// Returns the subcommand with its directories.
+    pub(super) fn words(&self) -> Vec<String> {
+        command_words(&self.source, self.targets.iter().map(PathBuf::as_path))
+    }
+
+    /// Checks whether `plan` is one that this request can make.
+    pub(super) fn has_made(&self, plan: &RecoveryPlan) -> bool {
+        let Some(made) = plan.evacuation() else {
+            return plan.salvages_copy();
+        };
+        let real = |dir: &Path| real_path(&absolute(dir));
+        let given: BTreeSet<_> = self.targets.iter().map(|it| real(it)).collect();
+        real(&made.source.path) == real(&self.source)
+            && (given.is_empty() || given == made.targets().map(real).collect())
+    }
+
+    fn dirs(&self, inspection: &Inspection) -> Result<Dirs, OpError> {
+        let configured = &inspection.candidate.broker.log_dirs.value;
+        let spelled = |dir: &Path| {
+            let dir = absolute(dir);
+            let mut known = configured
+                .iter()
+                .chain(&inspection.candidate.replaced_log_dirs);
+            let same = known.find(|it| **it == dir || real_path(it) == real_path(&dir));
+            same.cloned().unwrap_or(dir)
+        };
+        let source = spelled(&self.source);
+        let others: Vec<_> = configured
+            .iter()
+            .filter(|it| **it != source)
+            .cloned()
+            .collect();
+        let mut targets: Vec<PathBuf> = Vec::new();
+        for target in self.targets.iter().map(|it| spelled(it)) {
+            if targets.iter().all(|it| real_path(it) != real_path(&target)) {
+                targets.push(target);
+            }
+        }
+        if targets.is_empty() {
+            let device = |dir: &Path| {
+                Volume::of(dir)
+                    .ok()
+                    .filter(|it| !it.read_only)
+                    .map(|it| it.device)
+            };
+            let usable = others.iter().filter(|it| inspection.log_dirs.contains(it));
+            let usable =
+                usable.filter(|it| device(it).is_some_and(|it| Some(it) != device(&source)));
+            targets.extend(usable.cloned());
+        }
+        if targets.is_empty() {
+            return Err(OpError::refused("the broker has no other log dir on a writable disk")
+                .code(ErrorCode::LogDirInvalid)
+                .hint(format!(
+                    "Mount a healthy disk, and name an empty directory on it: krescue evacuate {} --to DIR",
+                    shell::quote(&source)
+                )));
+        }
+        Ok(Dirs {
+            source,
+            targets,
+            others,
+        })
+    }
+
+    /// Returns the options that show the broker as it is after the evacuation, if copies wait for their salvage.
+    pub(crate) fn salvage_context(
+        &self,
+        context: &Context,
+        inspection: &Inspection,
+    ) -> Option<Context> {
+        let dirs = self.dirs(inspection).ok()?;
+        dirs.targets
+            .iter()
+            .flat_map(|it| unsalvaged_in(it))
+            .next()?;
+        let is_formatted = |dir: &PathBuf| dir.join(META_PROPERTIES).exists();
+        let mut context = context.clone();
+        let source = Source::Flag { name: "--log-dirs" };
+        context.settings.log_dirs = Some(Sourced::new(dirs.afterwards(is_formatted), source));
+        if let (None, Some(path)) = (&context.settings.config, &inspection.candidate.broker.path) {
+            context.settings.config = Some(Sourced::new(
+                path.clone(),
+                Source::Flag { name: "--config" },
+            ));
+        }
+        Some(context)
+    }
+
+    /// Plans the copy. Once the broker is inspected without the source, it plans the salvage of the copies instead.
+    pub(super) fn plan(&self, planner: &mut Planner<'_>) -> Result<DraftPlan, OpError> {
+        let (context, inspection) = (planner.context, planner.inspection);
+        let dirs = self.dirs(inspection)?;
+        let is_switched = !inspection
+            .candidate
+            .broker
+            .log_dirs
+            .value
+            .contains(&dirs.source);
+        let targets = dirs
+            .targets
+            .iter()
+            .filter(|it| is_switched && dirs.others.contains(it));
+        let damaged: BTreeSet<_> = targets.flat_map(|it| unsalvaged_in(it)).collect();
+        if damaged.is_empty() {
+            dirs.plan_copy(context, inspection)
+        } else {
+            self.plan_salvage(planner, &dirs, &damaged)
+        }
+    }
+
+    fn plan_salvage(
+        &self,
+        planner: &mut Planner<'_>,
+        dirs: &Dirs,
+        damaged: &BTreeSet<TopicPartition>,
+    ) -> Result<DraftPlan, OpError> {
+        let options = PlanOptions {
+            hand_over: HandOver::None,
+            selection: Some(damaged.clone()),
+            decisions: Decisions {
+                others: OnLoss::Salvage,
+                ..Decisions::default()
+            },
+            ..PlanOptions::default()
+        };
+        let mut spec = plan_spec(planner.context, planner.inspection, options)?;
+        spec.salvage.is_standalone = true;
+        spec.salvage.from = self.from.as_deref().map(real_path);
+        spec.salvage.no_other_copy = self.no_other_copy;
+        let mut made = planner.scan(spec)?;
+        if !has_work(&made.plan) {
+            planner.observer.on_scanned(&made.plan)?;
+            damaged
+                .iter()
+                .try_for_each(|it| check_salvaged(&made.plan, it))?;
+        }
+        let candidate = &planner.inspection.candidate;
+        if candidate.replaced_log_dirs.contains(&dirs.source) {
+            let has_metadata =
+                |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
+            let metadata_dir = dirs
+                .targets
+                .iter()
+                .find(|it| has_metadata(it) && has_metadata(&dirs.source));
+            add_config_change(
+                &mut made.plan,
+                planner.inspection,
+                &dirs.others,
+                metadata_dir,
+            );
+        }
+        Ok(made)
+    }
+}
+
+impl Dirs {
+    fn plan_copy(&self, context: &Context, inspection: &Inspection) -> Result<DraftPlan, OpError> {
+        if let Some(error) = watch_log_dirs(std::slice::from_ref(&self.source)).first() {
+            return Err(OpError::refused(error.message())
+                .hint("Check the cable and the kernel log, and run the command again once the disk answers."));
+        }
+        let identity = self.identity(inspection)?;
+        for target in &self.targets {
+            self.check_target(target, identity.as_ref(), inspection)?;
+        }
+        let (known, broker) = (inspection.spec(context), &inspection.candidate.broker);
+        let spec = EvacuationSpec {
+            source: self.source.clone(),
+            targets: self.targets.clone(),
+            others: self
+                .others
+                .iter()
+                .filter(|it| inspection.log_dirs.contains(it))
+                .cloned()
+                .collect(),
+            identity,
+            is_dynamic_controller: is_dynamic_controller(broker),
+            kafka_version: known.kafka_version,
+            version_source: known.version_source,
+            now: known.now,
+            replicas: known.replicas,
+        };
+        let mut draft = plan_evacuation(&RealStorage, &spec)?;
+        let after = self.afterwards(|it| draft.used.contains(it));
+        add_config_change(
+            &mut draft.made.plan,
+            inspection,
+            &after,
+            draft.metadata_dir.as_ref(),
+        );
+        check_useful(&draft.made.plan)?;
+        Ok(draft.made)
+    }
+
+    /// Returns `log.dirs` after the evacuation. It gains the new targets that are `used`.
+    fn afterwards(&self, used: impl Fn(&PathBuf) -> bool) -> Vec<PathBuf> {
+        let new = self
+            .targets
+            .iter()
+            .filter(|it| !self.others.contains(it) && used(it));
+        self.others.iter().chain(new).cloned().collect()
+    }
+
+    /// Returns the source's `meta.properties`, or else that of another log dir without its directory id.
+    fn identity(&self, inspection: &Inspection) -> Result<Option<MetaProperties>, OpError> {
+        let own = read_meta(&self.source);
+        let candidate = &inspection.candidate;
+        let mut known = candidate
+            .broker
+            .log_dirs
+            .value
+            .iter()
+            .chain(&candidate.replaced_log_dirs);
+        if !known.any(|it| *it == self.source)
+            && !own.as_ref().is_some_and(|it| is_ours(it, inspection))
+        {
+            let dirs = super::commands::join(&candidate.broker.log_dirs.value);
+            return Err(invalid(format!(
+                "{} is not a log dir of this broker",
+                self.source.display()
+            ))
+            .hint(format!(
+                "Name one of these, or a dir whose meta.properties has this broker's ids: {dirs}"
+            )));
+        }
+        let of_other = || inspection.log_dirs.iter().find_map(|it| read_meta(it));
+        Ok(own.or_else(|| {
+            of_other().map(|it| MetaProperties {
+                directory_id: None,
+                ..it
+            })
+        }))
+    }
+
+    fn check_target(
+        &self,
+        target: &PathBuf,
+        identity: Option<&MetaProperties>,
+        inspection: &Inspection,
+    ) -> Result<(), OpError> {
+        let wrong = |why: &str| invalid(format!("--to {}: {why}", shell::quote(target)));
+        let real = |dir: &Path| match (dir.parent(), dir.file_name()) {
+            (Some(parent), Some(name)) if !dir.exists() => real_path(parent).join(name),
+            _ => real_path(dir),
+        };
+        let overlaps = |other: &PathBuf| {
+            let (target, other) = (real(target), real(other));
+            target.starts_with(&other) || other.starts_with(&target)
+        };
+        if overlaps(&self.source) {
+            return Err(wrong(
+                "this is the source, or one of them contains the other",
+            ));
+        }
+        let mut others = self
+            .others
+            .iter()
+            .chain(&self.targets)
+            .filter(|it| *it != target);
+        if let Some(other) = others.find(|it| overlaps(it)) {
+            return Err(wrong(&format!(
+                "this dir and {} are inside each other",
+                other.display()
+            )));
+        }
+        if target.to_str().is_none_or(|it| it.contains(',')) {
+            return Err(wrong("log.dirs cannot hold this path"));
+        }
+        if let Some(meta) = read_meta(target) {
+            let is_same = identity
+                .is_none_or(|it| (&it.cluster_id, it.node_id) == (&meta.cluster_id, meta.node_id));
+            return (is_same || is_ours(&meta, inspection))
+                .then_some(())
+                .ok_or_else(|| wrong("its meta.properties is that of another broker"));
+        }
+        let entries = match RealStorage.list(target) {
+            Err(error) if error.is_not_found() && target.parent().is_some_and(Path::is_dir) => {
+                Vec::new()
+            }
+            listed => listed
+                .map_err(|it| wrong(&it.message()).hint("Check that its volume is mounted."))?,
+        };
+        // An interrupted evacuation can have left these.
+        let is_own = |name: &str| {
+            name == LOCK || name.starts_with(".kafka_clean") || name.contains(".krescue")
+        };
+        if let Some(entry) = entries.iter().find(|it| !is_own(&it.name)) {
+            return Err(wrong(&format!("it has no valid meta.properties, and is not empty ({})", entry.name))
+                .hint("Name a log dir of this broker, or an empty directory. On ext4, use a subdirectory of the mount point."));
+        }
+        if identity.is_none() {
+            return Err(wrong(
+                "no meta.properties shows the broker's ids, so krescue cannot format this dir",
+            )
+            .hint("Format it with kafka-storage.sh first."));
+        }
+        Ok(())
+    }
+}
+
+/// Adds the finding that tells the operator to configure these `log_dirs`.
+fn add_config_change(
+    plan: &mut RecoveryPlan,
+    inspection: &Inspection,
+    log_dirs: &[PathBuf],
+    metadata_dir: Option<&PathBuf>,
+) {
+    let file = inspection.candidate.broker.path.as_deref();
+    let change = config_change(
+        (file, None),
+        log_dirs.iter().map(PathBuf::as_path),
+        metadata_dir.map(PathBuf::as_path),
+    );
+    let text = "The evacuated log dir stays as it is, so the broker must stop using it.";
+    if let Some(dir) = plan.log_dirs.first_mut() {
+        dir.findings
+            .push(Finding::new(FindingCode::FailedDisk, Severity::Warning, text).next(change));
+    }
+}
+
+/// Checks whether a log dir has the ids of the inspected broker. At least the node id must be known.
+fn is_ours(meta: &MetaProperties, inspection: &Inspection) -> bool {
+    let cluster = &inspection.identity.cluster_id;
+    meta.node_id.is_some()
+        && meta.node_id == inspection.node_id()
+        && (cluster.is_none() || *cluster == meta.cluster_id)
+}
+
+fn absolute(dir: &Path) -> PathBuf {
+    let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+    dir.components().collect()
+}
+
+/// Refuses a plan that copies nothing although partitions have no copy.
+fn check_useful(plan: &RecoveryPlan) -> Result<(), OpError> {
+    let mut logs = plan.partitions().filter(|_| !has_work(plan));
+    let failure = logs.find_map(|log| match &log.verdict {
+        Verdict::Refused { cause } | Verdict::Unreadable { cause } => Some((&log.dir_name, cause)),
+        _ => None,
+    });
+    failure.map_or(Ok(()), |(name, cause)| {
+        Err(OpError::refused(format!("cannot copy {name}: {cause}")).hint("Nothing was changed."))
+    })
+}
+
+/// Returns the partitions of a log dir whose copies lack bytes. The metadata log has repairs of its own.
+fn unsalvaged_in(log_dir: &Path) -> Vec<TopicPartition> {
+    let entries = RealStorage.list(log_dir).unwrap_or_default();
+    let damaged = entries.iter().filter_map(|entry| {
+        let name = Some(DirName::parse(&entry.name)).filter(|it| !it.is_cluster_metadata());
+        let DirName::Normal(partition) = name? else {
+            return None;
+        };
+        let files = stamps_of(&RealStorage.list(&log_dir.join(&entry.name)).ok()?);
+        unsalvaged(&files).next().map(|_| partition)
+    });
+    damaged.collect()
+}
