@@ -1,6 +1,8 @@
 //! `krescue salvage --apply` on one 1 GiB segment, against `cp` and `sync` of the same file. The goal is at most three
 //! times as long, in under 128 MiB. The search through garbage must take time in proportion to its size.
 //!
+//! Also `krescue evacuate --apply` on a healthy log dir, against `cp -a` and `sync`. The goal is at most 1.3 times as long.
+//!
 //! `cargo bench --bench salvage [-- MIB]`. The folder is `KRESCUE_BENCH_DIR`, else the system's temporary one, and the
 //! binary is `KRESCUE` if that is set. The bench prints medians. It checks the exit codes but asserts no time.
 #![expect(
@@ -22,6 +24,7 @@ use krescue::format::record_batch::{Attributes, BatchHeader, MAGIC, encode_batch
 use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 const ROUNDS: usize = 3;
+const SMALL_PARTITIONS: usize = 100;
 const SEGMENT: &str = "00000000000000000000.log";
 const PEAK_MEMORY: &str = include_str!("peak_memory.py");
 
@@ -80,6 +83,12 @@ fn main() {
         let (ratio, copied, salvaged, memory) = rounds[ROUNDS / 2];
         println!("{name}: copy {copied:.2?}; salvage {salvaged:.2?}; x {ratio:.2}; {memory} MiB");
     }
+    let mut rounds: Vec<_> = (0..ROUNDS).map(|_| evacuation(folder, &intact)).collect();
+    rounds.sort_by(|a, b| a.0.total_cmp(&b.0));
+    let (ratio, copied, evacuated, memory) = rounds[ROUNDS / 2];
+    println!(
+        "evacuate, with {SMALL_PARTITIONS} small partitions: cp -a {copied:.2?}; evacuate {evacuated:.2?}; x {ratio:.2}; {memory} MiB"
+    );
     let garbage: [(&str, Word); 2] = [
         ("random bytes", |at| {
             (at ^ (at >> 7))
@@ -184,6 +193,53 @@ fn damaged_copy(folder: &Path, intact: &Path, end: i64) -> (Duration, File) {
     (started.elapsed(), file)
 }
 
+/// Copies a log dir with `cp -a` and with krescue. Returns the ratio, both times, and the peak memory in MiB.
+fn evacuation(folder: &Path, intact: &Path) -> (f64, Duration, Duration, u64) {
+    let sync = || rustix::fs::syncfs(File::open(folder).unwrap()).unwrap();
+    let clear = || {
+        for dir in ["data", "state", "target"] {
+            let _ = fs::remove_dir_all(folder.join(dir));
+        }
+        sync();
+    };
+    let source = folder.join("source");
+    if !source.exists() {
+        fs::create_dir_all(source.join("t-0")).unwrap();
+        fs::hard_link(intact.join(SEGMENT), source.join("t-0").join(SEGMENT)).unwrap();
+        for number in 0..SMALL_PARTITIONS {
+            write_partition(&source.join(format!("small-{number}")), 1 << 20);
+        }
+        let meta = "version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qg\n";
+        fs::write(source.join("meta.properties"), meta).unwrap();
+    }
+    clear();
+    let started = Instant::now();
+    let mut copy = Command::new("cp");
+    copy.args(["-a", "--reflink=never", "source", "target"]);
+    assert!(copy.current_dir(folder).status().unwrap().success());
+    sync();
+    let copied = started.elapsed();
+    clear();
+    let words = [
+        "--log-dirs",
+        "source",
+        "evacuate",
+        "source",
+        "--to",
+        "target",
+        "--apply",
+        "--yes-to-all",
+    ];
+    let (evacuated, kib) = krescue(folder, &words, 0);
+    clear();
+    (
+        evacuated.as_secs_f64() / copied.as_secs_f64(),
+        copied,
+        evacuated,
+        kib >> 10,
+    )
+}
+
 fn flip_bit(file: &File, len: u64) {
     let mut byte = [0];
     file.read_exact_at(&mut byte, len / 2 + 100).unwrap();
@@ -199,8 +255,13 @@ fn fill(file: &File, range: std::ops::Range<u64>, word: Word) {
     }
 }
 
-/// Returns the time and the peak memory in KiB. Needs `python3`.
 fn salvage(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
+    let command = ["--log-dirs", "data", "salvage", "t-0", "--no-other-copy"];
+    krescue(folder, &[&command, words].concat(), exit)
+}
+
+/// Returns the time and the peak memory in KiB. Needs `python3`.
+fn krescue(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
     let binary =
         std::env::var_os("KRESCUE").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into());
     let mut command = Command::new("python3");
@@ -209,15 +270,7 @@ fn salvage(folder: &Path, words: &[&str], exit: i32) -> (Duration, u64) {
         .arg(binary)
         .current_dir(folder)
         .stdin(Stdio::null());
-    command.args([
-        "--log-dirs",
-        "data",
-        "--state-dir",
-        "state",
-        "salvage",
-        "t-0",
-        "--no-other-copy",
-    ]);
+    command.args(["--state-dir", "state"]);
     let started = Instant::now();
     let output = command.args(words).output().unwrap();
     let elapsed = started.elapsed();

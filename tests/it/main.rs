@@ -22,6 +22,7 @@ mod dump;
 mod each_fault;
 mod explain;
 mod export;
+mod failing_disk;
 mod faults;
 mod fuzz;
 mod golden;

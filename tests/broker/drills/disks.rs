@@ -6,17 +6,25 @@ drill!(bad_sectors, One, Outage, [], |scene| {
     scene.break_sectors(3, "orders audit");
 });
 
+// No other disk can take the partitions.
 drill!(remounted_read_only, One, Outage, [], |scene| {
-    scene.use_one_small_disk();
+    scene.use_one_volume(scene.victim);
     scene.make_read_only();
     scene.on_advice(&["read_only_volume"], Scene::make_writable);
 });
 
 // The disk cannot be made writable again. The broker's other disk has room for its partitions.
-drill!(read_only_for_good, One, Outage, [], |scene| {
-    scene.use_one_small_disk();
-    scene.make_read_only();
-});
+drill!(
+    read_only_for_good,
+    One,
+    Outage,
+    [dashboard_4_4_0],
+    |scene| {
+        scene.use_one_small_disk();
+        scene.make_read_only();
+        scene.on_advice(&["duplicate_partition"], Scene::edit_log_dirs);
+    }
+);
 
 drill!(replaced, One, Loss, [dashboard_4_4_0], |scene| {
     scene.replace_disk("orders-0");

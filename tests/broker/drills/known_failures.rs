@@ -50,11 +50,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: "a segment that is missing inside a compacted partition is taken for the cleaner's work",
     },
     KnownFailure {
-        drill: "disks::read_only_for_good",
-        checks: &[Ends],
-        reason: "krescue cannot copy a log dir off a read-only disk, and only advises a remount",
-    },
-    KnownFailure {
         drill: "disks::replaced_on_last_in_sync_replica",
         checks: &[Ends],
         reason: "krescue advises waiting for another leader, which only an unclean election can bring",

@@ -192,6 +192,7 @@ impl<'a> Shift<'a> {
         };
         let remedy = remedies.remove(index);
         self.count_step(id, format!("the remedy for {code}"))?;
+        self.scene.advice = summary["next_text"].to_string();
         (remedy.action)(self.scene);
         let running = self.scene.cluster.ids(true);
         self.started.retain(|id| running.contains(id));

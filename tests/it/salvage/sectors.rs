@@ -34,7 +34,7 @@ fn plan(tree: &Tree, storage: &FaultyStorage, has_donor: bool) -> StoredPlan {
 }
 
 #[test]
-fn a_bad_sector_is_dropped_and_its_backup_has_zeros() {
+fn a_bad_sector_is_dropped_and_the_undo_puts_the_original_file_back() {
     let tree = Tree::t4();
     let storage = faulty(&tree, Fault::BadPage(8192));
     let plan = plan(&tree, &storage, false);
@@ -47,7 +47,7 @@ fn a_bad_sector_is_dropped_and_its_backup_has_zeros() {
         apply(&storage, &tree.path("state"), &plan),
         JobOutcome::Done
     );
-    let (mut old, new) = (segment(1000), read(&tree, 1000));
+    let (old, new) = (segment(1000), read(&tree, 1000));
     assert!(new[..7 * BATCH] == old[..7 * BATCH] && new[7 * BATCH + 61..] == old[11 * BATCH..]);
 
     let undo = plan_undo(&tree.path("state"), &plan.hash, NOW).unwrap();
@@ -56,7 +56,6 @@ fn a_bad_sector_is_dropped_and_its_backup_has_zeros() {
         apply(&RealStorage, &tree.path("state"), &undo),
         JobOutcome::Done
     );
-    old[8192..12_288].fill(0);
     assert!(read(&tree, 1000) == old);
 }
 
@@ -100,6 +99,16 @@ fn a_bad_sector_is_copied_from_a_donor() {
         JobOutcome::Done
     );
     assert!(read(&tree, 1000) == segment(1000));
+}
+
+#[test]
+fn a_sector_that_can_be_read_again_is_not_dropped() {
+    let tree = Tree::t4();
+    let before = contents(&tree.path("d1"));
+    let plan = plan(&tree, &faulty(&tree, Fault::BadPage(8192)), false);
+    let outcome = apply(&RealStorage, &tree.path("state"), &plan);
+    assert!(matches!(outcome, JobOutcome::Refused { .. }), "{outcome:?}");
+    assert!(contents(&tree.path("d1")) == before);
 }
 
 #[test]

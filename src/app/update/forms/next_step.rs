@@ -109,7 +109,7 @@ pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut V
         (Some(why), _) => why,
         (None, None) => "Select the log dir in the Volumes pane first.".to_owned(),
         (None, Some(row)) => {
-            let request = FormRequest::Evacuate(row.path.clone());
+            let request = FormRequest::Evacuate(row.facts.dir.clone());
             return recover::plan(state, request, effects);
         }
     };

@@ -95,6 +95,16 @@ impl Scene {
         self.volumes[&self.victim].remount("rw");
     }
 
+    /// Sets the victim's `log.dirs` to the value in krescue's advice.
+    pub(in crate::drills) fn edit_log_dirs(&mut self) {
+        let mut words = self.advice.split(' ');
+        let setting = words.find(|it| it.starts_with("log.dirs=")).unwrap();
+        let path = self.cluster.node(self.victim).config();
+        let old = fs::read_to_string(&path).unwrap();
+        let line = old.lines().find(|it| it.starts_with("log.dirs=")).unwrap();
+        fs::write(path, old.replace(line, setting)).unwrap();
+    }
+
     /// Replaces the victim's disk that has `partition` with an empty, formatted one.
     pub(in crate::drills) fn replace_disk(&mut self, partition: &str) {
         let disk = self.disk_of(partition);

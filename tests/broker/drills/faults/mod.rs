@@ -31,6 +31,8 @@ pub(super) struct Scene {
     /// Whether consumers have reported corrupt records. The operator then begins with `verify`.
     pub(super) has_consumer_errors: bool,
     pub(super) remedies: Vec<Remedy>,
+    /// The `next_text` that the current remedy follows.
+    pub(super) advice: String,
     random: Random,
     /// The partitions whose files were damaged. Each is chosen only once.
     damaged: BTreeSet<(u32, String)>,
@@ -46,6 +48,7 @@ impl Scene {
             unavoidable: Unavoidable::default(),
             has_consumer_errors: false,
             remedies: Vec::new(),
+            advice: String::new(),
             random: Random::new(seed),
             damaged: BTreeSet::new(),
             volumes: BTreeMap::new(),
