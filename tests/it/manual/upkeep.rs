@@ -41,3 +41,19 @@ fn uneven_log_dirs() {
     book.json("balance").exits(0);
     book.finish();
 }
+
+#[test]
+fn a_disk_is_failing() {
+    let home = tempfile::tempdir().unwrap();
+    let broker = krescue::demo::write_broker(home.path()).unwrap();
+    let mut book = Runbook::open("failing-disk", home.path()).on_host_of(&broker);
+    let [kept, failing] = [0, 1].map(|it| broker.log_dirs[it].to_str().unwrap());
+    book.replace("/data2 --to /data1", &format!("{failing} --to {kept}"));
+
+    book.json("preflight").exits(3);
+    book.json("evacuate").exits(3);
+    book.json("--apply").exits(0);
+    let next = book.json("preflight").exits(3).summary()["next_text"].to_string();
+    assert!(next.contains(&format!("log.dirs={kept} ")), "{next}");
+    book.finish();
+}
