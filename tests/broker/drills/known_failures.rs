@@ -45,11 +45,6 @@ const KNOWN_FAILURES: &[KnownFailure] = &[
         reason: COMMIT_BEYOND_END,
     },
     KnownFailure {
-        drill: "disks::read_only_for_good",
-        checks: &[Ends],
-        reason: "krescue cannot copy a log dir off a read-only disk, and only advises a remount",
-    },
-    KnownFailure {
         drill: "disks::replaced_on_last_in_sync_replica",
         checks: &[Ends],
         reason: "krescue advises waiting for another leader, which only an unclean election can bring",

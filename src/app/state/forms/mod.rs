@@ -125,6 +125,8 @@ pub enum FormRequest {
     Step(Vec<String>),
     /// Plans the acceptance of the losses that have already happened.
     AcceptLoss,
+    /// Plans the evacuation of this log dir to the log dirs on other disks.
+    Evacuate(PathBuf),
     /// Plans a cleanup with rows that are neither stale files nor old segments.
     Cleanup(CleanupSelection),
     /// Plans the balance of a running broker with a throttle. The plan arrives like any other for the running cluster.
