@@ -92,6 +92,41 @@ pub(crate) fn first_release_with(feature: &str, level: i16) -> Option<Series> {
     first.map(|(since, _)| *since)
 }
 
+/// Returns the newest release whose every level of `metadata.version` is at most `level`.
+pub(crate) fn release_of_level(level: i16) -> KafkaVersion {
+    let reached = highest_levels(METADATA_VERSION)
+        .iter()
+        .rfind(|(_, highest)| *highest <= level);
+    let (major, minor) = reached.map_or((3, 0), |(series, _)| *series);
+    KafkaVersion::new(major, minor, 0)
+}
+
+/// Parses a level of `feature`. For `metadata.version` that may be a release, such as `3.9`, or a name, such as `3.7-IV2`.
+pub(crate) fn parse_level(feature: &str, text: &str) -> Option<i16> {
+    if let Ok(level) = text.parse() {
+        return Some(level);
+    }
+    let (release, step) = text
+        .split_once("-IV")
+        .map_or((text, None), |(release, step)| (release, Some(step)));
+    let wanted = series(
+        release
+            .parse()
+            .ok()
+            .filter(|_| feature == METADATA_VERSION)?,
+    );
+    let mut pairs = highest_levels(feature).windows(2);
+    let [(_, before), (_, highest)] =
+        *pairs.find(|pair| pair.last().is_some_and(|(it, _)| *it == wanted))?
+    else {
+        return None;
+    };
+    let level = step.map_or(Some(highest), |step| {
+        Some(before + 1 + i16::from(step.parse::<u8>().ok()?))
+    })?;
+    (level <= highest).then_some(level)
+}
+
 /// Returns the newest version of the record type `key` that `version` knows, or `None` if that
 /// release does not know the type.
 pub(crate) fn newest_record_version(version: KafkaVersion, key: u32) -> Option<u8> {
@@ -148,6 +183,25 @@ mod tests {
                 );
             }
         }
+    }
+
+    /// The numbers are those of Kafka's `MetadataVersion`.
+    #[test]
+    fn a_level_is_a_number_a_release_or_a_name() {
+        for (text, level) in [
+            ("21", 21),
+            ("3.9", 21),
+            ("3.3-IV3", 7),
+            ("3.5-IV2", 11),
+            ("3.7-IV2", 17),
+            ("4.0-IV0", 22),
+        ] {
+            assert_eq!(parse_level(METADATA_VERSION, text), Some(level), "{text}");
+        }
+        for text in ["3.9-IV1", "9.9", "new", ""] {
+            assert_eq!(parse_level(METADATA_VERSION, text), None, "{text}");
+        }
+        assert_eq!(parse_level("group.version", "4.0"), None);
     }
 
     #[test]

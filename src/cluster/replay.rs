@@ -33,6 +33,8 @@ pub(super) enum ReplayEvent {
     Feature { name: String, level: i16 },
     /// The record is the first of its type and version.
     FirstOfType(RecordType),
+    /// The record creates a topic whose name is in use. A fault follows.
+    Duplicate(String),
     /// Kafka cannot apply the record.
     Fault(ReplayFault),
 }
@@ -121,6 +123,8 @@ impl ReplayTrace {
                     .push((offset, ReplayEvent::Feature { name, level }));
             }
             MetadataRecord::Topic { name, .. } if image.topic(name).is_some() => {
+                self.events
+                    .push((offset, ReplayEvent::Duplicate(name.clone())));
                 self.fault(offset, ReplayFault::DuplicateTopic);
             }
             MetadataRecord::BrokerRegistrationChange(change) => {

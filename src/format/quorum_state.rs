@@ -46,11 +46,11 @@ pub enum QuorumStateError {
 }
 
 impl QuorumState {
-    /// Returns the file of a node that knows no leader and has not voted in `epoch`. Every KRaft release reads this layout.
-    pub(crate) fn encode_without_vote(epoch: LeaderEpoch) -> Vec<u8> {
+    /// Returns the file of a node that has not voted in `epoch`. Every KRaft release reads this layout.
+    pub(crate) fn encode_without_vote(epoch: LeaderEpoch, leader: Option<i32>) -> Vec<u8> {
         let state = serde_json::json!({
             "clusterId": "",
-            "leaderId": -1,
+            "leaderId": leader.unwrap_or(-1),
             "leaderEpoch": epoch.0,
             "votedId": -1,
             "appliedOffset": 0,

@@ -83,6 +83,10 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
             format!("Offset {} in epoch {}", text::offset(end.offset), end.epoch),
         ));
     }
+    if node.check_understood().is_err() {
+        let text = "Only those that write no records: krescue does not know this release or one of its records";
+        rows.push(("Repairs", text.to_owned()));
+    }
     if let count @ 1.. = node.stray_count() {
         rows.push(("Strays", plural(count, "directory", "directories")));
     }
@@ -97,6 +101,9 @@ pub(crate) fn advice_step(
     let repair = "metadata repair";
     Some(match advice {
         Advice::None => return None,
+        Advice::Merge | Advice::Copy | Advice::Rebuild if node.check_understood().is_err() => {
+            return None;
+        }
         Advice::RemoveFiles => (
             "The other files hold all metadata. Plan the removal of the damaged ones:",
             repair,
@@ -119,7 +126,7 @@ pub(crate) fn advice_step(
             "metadata rebuild",
         ),
         Advice::Rebuild => (
-            "Unless you have a backup of the log, plan to rebuild it from the partition dirs:",
+            "Plan to rebuild the log from the partition dirs. If you have a backup, add --backup FILE:",
             "metadata rebuild",
         ),
     })

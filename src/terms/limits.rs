@@ -39,6 +39,7 @@ pub(crate) const MM2_CONFIG: Limit = Limit(16 * MIB);
 pub(crate) const MM2_EXPANDED: Limit = Limit(32 * MIB);
 pub(crate) const MIRROR_FACTS: Limit = Limit(GIB);
 pub(crate) const METADATA_FACTS: Limit = Limit(256 * MIB);
+pub(crate) const METADATA_BACKUP: Limit = Limit(2 * GIB);
 pub(crate) const POD: Limit = Limit(16 * MIB);
 pub(crate) const KEY_FILE: Limit = Limit(16 * MIB);
 pub(crate) const POLICY_OR_THEME: Limit = Limit(MIB);

@@ -21,13 +21,14 @@ use crate::support::program::run;
 use crate::support::volumes::fast_tempdir;
 
 /// The start of each row of the manual that has a size, and its limits. A limit that is missing here is dead code.
-const ROWS: [(&str, &[Limit]); 29] = [
+const ROWS: [(&str, &[Limit]); 30] = [
     ("A properties file", &[PROPERTIES_FILE]),
     ("`--topic-config`", &[TOPIC_CONFIG]),
     ("`status --merge`", &[MERGED_STATUS]),
     ("`mirror --mm2`", &[MM2_CONFIG, MM2_EXPANDED]),
     ("`mirror --facts`", &[MIRROR_FACTS]),
     ("`metadata --facts`", &[METADATA_FACTS]),
+    ("A metadata backup", &[METADATA_BACKUP]),
     ("The input of `rescue-pod`", &[POD]),
     ("A key store", &[KEY_FILE]),
     ("A policy file", &[POLICY_OR_THEME]),

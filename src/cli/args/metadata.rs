@@ -1,10 +1,12 @@
 //! Arguments of `metadata`.
 
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 
 use clap::{Args as ClapArgs, Subcommand};
 
 use super::Answers;
+use crate::cluster::release_support::parse_level;
 use crate::settings::Quarantine;
 
 /// Arguments of `metadata`.
@@ -28,6 +30,7 @@ pub enum MetadataCommand {
     /// Show the topics, partitions, configs and voters in the log
     Show,
     /// Repair the log in the way that fits this node's role
+    #[command(mut_arg("backup", |it| it.hide(true)))]
     Repair {
         /// Fetch the log from the leader even if this node's copy is undamaged
         #[arg(long, conflicts_with_all = ["from", "yes"])]
@@ -36,12 +39,26 @@ pub enum MetadataCommand {
         #[command(flatten)]
         plan: MetadataPlanArgs,
     },
-    /// Write a new log from the partition dirs, if no copy exists
+    /// Write a new log from the partition dirs and a backup
     Rebuild(MetadataPlanArgs),
     /// Make this node the only voter, after a majority of the voters is lost
+    #[command(mut_arg("backup", |it| it.hide(true)))]
     Quorum(MetadataPlanArgs),
     /// Print this stopped node's facts as JSON, for --facts on another host
     Export,
+    /// Save topics, settings, ACLs, quotas and credentials, or verify a backup
+    #[non_exhaustive]
+    Backup {
+        /// Write the backup into this directory
+        #[arg(long, value_name = "DIR", required_unless_present = "verify")]
+        to: Option<PathBuf>,
+        /// Keep the newest N backups of this cluster in DIR
+        #[arg(long, value_name = "N", default_value = "48")]
+        keep: NonZeroUsize,
+        /// Check a backup and show what it holds
+        #[arg(long, value_name = "FILE", conflicts_with_all = ["to", "keep"])]
+        verify: Option<PathBuf>,
+    },
 }
 
 /// The options of the commands that change the metadata log.
@@ -57,12 +74,34 @@ pub struct MetadataPlanArgs {
     /// Go on although nodes or partitions are missing
     #[arg(long, conflicts_with = "yes")]
     pub allow_missing: bool,
+    /// Restore the file that "metadata backup" wrote
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["from", "yes"])]
+    pub(crate) backup: Option<PathBuf>,
+    /// Keep the recorded retention: no setting changed after the records end
+    #[arg(long, conflicts_with = "yes")]
+    pub(crate) trust_settings: bool,
+    /// Set a feature level in a rebuilt log, such as metadata.version=3.9-IV0
+    #[arg(long, value_name = "NAME=LEVEL", value_parser = parse_feature, conflicts_with = "yes")]
+    pub(crate) feature: Vec<(String, i16)>,
+    /// Count controllers that do not answer as stopped
+    #[arg(long, conflicts_with = "yes")]
+    pub(crate) assume_stopped: bool,
     /// Whether to apply the plan.
     #[command(flatten)]
     pub answers: Answers,
     /// Keep the old directory here [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR")]
     pub quarantine: Option<Quarantine>,
+}
+
+fn parse_feature(text: &str) -> Result<(String, i16), String> {
+    let parsed = text
+        .split_once('=')
+        .and_then(|(name, level)| Some((name.to_owned(), parse_level(name, level)?)));
+    parsed.ok_or_else(|| {
+        "write a feature and its level, such as metadata.version=21 or metadata.version=3.9-IV0"
+            .to_owned()
+    })
 }
 
 impl MetadataArgs {
@@ -72,7 +111,10 @@ impl MetadataArgs {
             MetadataCommand::Repair { plan, .. }
             | MetadataCommand::Rebuild(plan)
             | MetadataCommand::Quorum(plan) => plan.quarantine.clone(),
-            MetadataCommand::Check | MetadataCommand::Show | MetadataCommand::Export => None,
+            MetadataCommand::Check
+            | MetadataCommand::Show
+            | MetadataCommand::Export
+            | MetadataCommand::Backup { .. } => None,
         }
     }
 }

@@ -50,6 +50,9 @@ impl Loader {
                 offset,
             };
             match event {
+                ReplayEvent::Duplicate(name) => {
+                    replayed.duplicate_topic.get_or_insert(name);
+                }
                 ReplayEvent::Fault(fault) => {
                     replayed.fault.get_or_insert_with(|| (place(), fault));
                 }

@@ -17,14 +17,16 @@ mod loader;
 mod readable;
 mod segments;
 mod snapshot;
+mod state;
 mod walk;
 
 use std::collections::BTreeMap;
 
 pub(crate) use bootstrap::{BOOTSTRAP_FILE, BootstrapContents, inspect_bootstrap};
 pub(crate) use files::{SegmentFile, SnapshotFile};
-pub(crate) use readable::{AccessKind, LogEnd, ReadableRecords};
+pub(crate) use readable::{LogEnd, ReadableRecords, read_from};
 pub(crate) use snapshot::{SnapshotDamage, SnapshotFault};
+pub(crate) use state::{AccessKind, feature_values};
 pub(crate) use walk::{BadBytes, BadKind};
 
 use self::files::Files;
@@ -111,6 +113,8 @@ pub(crate) struct Replayed {
     pub(crate) record_types: BTreeMap<(u32, u32), BatchLocation>,
     /// The first record that Kafka cannot apply.
     pub(crate) fault: Option<(BatchLocation, ReplayFault)>,
+    /// The first topic that is created while its name is in use.
+    pub(crate) duplicate_topic: Option<String>,
     /// Whether the log has a data record after the snapshot.
     pub(crate) has_log_records: bool,
     pub(crate) has_topics: bool,

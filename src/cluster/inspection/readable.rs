@@ -3,17 +3,18 @@
 //! Unlike Kafka, this falls back to an older snapshot and continues after invalid bytes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 
 use serde::{Deserialize, Serialize};
 
 use super::files::Files;
 use super::fragments::{Contents, Fragment, Fragments, read_snapshot};
+use super::state::State;
 use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::cluster::MetadataImage;
-use crate::cluster::release_support::newest_record_version;
+use crate::cluster::release_support::{METADATA_VERSION, newest_record_version};
 use crate::format::file_name::DELETED_SUFFIX;
-use crate::format::metadata_record::{MetadataRecord, ResourceType, Voter};
-use crate::format::{Cursor, FormatError};
+use crate::format::metadata_record::{ConfigRecord, MetadataRecord, ResourceType, Voter};
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, Uuid};
 
 /// A position in a log. As in a Raft election, the higher epoch is newer, and then the higher offset.
@@ -33,30 +34,30 @@ impl LogEnd {
     }
 }
 
-/// A kind of record that grants access.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum AccessKind {
-    Acl,
-    ScramCredential,
-    DelegationToken,
+/// A topic that the log creates while its name is in use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct CreatedTwice {
+    pub(crate) name: String,
+    pub(crate) first: Uuid,
+    pub(crate) second: Uuid,
 }
 
 /// What can be read from a metadata log. The values hold secrets and are never shown.
 #[derive(Default)]
 pub(crate) struct ReadableRecords {
     pub(crate) image: MetadataImage,
-    /// Every applied data record, in order. Without lost records, this is what Kafka replays.
-    pub(crate) values: Vec<Vec<u8>>,
-    /// The records that set quotas, the configs of anything but topics, and the migration state, in order.
-    pub(crate) settings: Vec<Vec<u8>>,
-    /// The records that grant access and were not revoked, by kind and key.
-    pub(crate) access: BTreeMap<(AccessKind, Vec<u8>), Vec<u8>>,
+    /// What the image does not hold.
+    pub(crate) state: State,
+    /// The number of data records that were applied.
+    pub(crate) applied: u64,
+    pub(crate) created_twice: Vec<CreatedTwice>,
+    /// The keys of each topic that were set after the last lost record.
+    set_after_loss: BTreeMap<String, BTreeSet<String>>,
     pub(crate) deleted_topics: BTreeSet<Uuid>,
-    /// The topics that were created after the last lost record, so that all their settings are known.
+    /// The topics that were created after the last lost record, so that all their overrides are known.
     pub(crate) complete_topics: BTreeSet<Uuid>,
     /// The voters of a dynamic quorum.
     pub(crate) voters: Option<Vec<Voter>>,
-    pub(crate) next_producer_id: i64,
     /// The first offset of each lost range.
     pub(crate) losses: Vec<Offset>,
     /// Whether the log ends in an incomplete batch that is more than a no-op.
@@ -81,10 +82,39 @@ impl ReadableRecords {
         let deleted = deleted_segments(names_and_sizes);
         if !deleted.is_empty() {
             let all = Self::replay(&files, &deleted, &mut read)?;
-            records.with_truncated =
-                (all.values.len() > records.values.len()).then(|| Box::new(all));
+            records.with_truncated = (all.applied > records.applied).then(|| Box::new(all));
         }
         Ok(records)
+    }
+
+    /// Reads a metadata log from the names and the bytes of its files.
+    pub(crate) fn of_files(files: &[(String, Vec<u8>)]) -> Self {
+        let sizes: Vec<_> = files
+            .iter()
+            .map(|(name, bytes)| (name.clone(), bytes.len() as u64))
+            .collect();
+        let Ok(records) = Self::read(&sizes, |name, position, count| {
+            read_from(files, name, position, count)
+        });
+        records
+    }
+
+    /// Returns whether the records are a cluster's metadata, with none lost before their end.
+    pub(crate) fn is_whole(&self) -> bool {
+        self.losses.is_empty() && self.image.feature(METADATA_VERSION).is_some()
+    }
+
+    /// Returns whether a record after the last lost one sets `key` of `topic`.
+    pub(crate) fn is_set_after_loss(&self, topic: &str, key: &str) -> bool {
+        self.set_after_loss
+            .get(topic)
+            .is_some_and(|keys| keys.contains(key))
+    }
+
+    /// Notes that any earlier setting may have been changed.
+    fn doubt_settings(&mut self) {
+        self.complete_topics.clear();
+        self.set_after_loss.clear();
     }
 
     /// Returns the records together with those that Kafka has just truncated.
@@ -145,15 +175,27 @@ impl ReadableRecords {
         Ok(records)
     }
 
-    /// Counts the records of one kind that grant access.
-    pub(crate) fn count(&self, kind: AccessKind) -> u64 {
-        self.access.keys().filter(|(of, _)| *of == kind).count() as u64
-    }
-
     /// Returns the time of the last batch of the log, if it has one.
     pub(crate) fn timestamp(&self) -> Timestamp {
         self.image.timestamp
     }
+}
+
+/// Reads a range of the file `name` among `files`.
+#[expect(
+    clippy::unnecessary_wraps,
+    reason = "the readers of a log take a function that can fail"
+)]
+pub(crate) fn read_from(
+    files: &[(String, Vec<u8>)],
+    name: &str,
+    position: u64,
+    count: usize,
+) -> Result<Vec<u8>, Infallible> {
+    let file = files.iter().find(|(it, _)| it == name);
+    let rest = file.and_then(|(_, bytes)| bytes.get(usize::try_from(position).ok()?..));
+    let rest = rest.unwrap_or_default();
+    Ok(rest.get(..count).unwrap_or(rest).to_vec())
 }
 
 fn deleted_segments(names_and_sizes: &[(String, u64)]) -> Vec<SegmentFile> {
@@ -193,7 +235,7 @@ impl Replay {
         }
         if !self.records.losses.is_empty() {
             self.snapshot(file, contents);
-            self.records.complete_topics.clear();
+            self.records.doubt_settings();
         }
     }
 
@@ -217,7 +259,7 @@ impl Replay {
         // The end of the transaction may be among the lost records.
         self.commit();
         self.records.losses.push(self.next_offset);
-        self.records.complete_topics.clear();
+        self.records.doubt_settings();
     }
 
     fn commit(&mut self) {
@@ -252,45 +294,72 @@ impl Replay {
         }
         let mut fits = true;
         match &record {
-            // A damaged snapshot repeats the topics of an older one.
-            MetadataRecord::Topic { topic_id, .. }
-                if records.image.topic_name(*topic_id).is_some() =>
-            {
-                return;
-            }
             MetadataRecord::Topic { name, topic_id } => {
-                if let Some(topic_id) = records.image.topic(name).map(|older| older.topic_id) {
+                let older = records.image.topic(name).map(|it| it.topic_id);
+                // A damaged snapshot repeats the topics of an older one.
+                let is_repeated = records.image.topic_name(*topic_id).is_some();
+                if let Some(first) = older.filter(|_| !is_repeated || records.losses.is_empty()) {
+                    let (name, second) = (name.clone(), *topic_id);
+                    records.created_twice.push(CreatedTwice {
+                        name,
+                        first,
+                        second,
+                    });
+                }
+                if is_repeated {
+                    return;
+                }
+                if let Some(topic_id) = older {
                     records
                         .image
                         .apply(MetadataRecord::RemoveTopic { topic_id });
                     records.deleted_topics.insert(topic_id);
                     fits = false;
                 }
+                remove_configs(&mut records.image, name);
                 records.complete_topics.insert(*topic_id);
             }
             MetadataRecord::RemoveTopic { topic_id } => {
                 records.deleted_topics.insert(*topic_id);
             }
-            MetadataRecord::Config(config) if config.resource_type == ResourceType::Topic => {}
-            MetadataRecord::Config(_) | MetadataRecord::ClientQuota(_) => {
-                records.settings.push(value.clone());
-            }
-            MetadataRecord::Other(kind) => {
-                let parsed = apply_other(records, kind.key, &value);
-                if parsed.is_err() {
-                    let text = format!("a record of type {} cannot be parsed", kind.key);
-                    records.unknown_record.get_or_insert(text);
-                }
+            MetadataRecord::Config(config)
+                if config.resource_type == ResourceType::Topic && !records.losses.is_empty() =>
+            {
+                let keys = records
+                    .set_after_loss
+                    .entry(config.resource_name.clone())
+                    .or_default();
+                keys.insert(config.key.clone());
             }
             _ => {}
         }
-        fits &= records.image.apply(record);
-        // A record that does not fit the earlier ones shows that one of them is lost.
-        if !fits && records.losses.is_empty() {
-            records.losses.push(self.at.offset);
-            records.complete_topics.clear();
+        if records.state.apply(&record, value).is_err() {
+            let text = format!("a record before offset {} cannot be parsed", self.at.offset);
+            records.unknown_record.get_or_insert(text);
         }
-        records.values.push(value);
+        fits &= records.image.apply(record);
+        // A record that does not fit the earlier ones shows that one of them is lost, unless one was not understood.
+        if !fits && records.losses.is_empty() && records.unknown_record.is_none() {
+            records.losses.push(self.at.offset);
+            records.doubt_settings();
+        }
+        records.applied += 1;
+    }
+}
+
+/// Removes the settings that an earlier topic left under `name` because its own record is lost.
+fn remove_configs(image: &mut MetadataImage, name: &str) {
+    let keys: Vec<String> = image
+        .topic_configs(name)
+        .map(|(key, _)| key.to_owned())
+        .collect();
+    for key in keys {
+        image.apply(MetadataRecord::Config(ConfigRecord {
+            resource_type: ResourceType::Topic,
+            resource_name: name.to_owned(),
+            key,
+            value: None,
+        }));
     }
 }
 
@@ -325,56 +394,4 @@ fn is_lasting(record: &MetadataRecord, image: &MetadataImage) -> bool {
         MetadataRecord::Other(kind) => kind.key != 27,
         _ => true,
     }
-}
-
-/// Applies a record that the image does not hold. Only its key is decoded.
-fn apply_other(records: &mut ReadableRecords, key: u32, value: &[u8]) -> Result<(), FormatError> {
-    let mut fields = Cursor::new(value);
-    for _ in 0..3 {
-        fields.unsigned_varint()?;
-    }
-    let entry = match key {
-        // AccessControlEntry and its removal.
-        18 | 19 => (AccessKind::Acl, fields.uuid()?.0.to_vec()),
-        // UserScramCredential and its removal: the user, then the mechanism.
-        11 | 22 => {
-            let user = fields.compact_string()?.as_bytes();
-            (
-                AccessKind::ScramCredential,
-                [user, fields.bytes(1)?].concat(),
-            )
-        }
-        // DelegationToken and its removal.
-        10 | 26 => {
-            if key == 10 {
-                // The owner, the requester, the renewers and three timestamps precede the id.
-                fields.compact_string()?;
-                fields.compact_string()?;
-                fields.compact_array(Cursor::compact_string)?;
-                fields.bytes(24)?;
-            }
-            (
-                AccessKind::DelegationToken,
-                fields.compact_string()?.as_bytes().to_vec(),
-            )
-        }
-        // ProducerIds: a broker's id and epoch, then the next producer id.
-        15 => {
-            fields.bytes(12)?;
-            records.next_producer_id = records.next_producer_id.max(fields.i64()?);
-            return Ok(());
-        }
-        // ZkMigrationState.
-        21 => {
-            records.settings.push(value.to_vec());
-            return Ok(());
-        }
-        _ => return Ok(()),
-    };
-    if matches!(key, 19 | 22 | 26) {
-        records.access.remove(&entry);
-    } else {
-        records.access.insert(entry, value.to_vec());
-    }
-    Ok(())
 }

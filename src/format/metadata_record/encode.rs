@@ -8,7 +8,7 @@
 //!
 //! Batches are uncompressed, have no producer, and count their offsets from 0.
 
-use super::{PartitionRecord, Voter};
+use super::{PartitionRecord, Transition, Voter};
 use crate::format::control_record::ControlType;
 use crate::format::cursor::put_unsigned_varint;
 use crate::format::record::NewRecord;
@@ -18,6 +18,7 @@ use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp, Uu
 /// A data batch ends once its records reach this size. Kafka's limit is 8 MiB.
 const BATCH_BYTES: usize = 1 << 20;
 const TOPIC_RESOURCE: u8 = 2;
+const BROKER_RESOURCE: u8 = 4;
 
 /// The fields of a flexible message, in order.
 struct Fields(Vec<u8>);
@@ -37,9 +38,13 @@ impl Fields {
         self
     }
 
-    fn length(mut self, length: usize) -> Self {
-        put_unsigned_varint(&mut self.0, u32::try_from(length + 1).unwrap_or(u32::MAX));
+    fn number(mut self, number: usize) -> Self {
+        put_unsigned_varint(&mut self.0, u32::try_from(number).unwrap_or(u32::MAX));
         self
+    }
+
+    fn length(self, length: usize) -> Self {
+        self.number(length + 1)
     }
 
     fn text(self, text: &str) -> Self {
@@ -76,34 +81,53 @@ pub(crate) fn topic(name: &str, id: Uuid) -> Vec<u8> {
     Fields::record(2, 0).text(name).bytes(&id.0).end()
 }
 
-/// Returns a `PartitionRecord` without a reassignment or eligible leader replicas. It has version 1 if the partition
-/// has directories, and version 0 otherwise.
-pub(crate) fn partition(record: &PartitionRecord) -> Vec<u8> {
-    let has_directories = !record.directories.is_empty();
-    let fields = Fields::record(3, has_directories.into())
+/// Returns a `PartitionRecord` in the lowest version that has its fields: 1 for directories, and 2 for eligible leader
+/// replicas.
+pub(crate) fn partition(record: &PartitionRecord, transition: &Transition) -> Vec<u8> {
+    let mut tagged: Vec<(u8, Vec<u8>)> = Vec::new();
+    if transition.is_recovering {
+        tagged.push((0, vec![1]));
+    }
+    let mut version = u8::from(!record.directories.is_empty());
+    for (tag, ids) in [(1, &record.elr), (2, &record.last_known_elr)] {
+        if !ids.is_empty() {
+            tagged.push((tag, Fields(Vec::new()).brokers(ids).0));
+            version = 2;
+        }
+    }
+    let mut fields = Fields::record(3, version)
         .bytes(&record.partition.to_be_bytes())
         .bytes(&record.topic_id.0)
         .brokers(&record.replicas)
         .brokers(&record.isr)
-        .brokers(&[])
-        .brokers(&[])
+        .brokers(&transition.removing)
+        .brokers(&transition.adding)
         .bytes(&record.leader.to_be_bytes())
         .bytes(&record.leader_epoch.0.to_be_bytes())
         .bytes(&record.partition_epoch.to_be_bytes());
-    if has_directories {
-        fields
-            .array(&record.directories, |fields, id| fields.bytes(&id.0))
-            .end()
-    } else {
-        fields.end()
+    if version > 0 {
+        fields = fields.array(&record.directories, |fields, id| fields.bytes(&id.0));
     }
+    let tag = |fields: Fields, (tag, value): &(u8, Vec<u8>)| {
+        fields.bytes(&[*tag]).number(value.len()).bytes(value)
+    };
+    tagged.iter().fold(fields.number(tagged.len()), tag).0
 }
 
 /// Returns a `ConfigRecord` that sets one key of a topic.
 pub(crate) fn topic_config(topic: &str, key: &str, value: &str) -> Vec<u8> {
+    config(TOPIC_RESOURCE, topic, key, value)
+}
+
+/// Returns a `ConfigRecord` that sets a dynamic default of all brokers.
+pub(crate) fn broker_default(key: &str, value: &str) -> Vec<u8> {
+    config(BROKER_RESOURCE, "", key, value)
+}
+
+fn config(resource: u8, name: &str, key: &str, value: &str) -> Vec<u8> {
     Fields::record(4, 0)
-        .bytes(&[TOPIC_RESOURCE])
-        .text(topic)
+        .bytes(&[resource])
+        .text(name)
         .text(key)
         .text(value)
         .end()

@@ -15,6 +15,7 @@ pub(crate) mod encode;
 mod frame;
 mod quota;
 mod topic;
+mod transition;
 
 pub use broker::{BrokerRegistrationChange, EndPoint, FencingChange, RegisterBroker};
 pub use control::{
@@ -26,3 +27,4 @@ pub use quota::{ClientQuotaRecord, QuotaEntity};
 pub use topic::{
     BrokerIds, ConfigRecord, DirectoryIds, PartitionChangeRecord, PartitionRecord, ResourceType,
 };
+pub(crate) use transition::Transition;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use serde::Deserialize;
 
@@ -11,6 +10,7 @@ use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
 use crate::disk::{LockState, RealStorage, lock_state};
 use crate::engine::{inspect_metadata_dir, read_current_files, read_valid_records};
 use crate::format::text::host_output;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
 use crate::ops::broker::identity::read_meta;
@@ -22,14 +22,19 @@ use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::input::read_input_text;
 use crate::terms::limits;
 
-/// Reads the facts of the other nodes. This node's own file is left out, because its disk is more current.
+/// The characters of a line that a message repeats.
+const QUOTED_CHARS: usize = 120;
+
+/// Reads the facts of the other nodes. This node's own file is left out, because its disk is more current. Lines
+/// that are skipped are named in `notes`.
 pub(super) fn read_other_facts(
     own: &NodeFacts,
     paths: &[PathBuf],
+    notes: &mut Vec<Finding>,
 ) -> Result<Vec<NodeFacts>, OpError> {
     let mut others = Vec::new();
     for path in paths {
-        others.extend(read_facts_file(path)?);
+        others.extend(read_facts_file(path, notes)?);
     }
     others.retain(|it| it.node_id != own.node_id || it.cluster_id != own.cluster_id);
     check_facts(own, &others)?;
@@ -38,7 +43,7 @@ pub(super) fn read_other_facts(
 }
 
 /// Reads the facts of one node, or of several in the output of a tool such as Ansible.
-fn read_facts_file(path: &Path) -> Result<Vec<NodeFacts>, OpError> {
+fn read_facts_file(path: &Path, notes: &mut Vec<Finding>) -> Result<Vec<NodeFacts>, OpError> {
     let name = path.display();
     let text = read_input_text(path, limits::METADATA_FACTS.len()).map_err(|error| {
         OpError::failed(format!("cannot read the facts in {name}"))
@@ -56,6 +61,29 @@ fn read_facts_file(path: &Path) -> Result<Vec<NodeFacts>, OpError> {
     }
     if output.objects.is_empty() {
         return parse_facts(path, text.as_bytes()).map(|facts| vec![facts]);
+    }
+    let quoted = |number: usize| {
+        let line = text
+            .lines()
+            .nth(number.saturating_sub(1))
+            .unwrap_or_default();
+        line.trim().chars().take(QUOTED_CHARS).collect::<String>()
+    };
+    if let Some(number) = output.error_lines.first() {
+        return Err(OpError::usage(format!(
+            "{name} line {number} is an error message or facts that are cut off: {}",
+            quoted(*number)
+        ))
+        .code(ErrorCode::FileInvalid)
+        .hint("Export the facts of that node again. If the node is lost, or the line is not from a node, remove the line."));
+    }
+    if let Some(number) = output.other_lines.first() {
+        let text = format!(
+            "Text that is not facts is skipped in {name}, from line {number} on: {}",
+            quoted(*number)
+        );
+        let next = "If it stands for the facts of a node, export them again.";
+        notes.push(Finding::new(FindingCode::FactsMissing, Severity::Warning, text).next(next));
     }
     let objects = output.objects.iter();
     objects
@@ -115,7 +143,7 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
         return Err(OpError::usage(format!("--from {name} is not a directory"))
             .code(ErrorCode::FileUnreadable)
             .hint(format!(
-                "Name a folder with {METADATA_LOG_DIR} and meta.properties from another node."
+                "Name a folder with {METADATA_LOG_DIR} and meta.properties from another node. For the file of a backup, run krescue metadata rebuild --backup FILE."
             )));
     }
     if node
@@ -157,7 +185,8 @@ pub(super) fn read_copy(path: &Path, node: &LocalNode) -> Result<LogCopy, OpErro
         records: read_valid_records(&RealStorage, &dir).map_err(|error| unreadable(&error))?,
         files: read_current_files(&RealStorage, &dir, &inspection)
             .map_err(|error| unreadable(&error))?,
-        inspection: Arc::unwrap_or_clone(inspection),
+        is_complete: inspection.is_complete(),
+        backup_time: None,
     })
 }
 

@@ -1,22 +1,22 @@
 //! Asks the controller quorum whether it has a leader, which voters follow it, and which partitions it knows.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
-use crate::client::{Address, Client, Quorum, network};
-use crate::cluster::fold_dir;
-use crate::cluster::inspection::LogEnd;
+use super::silence::{other_controllers, own_addresses};
+use crate::client::{Address, Client, Quorum};
+use crate::cluster::inspection::{LogEnd, read_from};
+use crate::cluster::{FoldFinding, fold_dir};
 use crate::ops::broker::Inspection;
 use crate::ops::cluster::connection::{client_of, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, check_leader};
+use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
 use crate::settings::read_client_properties;
+use crate::terms::LeaderEpoch;
 
 /// How long the other voters get to fetch from the leader. An idle follower fetches twice a second.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(6);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The state of a quorum that has a leader.
 struct Leader {
@@ -24,6 +24,26 @@ struct Leader {
     /// The voters, apart from this node, that did not fetch while they were watched.
     silent_voters: Vec<i32>,
     metadata: LeaderMetadata,
+}
+
+impl Leader {
+    fn new(
+        quorum: Quorum,
+        silent_voters: Vec<i32>,
+        known: Assignment,
+        files: Option<LogFiles>,
+    ) -> Self {
+        let elected = (quorum.leader, LeaderEpoch(quorum.epoch));
+        Self {
+            quorum,
+            silent_voters,
+            metadata: LeaderMetadata {
+                known,
+                elected,
+                files,
+            },
+        }
+    }
 }
 
 /// Returns what the leader knows, if this node can safely drop its copy of the log and its vote.
@@ -66,27 +86,31 @@ pub(super) fn require_leader(
     Ok(leader.metadata)
 }
 
-/// Refuses unless all other voters are down, or are all up and have a leader.
-pub(super) fn require_leader_or_silence(
+/// Returns the committed log of the quorum's leader, or else the error of each controller.
+pub(super) fn fetch_committed(
     context: &Context,
-    inspection: &Inspection,
     node: &LocalNode,
-) -> Result<(), OpError> {
-    match running_controller(node) {
-        None => Ok(()),
-        Some(_) => require_leader(context, inspection, node).map(drop),
+) -> Result<Result<LogFiles, Vec<String>>, OpError> {
+    if !has_plaintext_controllers(node) && context.command_config.is_none() {
+        return Ok(Err(vec![
+            "the controller listener needs client settings from --command-config".to_owned(),
+        ]));
     }
-}
-
-/// Refuses while another controller is running.
-pub(super) fn require_silence(node: &LocalNode) -> Result<(), OpError> {
-    running_controller(node).map_or(Ok(()), |address| {
-        Err(unsafe_change(format!(
-            "the controller at {address} is running, so a new log would compete with its log"
-        ))
-        .hint("If the quorum has a leader, fetch its log instead: krescue metadata repair")
-        .hint("Otherwise stop all nodes first."))
-    })
+    let fetch = async |address: &Address| -> Result<LogFiles, OpError> {
+        let client = controller_client(context, node, address)?;
+        let quorum = client.quorum().await?;
+        Ok(client
+            .metadata_log(address, &node.cluster_id(), &quorum)
+            .await?)
+    };
+    let (runtime, mut errors) = (runtime()?, Vec::new());
+    for address in parsed(own_addresses(node)).chain(parsed(other_controllers(node))) {
+        match runtime.block_on(fetch(&address)) {
+            Ok(files) => return Ok(Ok(files)),
+            Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
+        }
+    }
+    Ok(Err(errors))
 }
 
 fn unsafe_change(message: String) -> OpError {
@@ -108,41 +132,10 @@ fn no_leader(node: &LocalNode, errors: &[String]) -> OpError {
     error.hint("If the quorum is healthy, name a running broker with --bootstrap HOST:PORT, and the client settings with --command-config FILE.")
 }
 
-/// Returns the addresses of the other controllers, from the configuration and from the voter records.
-fn controllers(node: &LocalNode) -> Vec<Address> {
-    let own = format!("{}@", node.id());
-    let voters = node
-        .list("controller.quorum.voters")
-        .filter(|voter| !voter.starts_with(&own));
-    let configured = voters.filter_map(|voter| Some(voter.split_once('@')?.1));
-    let configured = configured.chain(node.list("controller.quorum.bootstrap.servers"));
-    let mut addresses: Vec<Address> = configured
-        .filter_map(|text| Address::parse(text).ok())
-        .collect();
-    for voter in node
-        .records
-        .voters
-        .iter()
-        .flatten()
-        .filter(|voter| voter.id != node.id())
-    {
-        let recorded = voter.endpoints.first().map(|(_, host, port)| Address {
-            host: host.clone(),
-            port: *port,
-        });
-        let recorded = recorded.filter(|address| !addresses.contains(address));
-        addresses.extend(recorded);
-    }
+fn parsed(addresses: Vec<String>) -> impl Iterator<Item = Address> {
     addresses
-}
-
-fn running_controller(node: &LocalNode) -> Option<Address> {
-    controllers(node).into_iter().find(|address| {
-        network::connect_blocking((address.host.as_str(), address.port), || {
-            Ok(CONNECT_TIMEOUT)
-        })
-        .is_ok()
-    })
+        .into_iter()
+        .filter_map(|it| Address::parse(&it).ok())
 }
 
 /// Asks the controllers, and else a broker, which cannot supply the log. The error has one text for each try.
@@ -152,7 +145,7 @@ async fn find_leader(
     node: &LocalNode,
 ) -> Result<Leader, Vec<String>> {
     let mut errors = Vec::new();
-    for address in controllers(node) {
+    for address in parsed(other_controllers(node)) {
         match ask_controller(context, node, &address).await {
             Ok(leader) => return Ok(leader),
             Err(error) => errors.push(format!("controller {address}: {}", error.in_one_line())),
@@ -167,42 +160,39 @@ async fn find_leader(
     Err(errors)
 }
 
-async fn ask_controller(
+fn controller_client(
     context: &Context,
     node: &LocalNode,
     address: &Address,
-) -> Result<Leader, OpError> {
+) -> Result<Client, OpError> {
     let path = context
         .command_config
         .as_ref()
         .filter(|_| !has_plaintext_controllers(node));
     let properties = path.map(|path| read_client_properties(path)).transpose()?;
-    let client = client_of(vec![address.clone()], properties.as_ref())?;
+    Ok(client_of(vec![address.clone()], properties.as_ref())?)
+}
+
+async fn ask_controller(
+    context: &Context,
+    node: &LocalNode,
+    address: &Address,
+) -> Result<Leader, OpError> {
+    let client = controller_client(context, node, address)?;
     let (quorum, silent_voters) = watch_voters(&client, node).await?;
     let files = client
         .metadata_log(address, &node.cluster_id(), &quorum)
         .await?;
     let names: Vec<String> = files.iter().map(|(name, _)| name.clone()).collect();
-    let read = |name: &str, position: u64, count: usize| -> Result<Vec<u8>, Infallible> {
-        let file = files.iter().find(|(it, _)| it == name);
-        let rest = file.and_then(|(_, bytes)| bytes.get(usize::try_from(position).ok()?..));
-        let rest = rest.unwrap_or_default();
-        Ok(rest.get(..count).unwrap_or(rest).to_vec())
-    };
+    let read = |name: &str, position, count| read_from(&files, name, position, count);
     let Ok(folded) = fold_dir(&names, Some(quorum.high_watermark), read);
-    let folded = folded.filter(|it| it.given_up.is_empty() && it.findings.is_empty());
-    let folded = folded.ok_or_else(|| {
-        OpError::failed("the leader's own metadata log is damaged or has unknown records")
-    })?;
+    // The files are copied as they are, so their records need not be known.
+    let is_unknown = |it: &FoldFinding| matches!(it, FoldFinding::UnknownRecord { .. });
+    let folded = folded.filter(|it| it.given_up.is_empty() && it.findings.iter().all(is_unknown));
+    let folded =
+        folded.ok_or_else(|| OpError::failed("the leader's own metadata log is damaged"))?;
     let known = Assignment::of(&folded.image, folded.deleted_topics.into_keys().collect());
-    Ok(Leader {
-        quorum,
-        silent_voters,
-        metadata: LeaderMetadata {
-            known,
-            files: Some(files),
-        },
-    })
+    Ok(Leader::new(quorum, silent_voters, known, Some(files)))
 }
 
 /// Checks whether the controller listener needs no client settings. Kafka's default for it is plaintext.
@@ -252,11 +242,7 @@ async fn ask_broker(
                 .insert((*id, partition.partition), state.replicas);
         }
     }
-    Ok(Leader {
-        quorum,
-        silent_voters,
-        metadata: LeaderMetadata { known, files: None },
-    })
+    Ok(Leader::new(quorum, silent_voters, known, None))
 }
 
 /// Returns the quorum and its silent voters.

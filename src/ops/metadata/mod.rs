@@ -1,10 +1,13 @@
 //! Checks, shows and repairs a node's KRaft metadata log.
 
+mod backup;
 mod inputs;
 mod leader;
 mod node;
 mod plans;
+mod silence;
 
+pub(crate) use backup::{read_backup, save_backup};
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_action};
 
@@ -19,6 +22,7 @@ impl From<Refusal> for OpError {
             RefusalKind::Incomplete => ErrorCode::MetadataIncomplete,
             RefusalKind::Quorum => ErrorCode::QuorumUnsafe,
             RefusalKind::VersionUnknown => ErrorCode::VersionUnknown,
+            RefusalKind::VersionUnsupported => ErrorCode::VersionUnsupported,
             RefusalKind::NotApplicable => ErrorCode::Precondition,
         };
         let error = Self::refused(refusal.message).code(code);

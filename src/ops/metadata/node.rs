@@ -118,10 +118,12 @@ pub(super) fn read_facts(context: &Context, node: &mut LocalNode) -> Result<Node
 
 /// Returns the facts of the stopped node, for a repair on another host.
 pub(crate) fn export(context: &Context) -> Result<NodeFacts, OpError> {
-    read_facts(
-        context,
-        &mut read_stopped_node(context, &inspect(context)?)?,
-    )
+    let mut node = read_stopped_node(context, &inspect(context)?)?;
+    // With a record that krescue cannot read, the facts could lack topics.
+    if node.records.unknown_record.is_some() {
+        node.check_understood()?;
+    }
+    read_facts(context, &mut node)
 }
 
 pub(super) fn unreadable(error: &DiskError) -> OpError {

@@ -1,20 +1,25 @@
 //! Makes the plans of `metadata repair`, `metadata rebuild` and `metadata quorum`.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use super::backup::read_backup;
 use super::inputs::{check_topic_configs, read_copy, read_other_facts};
-use super::leader::{require_leader, require_leader_or_silence, require_silence};
+use super::leader::require_leader;
 use super::node::{read_facts, read_node, read_stopped_node};
+use super::silence::Controllers;
 use crate::engine::DraftPlan;
 use crate::format::file_name::QUORUM_STATE;
+use crate::log::{Finding, FindingCode};
 use crate::ops::broker::Inspection;
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::MetadataAction;
 use crate::ops::preflight::Ports;
 use crate::ops::{Context, OpError};
 use crate::plan::metadata::{
-    Advice, Draft, LocalNode, MergeInputs, MetadataMethod, NodeFacts, advise, check_knows_others,
-    newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch, plan_single_voter,
+    Advice, Draft, LocalNode, LogCopy, MergeInputs, MetadataMethod, NodeFacts, advise,
+    check_knows_others, newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch,
+    plan_single_voter,
 };
 use crate::plan::preflight::{FixInputs, LogRemedy, Role};
 use crate::plan::{PlanKind, RecoveryPlan};
@@ -26,7 +31,14 @@ pub(crate) struct Sources {
     pub(crate) from: Option<PathBuf>,
     /// The files of `metadata export`.
     pub(crate) facts: Vec<PathBuf>,
+    /// The file of `metadata backup`.
+    pub(crate) backup: Option<PathBuf>,
+    pub(crate) features: BTreeMap<String, i16>,
     pub(crate) allow_missing: bool,
+    /// Whether controllers that do not answer count as stopped.
+    pub(crate) assume_stopped: bool,
+    /// Whether no setting changed after the records end.
+    pub(crate) trust_settings: bool,
 }
 
 /// A node that is read for one plan.
@@ -36,6 +48,10 @@ pub(crate) struct MetadataRequest<'a> {
     sources: &'a Sources,
     node: LocalNode,
     quarantine: PathBuf,
+    /// What the plan says about the input.
+    notes: Vec<Finding>,
+    /// The controllers that only the operator's word shows to be stopped.
+    silent: Vec<String>,
 }
 
 impl<'a> MetadataRequest<'a> {
@@ -62,6 +78,8 @@ impl<'a> MetadataRequest<'a> {
             sources,
             node,
             quarantine,
+            notes: Vec::new(),
+            silent: Vec::new(),
         })
     }
 
@@ -73,7 +91,7 @@ impl<'a> MetadataRequest<'a> {
             plan_copy(
                 &self.node,
                 &own,
-                &read_other_facts(&own, &self.sources.facts)?,
+                &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
                 copy,
             )?
         } else {
@@ -90,7 +108,10 @@ impl<'a> MetadataRequest<'a> {
                 }
                 Advice::None | Advice::RemoveFiles | Advice::RestoreStrays | Advice::Refetch => {
                     let own = self.node.facts(&self.context.host);
-                    check_knows_others(&self.node, &read_other_facts(&own, &self.sources.facts)?)?;
+                    check_knows_others(
+                        &self.node,
+                        &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
+                    )?;
                     plan_in_place(&self.node)?
                 }
                 Advice::Merge => self.merge(MetadataMethod::Merge)?,
@@ -101,14 +122,17 @@ impl<'a> MetadataRequest<'a> {
                     self.merge(MetadataMethod::Merge)?
                 }
                 Advice::Copy => {
+                    self.node.check_understood()?;
                     return Err(OpError::refused("the only voter has lost records, and a broker may still have them")
                         .hint("Stop all brokers. Copy __cluster_metadata-0 and the meta.properties beside it from the one with the longest log into a folder DIR.")
                         .hint(self.command("Then run:", "repair --from DIR"))
                         .hint(self.command("If no broker has an intact log, export their facts and run:", "rebuild --facts FILE...")));
                 }
                 Advice::Rebuild => {
+                    self.node.check_understood()?;
                     return Err(OpError::refused("the metadata log does not know all partitions on this host, and its files cannot restore them")
-                        .hint(self.command("With a backup of the log:", "repair --from DIR"))
+                        .hint(self.command("With the file of a backup:", "rebuild --backup FILE"))
+                        .hint(self.command("With a current copy of the log's directory:", "repair --from DIR"))
                         .hint(self.command("Otherwise, unless their topics were deleted on purpose:", "rebuild")));
                 }
             }
@@ -129,11 +153,13 @@ impl<'a> MetadataRequest<'a> {
         mut self,
         show: impl FnOnce(&[&NodeFacts]) -> Result<(), OpError>,
     ) -> Result<DraftPlan, OpError> {
+        let (mut silent, assume_stopped) = (Vec::new(), self.sources.assume_stopped);
         let draft = self.with_inputs(|node, inputs| {
             show(&newest_first(inputs.others.iter().chain([inputs.own])))?;
-            require_silence(node)?;
+            silent = Controllers::ask(node).require_stopped(assume_stopped)?;
             Ok(plan_single_voter(node, inputs)?)
         })?;
+        self.silent = silent;
         self.finish(draft)
     }
 
@@ -146,31 +172,34 @@ impl<'a> MetadataRequest<'a> {
         plan: impl for<'n> FnOnce(&'n LocalNode, &MergeInputs<'n>) -> Result<Draft, OpError>,
     ) -> Result<Draft, OpError> {
         check_topic_configs(self.inspection)?;
-        let copy = self
-            .sources
-            .from
-            .as_deref()
-            .map(|path| read_copy(path, &self.node))
-            .transpose()?;
+        let copy = match (&self.sources.backup, &self.sources.from) {
+            (Some(path), _) => Some(LogCopy::of_backup(path.clone(), read_backup(path)?)),
+            (None, Some(path)) => Some(read_copy(path, &self.node)?),
+            (None, None) => None,
+        };
         let own = read_facts(self.context, &mut self.node)?;
         let inputs = MergeInputs {
-            others: &read_other_facts(&own, &self.sources.facts)?,
+            others: &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
             own: &own,
             copy: copy.as_ref(),
             topic_configs: &self.inspection.topics.named,
             allow_missing: self.sources.allow_missing,
+            trust_settings: self.sources.trust_settings,
+            features: &self.sources.features,
         };
         plan(&self.node, &inputs)
     }
 
-    fn check_quorum(&self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
-        check_quorum(
+    fn check_quorum(&mut self, method: MetadataMethod, forgets_vote: bool) -> Result<(), OpError> {
+        let (change, assume_stopped) = ((method, forgets_vote), self.sources.assume_stopped);
+        self.silent = check_quorum(
             self.context,
             self.inspection,
             &self.node,
-            method,
-            forgets_vote,
-        )
+            change,
+            assume_stopped,
+        )?;
+        Ok(())
     }
 
     fn command(&self, text: &str, words: &str) -> String {
@@ -180,7 +209,9 @@ impl<'a> MetadataRequest<'a> {
         )
     }
 
-    fn finish(&self, draft: Draft) -> Result<DraftPlan, OpError> {
+    fn finish(&self, mut draft: Draft) -> Result<DraftPlan, OpError> {
+        draft.note(self.notes.iter().cloned());
+        draft.assume_stopped(&self.silent);
         let inputs = FixInputs {
             version_source: self.inspection.version.source.clone(),
             quarantine: Some(self.quarantine.clone()),
@@ -219,22 +250,41 @@ pub(crate) fn check_still_safe(
     let mut steps = plan.partitions().flat_map(|log| &log.steps);
     let forgets_vote =
         method == MetadataMethod::Copy || steps.any(|step| step.file == QUORUM_STATE);
-    check_quorum(context, inspection, &node, method, forgets_vote)
+    let mut findings = plan.partitions().flat_map(|log| &log.findings);
+    let assume_stopped = findings.any(|it| it.code == FindingCode::ControllerAway);
+    check_quorum(
+        context,
+        inspection,
+        &node,
+        (method, forgets_vote),
+        assume_stopped,
+    )
+    .map(drop)
 }
 
+/// Refuses a change that the state of the other controllers makes unsafe. Returns those that are assumed to be stopped.
 fn check_quorum(
     context: &Context,
     inspection: &Inspection,
     node: &LocalNode,
-    method: MetadataMethod,
-    forgets_vote: bool,
-) -> Result<(), OpError> {
+    (method, forgets_vote): (MetadataMethod, bool),
+    assume_stopped: bool,
+) -> Result<Vec<String>, OpError> {
+    let with_leader = || require_leader(context, inspection, node).map(|_| Vec::new());
+    // Without its log, a node of a dynamic quorum only guesses that it is the only voter.
+    let is_guess = node.voters().is_empty();
     match (method, node.diagnosis.role) {
-        (MetadataMethod::Refetch, _) => require_leader(context, inspection, node).map(drop),
-        (MetadataMethod::SingleVoter, _) | (MetadataMethod::Rebuild, Role::Voter) => {
-            require_silence(node)
+        (MetadataMethod::Refetch, _) => with_leader(),
+        (MetadataMethod::Rebuild, Role::OnlyVoter) if !is_guess => Ok(Vec::new()),
+        (MetadataMethod::SingleVoter, _)
+        | (MetadataMethod::Rebuild, Role::Voter | Role::OnlyVoter) => {
+            Controllers::ask(node).require_stopped(assume_stopped)
         }
-        (_, Role::Voter) if forgets_vote => require_leader_or_silence(context, inspection, node),
-        _ => Ok(()),
+        // The other voters must all be down, or all be up with a leader.
+        (_, Role::Voter) if forgets_vote => match Controllers::ask(node) {
+            others if others.running.is_some() => with_leader(),
+            others => others.require_stopped(assume_stopped),
+        },
+        _ => Ok(Vec::new()),
     }
 }

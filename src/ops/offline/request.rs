@@ -257,7 +257,18 @@ impl Request {
                         .iter()
                         .flat_map(|it| option("--facts", it.display())),
                 );
+                words.extend(
+                    sources
+                        .backup
+                        .iter()
+                        .flat_map(|it| option("--backup", it.display())),
+                );
+                for (name, level) in &sources.features {
+                    words.extend(option("--feature", format!("{name}={level}")));
+                }
                 words.extend(switch("--allow-missing", sources.allow_missing));
+                words.extend(switch("--assume-stopped", sources.assume_stopped));
+                words.extend(switch("--trust-settings", sources.trust_settings));
             }
             _ => {}
         }

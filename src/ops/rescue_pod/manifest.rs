@@ -3,6 +3,8 @@
 //! The pod gets none of the broker's labels, because a Service would send it traffic and Strimzi would delete it. It
 //! gets none of the broker's variables or secrets either.
 
+use std::path::Path;
+
 use serde_json::{Map, Value, json};
 
 use super::pod::{BrokerPod, items, text};
@@ -49,14 +51,19 @@ pub(super) fn manifest(
 
     let scratch_mount = json!({ "name": SCRATCH_VOLUME, "mountPath": SCRATCH });
     let scratch_volume = json!({ "name": SCRATCH_VOLUME, "emptyDir": {} });
-    let mounts = [storage.mounts.as_slice(), &[scratch_mount]].concat();
-    let volumes = [storage.volumes.as_slice(), &[scratch_volume]].concat();
+    let mut mounts = [storage.mounts.as_slice(), &[scratch_mount]].concat();
+    let mut volumes = [storage.volumes.as_slice(), &[scratch_volume]].concat();
+    let config = vendor.and_then(|it| it.config(pod)).map(|config| {
+        mounts.push(config.mount);
+        volumes.push(config.volume);
+        config.file
+    });
     let container = json!({
         "name": "krescue",
         "image": image,
         "imagePullPolicy": "IfNotPresent",
         "command": ["sleep", "infinity"],
-        "env": environment(storage, version),
+        "env": environment(storage, version, config.as_deref()),
         // A resource quota that admitted the broker admits this pod in its place.
         "resources": pod.container.get("resources").cloned().unwrap_or_else(|| json!({})),
         "securityContext": security_context(pod, run_as),
@@ -140,13 +147,18 @@ fn security_context(pod: &BrokerPod<'_>, run_as: Option<RunAs>) -> Map<String, V
     context
 }
 
-fn environment(storage: &Storage, version: Option<KafkaVersion>) -> Vec<Value> {
+fn environment(
+    storage: &Storage,
+    version: Option<KafkaVersion>,
+    config: Option<&Path>,
+) -> Vec<Value> {
     let log_dirs = storage.log_dirs.as_ref().map(|dirs| {
         let dirs: Vec<String> = dirs.iter().map(|dir| dir.display().to_string()).collect();
         dirs.join(",")
     });
     let path = format!("{SCRATCH}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin");
     let variables = [
+        ("KRESCUE_CONFIG", config.map(|it| it.display().to_string())),
         ("KRESCUE_LOG_DIRS", log_dirs),
         ("KRESCUE_KAFKA_VERSION", version.map(|it| it.to_string())),
         (

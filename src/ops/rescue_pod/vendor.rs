@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::RunAs;
 use super::pod::{BrokerPod, items, text};
@@ -11,6 +12,16 @@ use crate::terms::KafkaVersion;
 
 /// The label that Confluent for Kubernetes gives its pods. Its value is the kind of the custom resource.
 pub(super) const CONFLUENT_TYPE: &str = "platform.confluent.io/type";
+
+/// The name of the folder in which Strimzi mounts the config map that it generates for each node.
+const STRIMZI_CONFIG_DIR: &str = "custom-config";
+
+/// The broker's configuration, in a config map that outlives its pod.
+pub(super) struct MountedConfig {
+    pub(super) volume: Value,
+    pub(super) mount: Value,
+    pub(super) file: PathBuf,
+}
 
 /// The maker of a broker's image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -85,6 +96,27 @@ impl Vendor {
             // Its default is under /tmp, so a pod with a volume configures the log dirs somewhere.
             Self::Apache => Vec::new(),
         }
+    }
+
+    /// Returns the configuration, if the vendor mounts it complete. The others assemble it when the container starts.
+    pub(super) fn config(self, pod: &BrokerPod<'_>) -> Option<MountedConfig> {
+        let mut mounts = items(pod.container, "/volumeMounts")
+            .iter()
+            .filter(|_| self == Self::Strimzi);
+        let dir = mounts.find_map(|mount| {
+            let path = Path::new(text(mount, "/mountPath")?);
+            path.ends_with(STRIMZI_CONFIG_DIR)
+                .then_some((mount.get("name")?, path))
+        });
+        let (name, path) = dir?;
+        let mut volumes = items(pod.json, "/spec/volumes").iter();
+        let volume =
+            volumes.find(|it| it.get("name") == Some(name) && it.get("configMap").is_some())?;
+        Some(MountedConfig {
+            volume: volume.clone(),
+            mount: json!({ "name": name, "mountPath": path, "readOnly": true }),
+            file: path.join("server.config"),
+        })
     }
 
     /// Returns the Kafka version from Strimzi's annotation or the image's tag.

@@ -4,20 +4,21 @@ use std::path::PathBuf;
 
 use super::MetadataMethod;
 use super::assignment::Assignment;
+use super::backup::{Backup, LogFiles};
 use super::draft::{Draft, FileChange};
 use super::facts::{NodeFacts, ReplicaFacts};
 use super::merge::new_snapshot;
-use super::node::{LocalNode, check_known};
+use super::node::{LocalNode, check_known, check_release};
 use super::notes;
 use super::quorum::own_voter;
 use super::rebuild::producer_ids_after;
 use super::refusal::{Refusal, RefusalKind, listed};
-use crate::cluster::inspection::{LogInspection, ReadableRecords};
+use crate::cluster::inspection::ReadableRecords;
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::QUORUM_STATE;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::Role;
-use crate::terms::shell;
+use crate::terms::{Timestamp, shell};
 
 /// A copy that ends this long before the last write to a partition is an old backup.
 const MAX_AGE_MS: i64 = 3_600_000;
@@ -28,15 +29,35 @@ pub(crate) struct LogCopy {
     pub(crate) path: PathBuf,
     /// The `cluster.id` of the `meta.properties` beside the log.
     pub(crate) cluster_id: String,
-    pub(crate) inspection: LogInspection,
+    /// Whether Kafka would load every record.
+    pub(crate) is_complete: bool,
+    /// The time of the last record, if this is the file of `metadata backup`.
+    pub(crate) backup_time: Option<Timestamp>,
     pub(crate) records: ReadableRecords,
     /// The newest snapshot and the segments that it does not cover.
-    pub(crate) files: Vec<(String, Vec<u8>)>,
+    pub(crate) files: LogFiles,
 }
 
 impl LogCopy {
-    /// Refuses a copy of another cluster, or one with records that krescue does not know.
+    /// Returns the records of `backup`, which was read from `path`.
+    pub(crate) fn of_backup(path: PathBuf, backup: Backup) -> Self {
+        Self {
+            path,
+            backup_time: Some(backup.as_of()),
+            cluster_id: backup.origin.cluster_id,
+            is_complete: true,
+            records: backup.records,
+            files: Vec::new(),
+        }
+    }
+
+    /// Refuses to write a snapshot from a copy of another cluster, or from records that krescue does not know.
     pub(super) fn check_usable(&self, node: &LocalNode) -> Result<(), Refusal> {
+        self.check_cluster(node)?;
+        check_known(&self.records, &self.path.display().to_string())
+    }
+
+    fn check_cluster(&self, node: &LocalNode) -> Result<(), Refusal> {
         let (path, ours) = (self.path.display(), node.cluster_id());
         if self.cluster_id != ours {
             return Err(RefusalKind::OtherCluster
@@ -44,9 +65,9 @@ impl LogCopy {
                     "{path} belongs to cluster {}, but this node belongs to {ours}",
                     self.cluster_id
                 ))
-                .hint("Take the copy from a node of this cluster."));
+                .hint("Take a copy or a backup of this cluster."));
         }
-        check_known(&self.records, &path.to_string())
+        Ok(())
     }
 
     /// Refuses a copy that is damaged or older than what this node or `others` hold.
@@ -63,8 +84,7 @@ impl LogCopy {
                 shell::quote_path(&self.path)
             )))
         };
-        if !self.inspection.is_complete() || self.records.image.feature(METADATA_VERSION).is_none()
-        {
+        if !self.is_complete || self.records.image.feature(METADATA_VERSION).is_none() {
             return refused(
                 RefusalKind::Incomplete,
                 format!("the metadata log in {path} is damaged or empty"),
@@ -149,7 +169,7 @@ pub(crate) fn plan_copy(
     others: &[NodeFacts],
     copy: LogCopy,
 ) -> Result<Draft, Refusal> {
-    copy.check_usable(node)?;
+    copy.check_cluster(node)?;
     let records = &copy.records;
     let known = Assignment::of(&records.image, records.deleted_topics.clone());
     copy.check_current(node, others, &known)?;
@@ -168,12 +188,14 @@ pub(crate) fn plan_copy(
     let nodes = || others.iter().chain([own]);
     let ends = nodes().map(|it| it.log.highest).chain([records.end]);
     let files = if voters == [node.id()] && node.diagnosis.role != Role::Observer {
+        check_release(node.id(), node.startup.version)?;
+        copy.check_usable(node)?;
         copy.check_recent(node)?;
         let sees_partitions = nodes().any(|it| it.has_role("broker"));
         findings.push(notes::end_of_copy(records.timestamp(), sees_partitions));
         findings.push(notes::restart_brokers());
-        let mut values = records.values.clone();
-        values.push(producer_ids_after(records, nodes())?);
+        let mut values = records.state.snapshot_values(&records.image);
+        values.push(producer_ids_after(records, nodes(), 0)?);
         // A controller that was formatted again has a new directory id.
         let voter = own_voter(node, records)?;
         vec![new_snapshot(

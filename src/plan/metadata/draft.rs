@@ -11,7 +11,7 @@ use crate::format::file_name::{
     DELETED_SUFFIX, FileKind, LEADER_EPOCH_CHECKPOINT, METADATA_TOPIC, QUORUM_STATE,
     segment_file_name,
 };
-use crate::log::Finding;
+use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{DirState, EntryFacts, FixInputs, METADATA_LOG_DIR, dir_plan, stamp};
 use crate::plan::{
     Content, EntryKind, HandOver, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step,
@@ -48,6 +48,22 @@ impl Draft {
             FileChange::Remove { files, .. } => files.contains(file),
             FileChange::Replace(_) => true,
         }
+    }
+
+    /// Adds something that the operator must know.
+    pub(crate) fn note(&mut self, findings: impl IntoIterator<Item = Finding>) {
+        self.findings.extend(findings);
+    }
+
+    /// Records that the operator has declared the `silent` controllers stopped. The apply relies on this finding.
+    pub(crate) fn assume_stopped(&mut self, silent: &[String]) {
+        let text = format!(
+            "These controllers did not answer, and count as stopped: {}. If one of them is running, the quorum can lose \
+             committed metadata.",
+            silent.join(", ")
+        );
+        let finding = Finding::new(FindingCode::ControllerAway, Severity::Warning, text);
+        self.note((!silent.is_empty()).then_some(finding));
     }
 
     /// Returns the plan. Its steps need no order, because the engine keeps Kafka from starting until all are durable.
@@ -132,13 +148,21 @@ impl Draft {
                 .find(|entry| entry.name == name)
                 .map(|entry| entry.len)
         };
-        let reason = reason(self.method);
+        let mut reason = reason(self.method).to_owned();
+        // The hash does not cover findings, and a plan that was made without this assumption must not stand in.
+        if self
+            .findings
+            .iter()
+            .any(|it| it.code == FindingCode::ControllerAway)
+        {
+            reason.push_str(", and silent controllers count as stopped");
+        }
         let step = |file: &str, action| Step {
             file: file.to_owned(),
             action,
             quarantine: Quarantine::Keep,
             after_sync: false,
-            reason: reason.to_owned(),
+            reason: reason.clone(),
         };
         let write = |file: &str, bytes| {
             let (content, replaces) = (Content::new(bytes), len(file));

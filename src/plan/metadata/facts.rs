@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::refusal::{Refusal, RefusalKind};
 use crate::cluster::inspection::LogEnd;
-use crate::terms::{Offset, Uuid};
+use crate::terms::{KafkaVersion, Offset, Timestamp, Uuid};
 
 /// The value of [`NodeFacts::kind`].
 pub(crate) const FACTS_KIND: &str = "metadata_facts";
@@ -29,6 +29,42 @@ pub(crate) struct NodeFacts {
     pub(crate) roles: Vec<String>,
     pub(crate) log: LogFacts,
     pub(crate) replicas: Vec<ReplicaFacts>,
+    /// Older versions of krescue did not export this.
+    #[serde(default)]
+    pub(crate) setup: Option<NodeSetup>,
+}
+
+/// The settings that a repair needs from each node. None of them is a secret.
+pub(super) const EXPORTED_SETTINGS: [&str; 14] = [
+    "allow.everyone.if.no.acl.found",
+    "authorizer.class.name",
+    "confluent.tier.feature",
+    "log.cleaner.max.compaction.lag.ms",
+    "log.cleanup.policy",
+    "log.retention.bytes",
+    "log.retention.hours",
+    "log.retention.minutes",
+    "log.retention.ms",
+    "offsets.topic.num.partitions",
+    "offsets.topic.replication.factor",
+    "remote.log.storage.system.enable",
+    "share.coordinator.state.topic.num.partitions",
+    "transaction.state.log.num.partitions",
+];
+
+/// How a node is installed and configured.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct NodeSetup {
+    /// The release, unless it is a guess or another distribution.
+    pub(crate) kafka_version: Option<KafkaVersion>,
+    /// Those of [`EXPORTED_SETTINGS`] that `server.properties` has.
+    pub(crate) properties: BTreeMap<String, String>,
+    /// The number of entries in `log.dirs`.
+    pub(crate) log_dirs: usize,
+    pub(crate) uses_scram: bool,
+    pub(crate) has_remote_index_cache: bool,
+    /// When a segment of a partition was last written.
+    pub(crate) last_write: Option<Timestamp>,
 }
 
 /// A node's copy of the metadata log.
@@ -80,6 +116,11 @@ pub(crate) struct ReplicaEnd {
 impl NodeFacts {
     pub(crate) fn has_role(&self, role: &str) -> bool {
         self.roles.iter().any(|it| it == role)
+    }
+
+    /// Returns one of [`EXPORTED_SETTINGS`].
+    pub(super) fn property(&self, key: &str) -> Option<&str> {
+        self.setup.as_ref()?.properties.get(key).map(String::as_str)
     }
 }
 

@@ -7,9 +7,10 @@ use super::assignment::Assignment;
 use super::copy::LogCopy;
 use super::draft::{Draft, FileChange};
 use super::facts::NodeFacts;
-use super::node::{LocalNode, check_known};
+use super::node::{LocalNode, check_known, check_release};
 use super::notes;
 use super::partitions::{Authority, EPOCH_MARGIN};
+use super::protection::Known;
 use super::quorum::own_voter;
 use super::rebuild::Rebuild;
 use super::refusal::{Refusal, RefusalKind};
@@ -18,7 +19,7 @@ use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::{META_PROPERTIES, metadata_snapshot_name};
 use crate::format::metadata_record::{Voter, encode};
 use crate::plan::preflight::{LogRemedy, Role};
-use crate::terms::{LeaderEpoch, Offset, Timestamp};
+use crate::terms::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 /// A new snapshot ends this far after the longest known log.
 const OFFSET_MARGIN: i64 = 1_000_000;
@@ -33,6 +34,10 @@ pub(crate) struct MergeInputs<'a> {
     pub(crate) topic_configs: &'a BTreeMap<String, BTreeMap<String, String>>,
     /// Whether the operator accepts that nodes or partitions are missing.
     pub(crate) allow_missing: bool,
+    /// Whether the operator says that no setting changed after the records end.
+    pub(crate) trust_settings: bool,
+    /// The levels of `--feature`.
+    pub(crate) features: &'a BTreeMap<String, i16>,
 }
 
 impl<'a> MergeInputs<'a> {
@@ -40,16 +45,64 @@ impl<'a> MergeInputs<'a> {
         std::iter::once(self.own).chain(self.others)
     }
 
+    pub(super) fn brokers(&self) -> impl Iterator<Item = &'a NodeFacts> + use<'a> {
+        self.nodes().filter(|it| it.has_role("broker"))
+    }
+
+    /// Returns the records to start from. Refuses if krescue does not know them, or the release of a node.
     pub(super) fn records(&self, node: &'a LocalNode) -> Result<&'a ReadableRecords, Refusal> {
+        node.check_understood()?;
+        for other in self.others {
+            let release = other.setup.as_ref().and_then(|it| it.kafka_version);
+            release.map_or(Ok(()), |it| check_release(other.node_id, it))?;
+        }
         match self.copy {
             Some(copy) => copy.check_usable(node).map(|()| &copy.records),
             None => Ok(&node.records),
         }
     }
 
-    /// Returns the highest position of every known log.
+    /// Returns which settings of `records` are right. `is_located` is set if no record is missing after the last loss.
+    pub(super) fn known(
+        &self,
+        records: &ReadableRecords,
+        is_located: bool,
+    ) -> Result<Known, Refusal> {
+        match (self.trust_settings, records.is_whole()) {
+            (true, true) => Ok(Known::All),
+            (true, false) => Err(RefusalKind::NotApplicable
+                .because("--trust-settings needs records that are complete up to their end, but some are lost")
+                .hint("Leave it out, and give the settings that you know with --topic-config FILE.")),
+            (false, _) if is_located => Ok(Known::AfterLastLoss),
+            (false, _) => Ok(Known::Nothing),
+        }
+    }
+
+    pub(super) fn backup_time(&self) -> Option<Timestamp> {
+        self.copy?.backup_time
+    }
+
+    /// Returns for how many milliseconds the partitions were written after the backup.
+    pub(super) fn time_after_backup(&self) -> i64 {
+        let written = self
+            .nodes()
+            .filter_map(|it| it.setup.as_ref()?.last_write)
+            .max();
+        let times = written.zip(self.backup_time());
+        times.map_or(0, |(written, saved)| {
+            written.0.saturating_sub(saved.0).max(0)
+        })
+    }
+
+    /// Returns the highest position of every known log. After a backup, the lost log may have grown by a record each
+    /// millisecond and an epoch each minute.
     pub(super) fn ends(&self) -> impl Iterator<Item = LogEnd> + use<'a> {
-        let copied = self.copy.map(|copy| copy.records.end);
+        let elapsed = self.time_after_backup();
+        let minutes = i32::try_from(elapsed / 60_000).unwrap_or(i32::MAX);
+        let copied = self.copy.map(|copy| LogEnd {
+            epoch: copy.records.end.epoch.saturating_add(minutes),
+            offset: Offset(copy.records.end.offset.0.saturating_add(elapsed)),
+        });
         self.nodes().map(|it| it.log.highest).chain(copied)
     }
 }
@@ -99,12 +152,10 @@ pub(crate) fn plan_merge<'a>(
         log.damage.is_empty() && log.snapshot_damage.is_none() && log.replayed.fault.is_some()
     });
     if is_exact && !is_rebuild && !lacks_end && !has_fault {
-        let snapshot = new_snapshot(
-            node,
-            inputs.ends(),
-            records.voters.as_deref(),
-            &records.values,
-        )?;
+        let mut values = records.state.snapshot_values(&records.image);
+        let next_id = records.state.next_producer_id;
+        values.extend((next_id > 0).then(|| encode::producer_ids(ProducerId(next_id))));
+        let snapshot = new_snapshot(node, inputs.ends(), records.voters.as_deref(), &values)?;
         let restart = (!node.other_brokers().is_empty()).then(notes::restart_brokers);
         return Ok(Draft {
             method,
@@ -115,18 +166,13 @@ pub(crate) fn plan_merge<'a>(
     }
     check_no_copy(inputs)?;
     // Unless the place of the loss is known, any topic may have lost a setting.
-    let no_topics = BTreeSet::new();
     let is_located = !records.losses.is_empty() && !lacks_end && inputs.copy.is_none();
     let rebuild = Rebuild {
         node,
         inputs,
         records,
         authority: Authority::Dirs,
-        complete_topics: Some(if is_located {
-            &records.complete_topics
-        } else {
-            &no_topics
-        }),
+        known: inputs.known(records, is_located)?,
         lost_nodes: BTreeSet::new(),
     };
     let result = rebuild.run()?;
@@ -137,7 +183,7 @@ pub(crate) fn plan_merge<'a>(
         voters.as_ref().map(std::slice::from_ref),
         &result.values,
     )?;
-    let mut findings = notes::losses(node, records);
+    let mut findings = notes::losses(inputs, records);
     if inputs.copy.is_some() && node.records.last_change > records.end {
         findings.push(notes::newer_records_dropped(
             records.end,

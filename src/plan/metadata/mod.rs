@@ -4,21 +4,28 @@
 //! changes is written as one snapshot, far above the epoch and the offset of every known copy. Kafka then sends that
 //! snapshot to any node that still has the old log, instead of letting the node keep a part of it.
 
+mod access;
 mod assignment;
+mod backup;
 mod copy;
 mod draft;
 mod facts;
+mod features;
 mod merge;
 mod method;
 mod node;
 mod notes;
 mod partitions;
+mod protection;
 mod quorum;
 mod rebuild;
+mod reconcile;
 mod refusal;
 mod repair;
+mod suspension;
 
 pub(crate) use assignment::Assignment;
+pub(crate) use backup::{Backup, BackupOrigin, BackupSource, LogFiles};
 pub(crate) use copy::{LogCopy, plan_copy};
 pub(crate) use draft::Draft;
 pub(crate) use facts::{FACTS_KIND, FACTS_SCHEMA, NodeFacts, ReplicaEnd, check_facts};
@@ -26,8 +33,9 @@ pub(crate) use merge::{MergeInputs, plan_merge};
 pub(crate) use method::GUARD_FILE;
 pub use method::MetadataMethod;
 pub(crate) use node::LocalNode;
-pub(crate) use quorum::{newest_first, plan_single_voter};
+pub(crate) use quorum::{configured_endpoints, newest_first, plan_single_voter};
 pub(crate) use refusal::{Refusal, RefusalKind};
 pub(crate) use repair::{
     Advice, LeaderMetadata, advise, check_knows_others, check_leader, plan_in_place, plan_refetch,
 };
+pub(crate) use suspension::{may_be_repaired, retention_reminder};

@@ -3,11 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::facts::{FACTS_KIND, FACTS_SCHEMA, LogFacts, NodeFacts, ReplicaEnd, ReplicaFacts};
+use super::facts::{
+    EXPORTED_SETTINGS, FACTS_KIND, FACTS_SCHEMA, LogFacts, NodeFacts, NodeSetup, ReplicaEnd,
+    ReplicaFacts,
+};
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::features;
 use crate::cluster::inspection::{LogEnd, LogInspection, ReadableRecords};
-use crate::format::file_name::{DirName, PartitionFile, leading_offset};
+use crate::cluster::release_support::is_newer_than_known;
+use crate::format::file_name::{DirName, PartitionFile, REMOTE_LOG_INDEX_CACHE, leading_offset};
 use crate::format::leader_epoch_checkpoint;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::Voter;
@@ -17,7 +21,11 @@ use crate::plan::preflight::{
     Diagnosis, DirState, LogContents, LogDirFacts, MetadataLogFacts, PartitionFacts, StartupFacts,
     diagnose,
 };
-use crate::terms::{LeaderEpoch, Offset, Timestamp, Uuid};
+use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, Uuid};
+
+/// A voter that has lost its vote skips this many epochs. Elections without a winner leave no trace in the log, and
+/// Kafka 3 holds about one a second while the quorum has no majority.
+const LOST_VOTE_MARGIN: i32 = 1_000_000;
 
 /// A partition dir on this host.
 #[derive(Debug, Clone)]
@@ -123,9 +131,11 @@ impl LocalNode {
         QuorumState::parse(self.home()?.quorum_state.bytes()?).ok()
     }
 
-    /// Returns a `quorum-state` in the epoch after `highest`, if this node is one of several voters of `records`.
+    /// Returns a `quorum-state` in an epoch after `highest` in which this node has never voted, if it is one of
+    /// several voters of `records`.
     ///
-    /// Without the file, a voter forgets that it was the leader. Kafka 4 exits when another voter then tells it so.
+    /// Without the file, a voter can vote twice in one epoch, which allows two leaders. It also forgets that it was the
+    /// leader, and Kafka 4 exits when another voter then tells it so.
     /// An observer must not get a higher epoch, because it cannot start an election.
     pub(super) fn next_vote(&self, records: &ReadableRecords, highest: i32) -> Option<Vec<u8>> {
         let directory_id = self.meta().and_then(|meta| meta.directory_id);
@@ -140,8 +150,14 @@ impl LocalNode {
             }
             (None, None) => false,
         };
-        let epoch = highest.checked_add(1).filter(|_| is_voter)?;
-        Some(QuorumState::encode_without_vote(LeaderEpoch(epoch)))
+        let epoch = match self.quorum_state() {
+            Some(state) => highest.max(state.leader_epoch.0).checked_add(1),
+            None => highest.checked_add(LOST_VOTE_MARGIN),
+        };
+        Some(QuorumState::encode_without_vote(
+            LeaderEpoch(epoch.filter(|_| is_voter)?),
+            None,
+        ))
     }
 
     /// Counts the `-stray` dirs.
@@ -222,6 +238,12 @@ impl LocalNode {
                 .because(text)
                 .hint(&problem.finding.next));
         }
+        Ok(())
+    }
+
+    /// Refuses to write or to describe records if krescue does not know the node's release or one of its records.
+    pub(crate) fn check_understood(&self) -> Result<(), Refusal> {
+        check_release(self.id(), self.startup.version)?;
         check_known(&self.records, "the metadata log")
     }
 
@@ -297,8 +319,40 @@ impl LocalNode {
             roles: self.list("process.roles").map(str::to_owned).collect(),
             log,
             replicas: self.replicas.iter().map(|it| it.facts.clone()).collect(),
+            setup: Some(self.setup()),
         }
     }
+
+    fn setup(&self) -> NodeSetup {
+        let (version, dirs) = (self.startup.version, &self.startup.dirs);
+        let setting = |key: &str| Some((key.to_owned(), self.property(key)?.to_owned()));
+        let mut mechanisms = (self.properties.iter())
+            .filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
+        NodeSetup {
+            kafka_version: (self.log.is_release_certain || is_newer_than_known(version))
+                .then_some(version),
+            properties: EXPORTED_SETTINGS.into_iter().filter_map(setting).collect(),
+            log_dirs: dirs.iter().filter(|it| it.has_logs).count(),
+            uses_scram: mechanisms.any(|(_, value)| value.to_ascii_uppercase().contains("SCRAM")),
+            has_remote_index_cache: dirs
+                .iter()
+                .any(|it| it.entry(REMOTE_LOG_INDEX_CACHE).is_some()),
+            last_write: self.last_write(),
+        }
+    }
+}
+
+/// Refuses a release that krescue does not know, on the node `id`.
+pub(super) fn check_release(id: i32, version: KafkaVersion) -> Result<(), Refusal> {
+    if !is_newer_than_known(version) {
+        return Ok(());
+    }
+    Err(RefusalKind::VersionUnsupported
+        .because(format!(
+            "node {id} runs Kafka {version}, which krescue was not tested with, and this repair writes metadata records"
+        ))
+        .hint("Use a version of krescue that supports this release.")
+        .hint("To use the rules of a tested version at your own risk, name that version with --kafka-version."))
 }
 
 /// Refuses records that krescue cannot copy. `place` names their log.
@@ -323,7 +377,7 @@ fn log_facts(records: &ReadableRecords, is_intact: bool) -> LogFacts {
             .map(|(_, topic)| topic.topic_id)
             .collect(),
         brokers: recorded_brokers(records),
-        next_producer_id: records.next_producer_id,
+        next_producer_id: records.state.next_producer_id,
     }
 }
 

@@ -1,8 +1,8 @@
 //! What a plan tells the operator: what is lost, what is guessed, and what must be done by hand.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Write as _;
+use std::collections::BTreeSet;
 
+use super::access::access;
 use super::merge::MergeInputs;
 use super::node::LocalNode;
 use super::quorum::configured_endpoints;
@@ -21,59 +21,63 @@ fn warning(code: FindingCode, text: impl Into<String>) -> Finding {
 }
 
 /// Says what cannot be rebuilt, and what that means for access to the cluster.
-pub(super) fn losses(node: &LocalNode, records: &ReadableRecords) -> Vec<Finding> {
-    let mut text = match records.losses.first() {
-        _ if records.values.is_empty() => {
-            "No record of the old metadata log can be read.".to_owned()
-        }
-        Some(first) => {
-            format!("Records of the metadata log are lost, the first at offset {first}.")
-        }
-        None => "The metadata log lacks records, at an unknown offset.".to_owned(),
-    };
-    text.push_str(" Topic and broker settings, ACLs, SCRAM credentials, quotas and delegation tokens in the lost records cannot be rebuilt.");
-    let (acls, credentials) = (
-        records.count(AccessKind::Acl),
-        records.count(AccessKind::ScramCredential),
+pub(super) fn losses(inputs: &MergeInputs<'_>, records: &ReadableRecords) -> Vec<Finding> {
+    let acls = records.state.count(AccessKind::Acl);
+    let kept = format!(
+        "{}, {} and {}",
+        counted(acls, "ACL"),
+        counted(
+            records.state.count(AccessKind::ScramCredential),
+            "SCRAM credential"
+        ),
+        counted(records.image.quotas().len(), "quota"),
     );
-    if !records.values.is_empty() {
-        let _ = write!(
-            text,
-            " The readable records are kept, with {}, {} and {}. Any that a lost record had revoked is valid again.",
-            counted(acls, "ACL"),
-            counted(credentials, "SCRAM credential"),
-            counted(records.image.quotas().len(), "quota"),
-        );
-    }
+    let unrecoverable = "Topic and broker settings, ACLs, SCRAM credentials, quotas and delegation tokens in the lost records cannot be rebuilt.";
+    let with_kept = |cause: &str| {
+        format!(
+            "{cause} {unrecoverable} The readable records are kept, with {kept}. Any that a lost record had revoked is valid again."
+        )
+    };
+    let text = match (inputs.backup_time(), records.losses.first()) {
+        (Some(time), _) => format!(
+            "The backup ends at {}, and restores {kept}. Topic and broker settings, ACLs, SCRAM credentials, quotas, \
+             delegation tokens and feature levels may have changed since. Such changes are lost, and any access that was \
+             revoked since is valid again.",
+            time.utc_text()
+        ),
+        _ if records.applied == 0 => {
+            format!("No record of the old metadata log can be read. {unrecoverable}")
+        }
+        (None, Some(first)) => with_kept(&format!(
+            "Records of the metadata log are lost, the first at offset {first}."
+        )),
+        (None, None) => with_kept("The metadata log lacks records, at an unknown offset."),
+    };
     let lost = Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
         .next("After the startup, apply them again from your own records.");
-    vec![lost, access(node, acls)]
+    vec![lost, access(inputs, acls)]
 }
 
-fn access(node: &LocalNode, acls: u64) -> Finding {
-    let is_open = node
-        .property("allow.everyone.if.no.acl.found")
-        .is_some_and(|it| it.eq_ignore_ascii_case("true"));
-    let mut sentences = vec![match node.property("authorizer.class.name") {
-        None => "This node has no authorizer, so lost ACLs do not change who has access.",
-        Some(_) if is_open => {
-            "EVERY CLIENT GETS FULL ACCESS to each resource that lost its ACLs, because allow.everyone.if.no.acl.found is true. Block the client listeners until the ACLs are back."
+/// Names each topic that the log creates twice, and says what becomes of the first one's directories.
+pub(super) fn created_twice(records: &ReadableRecords, inputs: &MergeInputs<'_>) -> Vec<Finding> {
+    let on_disk: BTreeSet<_> = inputs
+        .nodes()
+        .flat_map(|it| &it.replicas)
+        .map(|it| it.topic_id)
+        .collect();
+    let findings = records.created_twice.iter().map(|topic| {
+        let (name, first, second) = (&topic.name, topic.first, topic.second);
+        let text = format!(
+            "The log creates topic {name} twice with no deletion in between: with id {first}, and then with id {second}. \
+             The plan keeps the second."
+        );
+        if first == second || !on_disk.contains(&first) {
+            return warning(FindingCode::MetadataLost, text);
         }
-        Some(_) if acls == 0 => {
-            "Only super.users have access until the ACLs are back. Brokers whose principal is not in super.users cannot join the cluster."
-        }
-        Some(_) => {
-            "Clients that depend on a lost ACL are denied access, and a lost DENY rule no longer applies."
-        }
-    }];
-    let mut settings = node
-        .properties
-        .iter()
-        .filter(|(key, _)| key.contains("sasl.") && key.contains("mechanism"));
-    if settings.any(|(_, value)| value.to_ascii_uppercase().contains("SCRAM")) {
-        sentences.push("Users whose SCRAM credentials are lost cannot log in, and that includes brokers. Create them again over a listener without SCRAM, or with kafka-configs.sh --bootstrap-controller.");
-    }
-    warning(FindingCode::MetadataLost, sentences.join(" "))
+        let text = format!("{text} Directories with the first id still exist, and Kafka renames them to -stray.");
+        Finding::new(FindingCode::MetadataLost, Severity::Loss, text).next("Read their records with krescue export.")
+    });
+    findings.collect()
 }
 
 pub(super) fn lost_majority(end: LogEnd) -> Finding {
@@ -83,35 +87,6 @@ pub(super) fn lost_majority(end: LogEnd) -> Finding {
         end.offset, end.epoch
     );
     Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
-}
-
-pub(super) fn features(levels: &BTreeMap<String, i16>, source: &str) -> Finding {
-    let levels = listed(levels.iter().map(|(name, level)| format!("{name} {level}")));
-    warning(
-        FindingCode::MetadataLost,
-        format!("The feature levels are lost, so the plan uses {source}: {levels}."),
-    )
-    .next("After the startup, check them with kafka-features.sh describe.")
-}
-
-/// Names the topics whose retention is turned off.
-pub(super) fn retention(node: &LocalNode, suspended: &[String]) -> Option<Finding> {
-    let mut text = format!(
-        "Retention is turned off for {}, because their settings may be lost: {}. Kafka deletes nothing from them, and \
-         compacts only those that are known to be compacted.",
-        counted(suspended.len(), "topic"),
-        listed(suspended)
-    );
-    if node
-        .property("remote.log.storage.system.enable")
-        .is_some_and(|it| it.eq_ignore_ascii_case("true"))
-    {
-        text.push_str(
-            " A tiered topic that lost remote.storage.enable=true serves only its local segments.",
-        );
-    }
-    let next = "Give the settings with --topic-config FILE, or set retention.ms, retention.bytes and cleanup.policy after the startup.";
-    (!suspended.is_empty()).then(|| warning(FindingCode::RetentionSuspended, text).next(next))
 }
 
 pub(super) fn missing_nodes(nodes: &BTreeSet<i32>) -> Option<Finding> {
@@ -177,7 +152,7 @@ pub(super) fn newer_records_dropped(copy_end: LogEnd, own_change: LogEnd) -> Fin
         copy_end.offset, own_change.offset
     );
     Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
-        .next("Compare with the plan without --from.")
+        .next("Compare with the plan without --from or --backup.")
 }
 
 /// Names the topics of `--topic-config` that the new log does not have.
@@ -259,6 +234,15 @@ pub(super) fn single_voter(
             .next("On the other former voters, also set process.roles=broker and remove the controller listener from listeners. Leave other controller-only nodes off.")
     };
     let mut findings = vec![configure];
+    if !is_dynamic
+        && node
+            .list("config.providers")
+            .any(|it| it.starts_with("strimzi"))
+    {
+        let text = "Strimzi generates controller.quorum.voters from the node pools, and overwrites any edit.";
+        let next = "Keep the voters instead, and give each of them the new log with krescue metadata repair --from DIR.";
+        findings.push(warning(FindingCode::ManualStep, text).next(next));
+    }
     findings.extend((!inputs.others.is_empty()).then(|| distribute(node)));
     findings.push(
         warning(FindingCode::ManualStep, "Never start a lost voter on its old metadata log: the old voters could elect a second leader.")

@@ -43,20 +43,34 @@ pub(super) fn topics<'a>(
     authority: Authority,
 ) -> Result<BTreeMap<&'a str, Topic<'a>>, Refusal> {
     let image = &records.image;
-    let is_wanted = |(node, replica): &Holder<'_>| {
-        let topic = image
-            .topic_name(replica.topic_id)
-            .and_then(|name| image.topic(name));
-        let stray_is_wanted = match topic.and_then(|it| it.partitions.get(replica.partition)) {
-            Some(partition) => partition.replicas.contains(node),
-            None => authority == Authority::Dirs,
-        };
-        !records.deleted_topics.contains(&replica.topic_id)
-            && (!replica.is_stray || stray_is_wanted)
+    let recorded_partition = |replica: &ReplicaFacts| {
+        let topic = image.topic(image.topic_name(replica.topic_id)?)?;
+        topic.partitions.get(replica.partition)
+    };
+    let is_assigned = |(node, replica): &Holder<'_>| {
+        !replica.is_stray
+            || recorded_partition(replica).is_some_and(|it| it.replicas.contains(node))
     };
     let all = nodes
         .iter()
         .flat_map(|&node| node.replicas.iter().map(move |it| (node.node_id, it)));
+    let key = |replica: &ReplicaFacts| (replica.topic_id, replica.partition);
+    let assigned: BTreeSet<_> = all
+        .clone()
+        .filter(is_assigned)
+        .map(|(_, it)| key(it))
+        .collect();
+    // A lost record may have moved a partition to the node that now holds it as a stray.
+    let may_have_moved = |replica: &ReplicaFacts| {
+        authority == Authority::Dirs
+            && recorded_partition(replica).is_none_or(|it| {
+                replica.end.highest_epoch > it.leader_epoch.0 || !assigned.contains(&key(replica))
+            })
+    };
+    let is_wanted = |holder: &Holder<'_>| {
+        !records.deleted_topics.contains(&holder.1.topic_id)
+            && (is_assigned(holder) || may_have_moved(holder.1))
+    };
     let all: Vec<Holder<'a>> = all.filter(is_wanted).collect();
     let names = names(records, &all)?;
     let mut first: BTreeMap<&str, Holder<'a>> = BTreeMap::new();
@@ -152,6 +166,13 @@ impl Topic<'_> {
         self.recorded?.partitions.get(number)
     }
 
+    /// Returns the replicas of a recorded partition that are on other nodes than the records say.
+    pub(super) fn newcomers(&self, number: i32) -> impl Iterator<Item = &Holder<'_>> {
+        let recorded = self.recorded_partition(number);
+        let holders = self.holders.get(&number).into_iter().flatten();
+        holders.filter(move |(node, _)| recorded.is_some_and(|it| !it.replicas.contains(node)))
+    }
+
     /// Returns the highest partition number that is known.
     pub(super) fn last_partition(&self) -> i32 {
         let recorded = self
@@ -170,6 +191,14 @@ impl Topic<'_> {
         let recorded = self.recorded_partition(number);
         let holders = self.holders.get(&number).map_or(&[][..], Vec::as_slice);
         let mut replicas: BrokerIds = recorded.map(|it| it.replicas.clone()).unwrap_or_default();
+        // Each replica on a new node takes the place of one whose directory is gone.
+        let mut moves = self.newcomers(number).count();
+        replicas.retain(|node| {
+            let has_left =
+                moves > 0 && reported.contains(node) && !holders.iter().any(|(id, _)| id == node);
+            moves -= usize::from(has_left);
+            !has_left
+        });
         for (node, _) in holders {
             if !replicas.contains(node) {
                 replicas.push(*node);
@@ -189,7 +218,14 @@ impl Topic<'_> {
                 .find(|(id, _)| id == node)
                 .map(|(_, replica)| *replica)
         };
-        let in_sync = recorded.map_or(&[][..], PartitionImage::leader_candidates);
+        // The recorded ISR is outdated once a new node has records of a later epoch.
+        let is_current = |it: &&PartitionImage| {
+            self.newcomers(number)
+                .all(|(_, replica)| replica.end.last_epoch <= it.leader_epoch.0)
+        };
+        let in_sync = recorded
+            .filter(is_current)
+            .map_or(&[][..], PartitionImage::leader_candidates);
         // A replica that was out of sync does not lead while one that was in sync may come back.
         let awaited = in_sync.iter().find(|node| !reported.contains(*node));
         let awaited = awaited.filter(|_| !in_sync.iter().any(|node| holder(node).is_some()));

@@ -41,7 +41,6 @@ pub(crate) fn plan_single_voter<'a>(
     let mut replicas = inputs.nodes().flat_map(|it| &it.replicas);
     let is_complete =
         records.losses.is_empty() && !replicas.any(|it| !it.is_stray && known.lacks(it));
-    let no_topics = BTreeSet::new();
     let rebuild = Rebuild {
         node,
         inputs,
@@ -51,7 +50,8 @@ pub(crate) fn plan_single_voter<'a>(
         } else {
             Authority::Dirs
         },
-        complete_topics: (!is_complete).then_some(&no_topics),
+        // The lost voters may have committed a change that no survivor has.
+        known: inputs.known(records, false)?,
         lost_nodes,
     };
     let result = rebuild.run()?;
@@ -65,7 +65,7 @@ pub(crate) fn plan_single_voter<'a>(
     let mut findings = if is_complete {
         vec![notes::lost_majority(records.end)]
     } else {
-        notes::losses(node, records)
+        notes::losses(inputs, records)
     };
     findings.extend(result.findings);
     findings.extend(notes::single_voter(node, inputs, voter.is_some()));
@@ -166,7 +166,7 @@ pub(super) fn own_voter(
 }
 
 /// Returns the controller listeners that have a host name. An advertised address takes precedence.
-pub(super) fn configured_endpoints(node: &LocalNode) -> Vec<(String, String, u16)> {
+pub(crate) fn configured_endpoints(node: &LocalNode) -> Vec<(String, String, u16)> {
     let endpoint = |name: &str| {
         let mut listeners = node
             .list("advertised.listeners")

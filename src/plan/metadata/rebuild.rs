@@ -6,29 +6,26 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::assignment::Assignment;
 use super::facts::NodeFacts;
+use super::features::{ELR_VERSION, FIRST_WITH_DIRECTORIES, choose_levels};
 use super::merge::MergeInputs;
 use super::node::{LocalNode, recorded_brokers};
 use super::notes;
-use super::partitions::{Authority, Topic, topics};
+use super::partitions::{Authority, EPOCH_MARGIN, Topic, topics};
+use super::protection::{Known, Protection};
+use super::reconcile::reconcile;
 use super::refusal::{Refusal, RefusalKind, listed, nodes_text};
-use crate::cluster::Bootstrap;
-use crate::cluster::features;
-use crate::cluster::inspection::{BootstrapContents, ReadableRecords, inspect_bootstrap};
-use crate::cluster::release_support::{
-    KRAFT_VERSION, METADATA_VERSION, default_features, supported_levels,
-};
-use crate::format::metadata_record::encode;
+use super::suspension::is_marker;
+use crate::cluster::inspection::{ReadableRecords, feature_values};
+use crate::cluster::release_support::METADATA_VERSION;
+use crate::format::metadata_record::{PartitionRecord, Transition, encode};
 use crate::log::Finding;
 use crate::plan::preflight::Role;
-use crate::terms::{ProducerId, Uuid};
+use crate::terms::ProducerId;
 
 /// Producer ids continue this far above the highest known one. Ids that wrote nothing recent leave no trace on disk.
 const PRODUCER_ID_MARGIN: i64 = 1_000_000_000;
-/// The first level of `metadata.version` (3.7-IV2) whose partitions have directories.
-const FIRST_WITH_DIRECTORIES: i16 = 17;
 /// The most partitions that are created because they have no directory. More mean that a directory's name is wrong.
 const MAX_MISSING_PARTITIONS: usize = 100_000;
-const ELR_VERSION: &str = "eligible.leader.replicas.version";
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
 /// The topics that map keys to partitions, each with the setting for its number of partitions, 50 by default.
 const INTERNAL_TOPICS: [(&str, &str); 3] = [
@@ -42,8 +39,6 @@ const INTERNAL_TOPICS: [(&str, &str); 3] = [
         "share.coordinator.state.topic.num.partitions",
     ),
 ];
-const COMPACTED_TOPICS: [&str; 2] = [OFFSETS_TOPIC, "__transaction_state"];
-const RETENTION_KEYS: [&str; 2] = ["retention.ms", "retention.bytes"];
 
 /// The records of the new snapshot.
 #[derive(Default)]
@@ -59,61 +54,60 @@ pub(super) struct Rebuild<'a> {
     pub(super) inputs: &'a MergeInputs<'a>,
     pub(super) records: &'a ReadableRecords,
     pub(super) authority: Authority,
-    /// The topics whose settings are all known. `None` stands for all recorded topics.
-    pub(super) complete_topics: Option<&'a BTreeSet<Uuid>>,
+    pub(super) known: Known,
     /// The nodes that the operator has declared lost by choosing the command.
     pub(super) lost_nodes: BTreeSet<i32>,
 }
 
-/// Returns the record that makes producer ids continue far above all that `records` and `nodes` know.
+/// Returns the record that makes producer ids continue far above all that `records` and `nodes` know, and `more` above.
 pub(super) fn producer_ids_after<'a>(
     records: &ReadableRecords,
     nodes: impl Iterator<Item = &'a NodeFacts>,
+    more: i64,
 ) -> Result<Vec<u8>, Refusal> {
     let ids = nodes.flat_map(|node| {
         let on_disk = node.replicas.iter().map(|it| it.end.highest_producer_id);
         on_disk.chain([node.log.next_producer_id])
     });
-    let highest = ids.fold(records.next_producer_id, i64::max);
-    let next = highest.checked_add(PRODUCER_ID_MARGIN).ok_or_else(|| {
-        RefusalKind::Conflict
-            .because(format!("no producer ids are left after {highest}"))
-            .hint("Find the partition with that id: krescue verify")
-    })?;
+    let highest = ids.fold(records.state.next_producer_id, i64::max);
+    let next = highest
+        .checked_add(PRODUCER_ID_MARGIN.saturating_add(more))
+        .ok_or_else(|| {
+            RefusalKind::Conflict
+                .because(format!("no producer ids are left after {highest}"))
+                .hint("Find the partition with that id: krescue verify")
+        })?;
     Ok(encode::producer_ids(ProducerId(next)))
 }
 
 impl Rebuild<'_> {
     pub(super) fn run(&self) -> Result<Rebuilt, Refusal> {
-        let nodes: Vec<&NodeFacts> = self.inputs.nodes().collect();
-        let topics = topics(self.records, &nodes, self.authority)?;
-        let brokers = nodes.iter().filter(|it| it.has_role("broker"));
-        let brokers: BTreeSet<i32> = brokers.map(|it| it.node_id).collect();
-        let mut rebuilt = Rebuilt::default();
-        rebuilt
-            .findings
-            .extend(self.check_missing(&topics, &brokers)?);
-        let features = self.features(&mut rebuilt.findings)?;
-        let level = features.get(METADATA_VERSION).copied().unwrap_or(0);
-        rebuilt
-            .values
-            .push(encode::feature_level(METADATA_VERSION, level));
-        let others = features
-            .iter()
-            .filter(|(name, _)| ![METADATA_VERSION, KRAFT_VERSION].contains(&name.as_str()));
-        rebuilt
-            .values
-            .extend(others.map(|(name, level)| encode::feature_level(name, *level)));
-        let has_eligible_replicas = features.get(ELR_VERSION).is_some_and(|it| *it > 0);
-        let (mut suspended, mut offline, mut emptied) = (Vec::new(), Vec::new(), Vec::new());
+        let (records, inputs) = (self.records, self.inputs);
+        let nodes: Vec<&NodeFacts> = inputs.nodes().collect();
+        let mut topics = topics(records, &nodes, self.authority)?;
+        let brokers: BTreeSet<i32> = inputs.brokers().map(|it| it.node_id).collect();
+        let mut findings = notes::created_twice(records, inputs);
+        if inputs.backup_time().is_some() {
+            findings.extend(reconcile(&mut topics, records, inputs, &brokers));
+        }
+        findings.extend(self.check_missing(&topics, &brokers)?);
+        let (features, notes) = choose_levels(self.node, inputs, records)?;
+        findings.extend(notes);
+        let level = |name: &str| features.get(name).copied().unwrap_or(0);
+        let mut values =
+            feature_values(features.iter().map(|(name, level)| (name.as_str(), *level)));
+        let mut assignment = Assignment {
+            deleted: records.deleted_topics.clone(),
+            ..Assignment::default()
+        };
+        let mut protection = Protection::new(records, inputs, self.known);
+        let (mut offline, mut emptied) = (Vec::new(), Vec::new());
         for (name, topic) in &topics {
-            rebuilt.values.push(encode::topic(name, topic.id));
-            rebuilt
-                .assignment
-                .topics
-                .insert(topic.id, (*name).to_owned());
+            values.push(encode::topic(name, topic.id));
+            assignment.topics.insert(topic.id, (*name).to_owned());
             for number in 0..self.partition_count(name, topic) {
                 let mut record = topic.partition(number, &brokers);
+                self.pass_own_epochs(name, &mut record);
                 if !brokers.contains(&record.leader) {
                     offline.push(format!("{name}-{number}"));
                 } else if !topic.holders.contains_key(&number) {
@@ -121,51 +115,58 @@ impl Rebuild<'_> {
                 }
                 // A follower that reads this record before its leader registers does not fetch until the next election, and
                 // Kafka 3 holds none. With eligible leader replicas, Kafka holds one, but never for a leaderless partition.
-                if record.replicas.len() > 1 && !has_eligible_replicas {
+                if record.replicas.len() > 1 && level(ELR_VERSION) == 0 {
                     record.leader = -1;
                 }
-                if level < FIRST_WITH_DIRECTORIES {
+                if level(METADATA_VERSION) < FIRST_WITH_DIRECTORIES {
                     record.directories.clear();
                 }
-                rebuilt.values.push(encode::partition(&record));
-                rebuilt
-                    .assignment
+                values.push(encode::partition(&record, &Transition::default()));
+                assignment
                     .replicas
                     .insert((topic.id, number), record.replicas.to_vec());
             }
-            let configs = self.configs(name, topic, &mut suspended);
-            rebuilt.values.extend(
+            let configs = protection.configs(name, topic);
+            values.extend(
                 configs
                     .iter()
                     .map(|(key, value)| encode::topic_config(name, key, value)),
             );
         }
-        rebuilt.values.extend(
-            self.records
-                .settings
-                .iter()
-                .chain(self.records.access.values())
-                .cloned(),
-        );
-        rebuilt
-            .values
-            .push(producer_ids_after(self.records, self.inputs.nodes())?);
-        rebuilt
-            .assignment
-            .deleted
-            .clone_from(&self.records.deleted_topics);
-        rebuilt
-            .findings
-            .extend(notes::partitions(&offline, &emptied));
-        rebuilt
-            .findings
-            .extend(notes::retention(self.node, &suspended));
-        let given = self.inputs.topic_configs.keys();
+        protection.check_tiering()?;
+        values.extend(records.state.settings(|key| !is_marker(key)));
+        values.extend(protection.suspensions.values());
+        values.push(producer_ids_after(
+            records,
+            inputs.nodes(),
+            inputs.time_after_backup(),
+        )?);
+        findings.extend(notes::partitions(&offline, &emptied));
+        findings.extend(protection.findings());
+        let given = inputs.topic_configs.keys();
         let unused: Vec<_> = given
             .filter(|it| !topics.contains_key(it.as_str()))
             .collect();
-        rebuilt.findings.extend(notes::unused_settings(&unused));
-        Ok(rebuilt)
+        findings.extend(notes::unused_settings(&unused));
+        Ok(Rebuilt {
+            values,
+            assignment,
+            findings,
+        })
+    }
+
+    /// Raises the epochs of `record` above those in this node's own log, which may be newer than a copy.
+    fn pass_own_epochs(&self, topic: &str, record: &mut PartitionRecord) {
+        let own = self.node.records.image.topic(topic);
+        if let Some(own) = own.and_then(|it| it.partitions.get(record.partition)) {
+            record.leader_epoch.0 = record
+                .leader_epoch
+                .0
+                .max(own.leader_epoch.0.saturating_add(EPOCH_MARGIN));
+            record.partition_epoch = record
+                .partition_epoch
+                .max(own.partition_epoch.saturating_add(EPOCH_MARGIN));
+        }
     }
 
     fn partition_count(&self, name: &str, topic: &Topic<'_>) -> i32 {
@@ -176,10 +177,11 @@ impl Rebuild<'_> {
         topic.last_partition().saturating_add(1).max(configured)
     }
 
+    /// Returns a setting of the brokers, which create the internal topics. This node's own stands in if none sets it.
     fn number(&self, key: &str, default: i32) -> i32 {
-        self.node
-            .property(key)
-            .and_then(|it| it.parse().ok())
+        let mut nodes = self.inputs.brokers().chain([self.inputs.own]);
+        nodes
+            .find_map(|it| it.property(key)?.parse().ok())
             .unwrap_or(default)
     }
 
@@ -196,6 +198,7 @@ impl Rebuild<'_> {
             .flat_map(|it| it.log.brokers.iter().copied())
             .collect();
         nodes.extend(self.node.voters());
+        nodes.extend(self.records.voters.iter().flatten().map(|it| it.id));
         nodes.extend(recorded_brokers(self.records));
         for reported in self.inputs.nodes() {
             nodes.remove(&reported.node_id);
@@ -208,6 +211,7 @@ impl Rebuild<'_> {
         // The lost log of a dynamic quorum was the only list of its voters.
         let has_unknown_voters = self.node.diagnosis.role == Role::Voter
             && self.node.voters().is_empty()
+            && self.records.voters.is_none()
             && !self
                 .inputs
                 .others
@@ -266,92 +270,5 @@ impl Rebuild<'_> {
             refusal = refusal.hint("If an internal topic was created with fewer partitions, put that number into server.properties, such as offsets.topic.num.partitions.");
         }
         Err(refusal.hint("If they are lost for good, add --allow-missing. Missing partitions are then created empty."))
-    }
-
-    /// Returns the feature levels: from any node's records, else from the time of formatting, else the release's.
-    fn features(&self, findings: &mut Vec<Finding>) -> Result<BTreeMap<String, i16>, Refusal> {
-        let version = self.node.startup.version;
-        let is_usable = |levels: &BTreeMap<String, i16>| levels.contains_key(METADATA_VERSION);
-        let theirs = self.inputs.others.iter().map(|it| it.log.features.clone());
-        let mut recorded = [features(&self.records.image)].into_iter().chain(theirs);
-        if let Some(levels) = recorded.find(is_usable) {
-            return Ok(levels);
-        }
-        let formatted = self.node.log.bootstrap.bytes().filter(|bytes| {
-            matches!(inspect_bootstrap(bytes), BootstrapContents::Readable { metadata_version, .. }
-                if supported_levels(version, METADATA_VERSION).contains(&metadata_version))
-        });
-        let (levels, source) = match formatted
-            .and_then(|bytes| Bootstrap::parse("", bytes).features.ok())
-        {
-            Some(levels) => (levels, "those that the node was formatted with".to_owned()),
-            None if self.node.log.is_release_certain => {
-                let levels =
-                    default_features(version).map(|(name, level)| (name.to_owned(), level));
-                (
-                    levels.collect(),
-                    format!("the defaults of Kafka {version}, without eligible leader replicas"),
-                )
-            }
-            None => {
-                return Err(RefusalKind::VersionUnknown
-                    .because("the cluster's feature levels are lost, and the Kafka release that would supply them is unknown")
-                    .hint("Name the Apache Kafka release that will start with --kafka-version."));
-            }
-        };
-        findings.push(notes::features(&levels, &source));
-        Ok(levels)
-    }
-
-    /// Returns the settings of a topic. If some may be lost, they delete nothing, and the topic is added to `suspended`.
-    fn configs<'a>(
-        &'a self,
-        name: &str,
-        topic: &Topic<'_>,
-        suspended: &mut Vec<String>,
-    ) -> BTreeMap<&'a str, &'a str> {
-        let image = &self.records.image;
-        // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
-        let is_replaced = topic.recorded.is_none() && image.topic(name).is_some();
-        let mut configs: BTreeMap<&str, &str> =
-            image.topic_configs(name).filter(|_| !is_replaced).collect();
-        let given = self.inputs.topic_configs.get(name);
-        configs.extend(
-            given
-                .into_iter()
-                .flatten()
-                .map(|(key, value)| (key.as_str(), value.as_str())),
-        );
-        if topic.recorded.is_some()
-            && self
-                .complete_topics
-                .is_none_or(|ids| ids.contains(&topic.id))
-        {
-            return configs;
-        }
-        let policy = if COMPACTED_TOPICS.contains(&name) {
-            "compact"
-        } else {
-            "delete"
-        };
-        if *configs.entry("cleanup.policy").or_insert(policy) == "compact" {
-            return configs;
-        }
-        let is_given = |key: &&str| given.is_some_and(|given| given.contains_key(*key));
-        let (mut is_suspended, mut before) = (false, Vec::new());
-        for key in RETENTION_KEYS.into_iter().filter(|key| !is_given(key)) {
-            let old = configs.insert(key, "-1");
-            is_suspended |= old != Some("-1");
-            before.extend(
-                old.filter(|old| *old != "-1")
-                    .map(|old| format!("{key}={old}")),
-            );
-        }
-        match (is_suspended && !name.starts_with("__"), before.as_slice()) {
-            (false, _) => {}
-            (true, []) => suspended.push(name.to_owned()),
-            (true, _) => suspended.push(format!("{name} (was {})", before.join(" and "))),
-        }
-        configs
     }
 }

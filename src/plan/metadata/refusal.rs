@@ -18,6 +18,8 @@ pub(crate) enum RefusalKind {
     Quorum,
     /// The result depends on a Kafka version that is unknown.
     VersionUnknown,
+    /// The repair writes records for a Kafka release that krescue does not know.
+    VersionUnsupported,
     /// Another command applies, or none.
     NotApplicable,
 }

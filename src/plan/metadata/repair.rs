@@ -11,8 +11,11 @@ use super::facts::NodeFacts;
 use super::node::LocalNode;
 use super::refusal::{Refusal, RefusalKind, listed};
 use crate::cluster::inspection::LogEnd;
+use crate::format::file_name::QUORUM_STATE;
+use crate::format::quorum_state::QuorumState;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::preflight::{LogRemedy, Role};
+use crate::terms::LeaderEpoch;
 
 /// The recommended repair. The JSON names are stable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -31,10 +34,13 @@ pub(crate) enum Advice {
 pub(crate) fn advise(node: &LocalNode) -> Advice {
     let diagnosis = &node.diagnosis;
     let known = Assignment::local(node);
-    let lacks_strays = node
-        .replicas
-        .iter()
-        .any(|it| it.facts.is_stray && known.lacks(&it.facts));
+    // A record that krescue cannot read may hold any partition.
+    let is_understood = node.records.unknown_record.is_none();
+    let lacks_strays = is_understood
+        && node
+            .replicas
+            .iter()
+            .any(|it| it.facts.is_stray && known.lacks(&it.facts));
     let small = if !diagnosis.bad_files.is_empty() {
         Advice::RemoveFiles
     } else if known
@@ -51,7 +57,7 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
             diagnosis.remedy != LogRemedy::None || lacks_strays && small == Advice::None;
         return if needs_leader { Advice::Refetch } else { small };
     }
-    let lacks_partitions = !known.lacking(node).is_empty();
+    let lacks_partitions = is_understood && !known.lacking(node).is_empty();
     let is_broker = node
         .log
         .quorum
@@ -59,7 +65,7 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
         .is_none_or(|config| config.is_broker);
     let has_other_copies = !is_broker || !node.other_brokers().is_empty();
     let is_lossless =
-        node.records.losses.is_empty() && !node.records.values.is_empty() && !node.may_lack_end();
+        node.records.losses.is_empty() && node.records.applied > 0 && !node.may_lack_end();
     match diagnosis.remedy {
         // A startup has truncated the log, and Kafka has not deleted the segments yet.
         _ if node.records.with_truncated.is_some() && !has_other_copies => Advice::Merge,
@@ -161,6 +167,8 @@ pub(crate) fn check_leader(
 /// What the quorum leader has.
 pub(crate) struct LeaderMetadata {
     pub(crate) known: Assignment,
+    /// The leader's id and epoch.
+    pub(crate) elected: (i32, LeaderEpoch),
     /// Its newest snapshot and the log after it; `None` if only a broker could be asked.
     pub(crate) files: Option<Vec<(String, Vec<u8>)>>,
 }
@@ -196,7 +204,16 @@ pub(crate) fn plan_refetch(
         ));
     }
     let change = if has_work {
-        FileChange::Replace(leader.files.unwrap_or_default())
+        let mut files = leader.files.unwrap_or_default();
+        // A voter that knows the leader of an epoch gives no vote in it.
+        if diagnosis.role == Role::Voter && !files.is_empty() {
+            let (id, epoch) = leader.elected;
+            files.push((
+                QUORUM_STATE.to_owned(),
+                QuorumState::encode_without_vote(epoch, Some(id)),
+            ));
+        }
+        FileChange::Replace(files)
     } else {
         FileChange::Remove {
             files: BTreeSet::new(),

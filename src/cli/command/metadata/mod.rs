@@ -1,5 +1,6 @@
-//! `metadata`: checks, shows, repairs and rebuilds the KRaft metadata log.
+//! `metadata`: checks, shows, saves, repairs and rebuilds the KRaft metadata log.
 
+mod backup;
 mod check;
 mod nodes;
 mod show;
@@ -28,16 +29,33 @@ pub(in crate::cli) fn metadata(
             write_json(out, &export(context)?)?;
             return Ok(Exit::Ok);
         }
+        MetadataCommand::Backup { to, keep, verify } => {
+            return match (to, verify) {
+                (Some(dir), _) => backup::save(context, (dir, *keep), json, out),
+                (None, Some(file)) => backup::verify(file, json, out),
+                (None, None) => Err(OpError::usage(
+                    "name a directory with --to, or a backup with --verify",
+                )),
+            };
+        }
         MetadataCommand::Repair { refetch, plan } => {
             (MetadataAction::Repair { refetch: *refetch }, plan)
         }
         MetadataCommand::Rebuild(plan) => (MetadataAction::Rebuild, plan),
         MetadataCommand::Quorum(plan) => (MetadataAction::SingleVoter, plan),
     };
+    if plan.backup.is_some() && action != MetadataAction::Rebuild {
+        return Err(OpError::usage("only a rebuild restores a backup")
+            .hint("Run: krescue metadata rebuild --backup FILE"));
+    }
     let sources = Sources {
         from: plan.from.clone(),
         facts: plan.facts.clone(),
+        backup: plan.backup.clone(),
+        features: plan.feature.iter().cloned().collect(),
         allow_missing: plan.allow_missing,
+        assume_stopped: plan.assume_stopped,
+        trust_settings: plan.trust_settings,
     };
     PlanRun::new(
         context,

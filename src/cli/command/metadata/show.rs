@@ -22,7 +22,7 @@ pub(super) fn show(context: &Context, json: bool, out: &mut dyn Write) -> Result
     let inspection = inspect(context)?;
     let node = read_node(context, &inspection, Ports::Leave)?;
     let records = &node.records;
-    if records.values.is_empty() {
+    if records.applied == 0 {
         return Err(
             OpError::failed("the metadata log is missing, empty or unreadable")
                 .hint("See why, and what repairs it: krescue metadata check"),
@@ -75,11 +75,15 @@ fn broker_configs(node: &LocalNode) -> Vec<(Option<i32>, BTreeMap<&str, &str>)> 
     configs.filter(|(_, configs)| !configs.is_empty()).collect()
 }
 
-fn access_counts(records: &ReadableRecords) -> [u64; 4] {
+/// The labels of [`access_counts`].
+pub(super) const ACCESS_LABELS: [&str; 4] =
+    ["ACLs", "SCRAM credentials", "Delegation tokens", "Quotas"];
+
+pub(super) fn access_counts(records: &ReadableRecords) -> [u64; 4] {
     [
-        records.count(AccessKind::Acl),
-        records.count(AccessKind::ScramCredential),
-        records.count(AccessKind::DelegationToken),
+        records.state.count(AccessKind::Acl),
+        records.state.count(AccessKind::ScramCredential),
+        records.state.count(AccessKind::DelegationToken),
         records.image.quotas().len() as u64,
     ]
 }
@@ -100,7 +104,7 @@ fn write_lines(out: &mut dyn Write, node: &LocalNode, is_complete: bool) -> io::
         "dynamic_quorum": records.voters.is_some(),
         "brokers": image.brokers().map(|(id, _)| id).collect::<Vec<_>>(),
         "broker_configs": configs.collect::<Vec<_>>(),
-        "next_producer_id": records.next_producer_id,
+        "next_producer_id": records.state.next_producer_id,
         "acls": acls,
         "scram_credentials": scram_credentials,
         "delegation_tokens": delegation_tokens,
@@ -171,8 +175,7 @@ fn write_cluster(out: &mut dyn Write, node: &LocalNode) -> io::Result<()> {
         );
         row(&label, configs_text(&configs));
     }
-    let labels = ["ACLs", "SCRAM credentials", "Delegation tokens", "Quotas"];
-    for (label, count) in labels.into_iter().zip(access_counts(records)) {
+    for (label, count) in ACCESS_LABELS.into_iter().zip(access_counts(records)) {
         row(label, text::count(count));
     }
     table.write(out)

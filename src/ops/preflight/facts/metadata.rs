@@ -2,12 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::cluster::release_support::is_newer_than_known;
 use crate::disk::RealStorage;
-use crate::engine::{inspect_metadata_dir, read_bootstrap_file};
+use crate::engine::{inspect_metadata_dir, read_bootstrap_file, read_metadata_dir};
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::preflight::ports::has_role;
+use crate::plan::metadata::{may_be_repaired, retention_reminder};
 use crate::plan::preflight::{
-    LogContents, METADATA_LOG_DIR, MetadataLogFacts, QuorumConfig, StartupFacts,
+    LogContents, METADATA_LOG_DIR, MetadataLogFacts, Problem, QuorumConfig, StartupFacts,
 };
 use crate::settings::BrokerConfig;
 
@@ -57,6 +59,23 @@ pub(crate) fn metadata_log_facts(
     }
 }
 
+/// Returns the reminder that a repair has turned retention off. The log of a running node is read only after a repair.
+pub(super) fn retention_problem(facts: &StartupFacts) -> Option<Problem> {
+    if let Some(image) = &facts.image {
+        return retention_reminder(image);
+    }
+    let home = facts.config.metadata_dir.as_ref()?;
+    let mut logs = facts
+        .dirs
+        .iter()
+        .find(|it| it.path == *home)?
+        .partitions
+        .iter();
+    logs.find(|it| it.is_metadata_log() && may_be_repaired(it))?;
+    let folded = read_metadata_dir(&RealStorage, &home.join(METADATA_LOG_DIR), None);
+    retention_reminder(&folded.ok()??.image)
+}
+
 fn contents(inspection: &Inspection, dir: &Path, while_running: WhileRunning) -> LogContents {
     if !dir.is_dir() {
         return LogContents::Absent;
@@ -92,6 +111,7 @@ fn is_release_certain(inspection: &Inspection) -> bool {
         .as_ref()
         .is_some_and(|(jar, _)| jar.jar.ends_with("-ce.jar"));
     inspection.version.basis != VersionBasis::Assumed
+        && !is_newer_than_known(inspection.version.version)
         && !is_confluent_server
         && !UNSTABLE_FEATURE_KEYS.iter().any(is_on)
 }

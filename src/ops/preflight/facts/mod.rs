@@ -308,6 +308,7 @@ pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFact
     let metadata = metadata_log_facts(inspection, facts, WhileRunning::Skip);
     let mut problems = check_startup_with_metadata(facts, &metadata);
     add_catch_up(inspection, facts, &mut problems);
+    problems.extend(metadata::retention_problem(facts));
     problems.extend(zookeeper_problem(inspection));
     check_config(inspection, facts, &mut problems);
     inspection.mark_unknown(&mut problems);

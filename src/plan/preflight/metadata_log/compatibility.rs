@@ -34,7 +34,7 @@ pub(super) fn predict<'a>(node: &Node<'a>, is_damaged: bool) -> Vec<Prediction<'
 
 /// Returns the outcome of metadata that krescue's tables list as unsupported by the release.
 fn unsupported(node: &Node<'_>) -> Outcome {
-    if node.log.is_release_certain && !is_newer_than_known(node.facts.version) {
+    if node.log.is_release_certain {
         Outcome::Exits
     } else {
         Outcome::DependsOnRelease
@@ -118,7 +118,7 @@ fn record_types<'a>(node: &Node<'a>, replayed: &'a Replayed) -> Option<Predictio
         .min_by_key(|(.., newest)| newest.is_some())?;
     // Kafka reads an unknown version with the newest layout it has. A record that does not fit that
     // layout is a replay fault.
-    let outcome = if newest.is_some() {
+    let outcome = if newest.is_some() && !is_newer_than_known(node.facts.version) {
         Outcome::MayLoseMetadata
     } else {
         unsupported(node)

@@ -104,6 +104,10 @@ fn quorum_state<'a>(
             format!("{QUORUM_STATE} is not a regular file"),
             Outcome::Exits,
         ),
+        SmallFile::Missing if node.role == Role::Voter && dir.bytes() > 0 => {
+            let prediction = Prediction::new(Cause::VoteLost, Outcome::Tolerated);
+            return Some(prediction.repair(ManualRepair::RemoveFile(QUORUM_STATE)));
+        }
         SmallFile::Missing => return None,
         SmallFile::Unreadable(message) => return Some(unreadable(message)),
         SmallFile::Bytes(bytes) => {

@@ -36,6 +36,8 @@ pub(super) enum Cause<'a> {
     QuorumState {
         error: String,
     },
+    /// One of several voters has run on this log, and its `quorum-state` is gone.
+    VoteLost,
     /// Another small file cannot be parsed, or has the wrong content.
     SmallFile {
         file: &'static str,

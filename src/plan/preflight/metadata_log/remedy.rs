@@ -5,7 +5,7 @@ use super::node::{Node, Role};
 use super::prediction::{Cause, ManualRepair, Outcome, Prediction, QuorumMismatch};
 use super::wording::{printable, release_text};
 use crate::cluster::inspection::{BOOTSTRAP_FILE, LogInspection};
-use crate::cluster::release_support::METADATA_VERSION;
+use crate::cluster::release_support::{METADATA_VERSION, is_newer_than_known};
 use crate::format::file_name::{FileKind, QUORUM_STATE, segment_file_name};
 use crate::plan::metadata::GUARD_FILE;
 use crate::terms::shell;
@@ -37,6 +37,11 @@ fn command_step(node: &Node<'_>, prediction: &Prediction<'_>) -> &'static str {
     match prediction.repair {
         _ if prediction.outcome == Outcome::DependsOnRelease => "",
         ManualRepair::None | ManualRepair::RemoveFile(BOOTSTRAP_FILE) => "",
+        ManualRepair::RestoreCopy if is_newer_than_known(node.facts.version) => "",
+        // The repair also skips the epochs in which the node may have voted. Removing the file does not.
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => {
+            "Run krescue metadata repair."
+        }
         ManualRepair::RestoreCopy if node.serves_other_brokers() => {
             "Run krescue metadata repair --from DIR with a broker's copy, or else krescue metadata rebuild. By hand:"
         }
@@ -56,6 +61,9 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
         Cause::InUse => format!("Check it with: krescue verify --partition {METADATA_LOG_DIR}"),
         Cause::Unreadable { .. } if outcome == Outcome::Misbehaves => "Check the disk.".to_owned(),
         Cause::Unreadable { .. } => "Run krescue as the broker's user or as root.".to_owned(),
+        _ if outcome == Outcome::DependsOnRelease && is_newer_than_known(node.facts.version) => {
+            "Check it with a version of krescue that supports this release.".to_owned()
+        }
         _ if outcome == Outcome::DependsOnRelease => {
             format!("Start the node with the release that last ran on it. {NAME_THE_RELEASE}")
         }
@@ -111,13 +119,12 @@ fn cause_step(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
 fn repair_step(node: &Node<'_>, repair: &ManualRepair<'_>) -> String {
     match repair {
         ManualRepair::None => String::new(),
-        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => format!(
-            "Move {QUORUM_STATE} out of the log dirs. The node then forgets its vote, so do this only while \
-             {OTHER_VOTERS_UP}, or while all voters are down."
-        ),
+        ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Voter => {
+            format!("Without {QUORUM_STATE}, the node may start only while {OTHER_VOTERS_UP}.")
+        }
         ManualRepair::RemoveFile(QUORUM_STATE) if node.role == Role::Unknown => format!(
             "Move {QUORUM_STATE} out of the log dirs. If the node is one of several voters, do this only while \
-             {OTHER_VOTERS_UP}, or while all voters are down."
+             {OTHER_VOTERS_UP}."
         ),
         ManualRepair::RemoveFile(BOOTSTRAP_FILE) if node.has_records() => {
             format!(

@@ -36,7 +36,7 @@ fn code(prediction: &Prediction<'_>) -> FindingCode {
     match prediction.cause {
         _ if matches!(prediction.outcome, Outcome::NotChecked { .. }) => FindingCode::NotLookedAt,
         Cause::NotFound | Cause::InUse | Cause::Unreadable { .. } => FindingCode::Unreadable,
-        Cause::NoRecords | Cause::QuorumState { .. } => FindingCode::MetadataLog,
+        Cause::NoRecords | Cause::QuorumState { .. } | Cause::VoteLost => FindingCode::MetadataLog,
         Cause::FileName { .. } => FindingCode::ForeignName,
         Cause::Interrupted
         | Cause::SmallFile { .. }
@@ -125,6 +125,7 @@ fn locate(problem: Problem, cause: &Cause<'_>) -> Problem {
         }
         Cause::SmallFile { file, .. } | Cause::FileName { file } => Some(*file),
         Cause::Interrupted => Some(GUARD_FILE),
+        Cause::VoteLost => Some(QUORUM_STATE),
         Cause::NoSnapshot { first } => Some(first.name.as_str()),
         Cause::NotFound
         | Cause::InUse

@@ -9,7 +9,7 @@ use super::prediction::{Cause, Outcome, Prediction, QuorumMismatch};
 use crate::cluster::inspection::{
     BadKind, Damage, DamageKind, SnapshotDamage, SnapshotFault, Truncation,
 };
-use crate::cluster::release_support::{METADATA_VERSION, first_release_with};
+use crate::cluster::release_support::{METADATA_VERSION, first_release_with, is_newer_than_known};
 use crate::cluster::replay::ReplayFault;
 use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
 use crate::format::quantity::counted;
@@ -39,7 +39,39 @@ pub(super) fn message(
 
 fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
     let version = node.facts.version;
+    let is_unknown = is_newer_than_known(version);
+    let duplicate = node
+        .inspection
+        .and_then(|it| it.replayed.duplicate_topic.as_deref());
     match cause {
+        Cause::VoteLost => {
+            format!("This voter's {QUORUM_STATE} is missing, so it has forgotten its vote.")
+        }
+        Cause::Record {
+            place,
+            fault: ReplayFault::DuplicateTopic,
+        } => format!(
+            "The metadata record at offset {} creates a topic that already exists: {}.",
+            place.offset,
+            printable(duplicate.unwrap_or_default())
+        ),
+        Cause::RecordType {
+            place,
+            key,
+            version,
+            ..
+        } if is_unknown => format!(
+            "The metadata record at offset {} has type {key} and version {version}, which krescue does not know.",
+            place.offset
+        ),
+        Cause::Feature { name, level, .. } if is_unknown => format!(
+            "The metadata sets {} to level {level}, which Kafka {} cannot load.",
+            printable(name),
+            KafkaVersion::NEWEST_KNOWN
+        ),
+        Cause::NoMetadataVersion if is_unknown => {
+            format!("The metadata has topics but no {METADATA_VERSION}.")
+        }
         Cause::NotFound => format!(
             "The metadata log was not checked: none of the log dirs holds {METADATA_LOG_DIR}."
         ),
@@ -256,6 +288,9 @@ fn outcome_text(node: &Node<'_>, prediction: &Prediction<'_>) -> String {
             },
         ) => "The newest snapshot holds these records.",
         (Outcome::Normal, _) => "This is normal after a crash.",
+        (Outcome::Tolerated, Cause::VoteLost) => {
+            "It will start, and may vote twice in one epoch. The quorum could then elect two leaders."
+        }
         (Outcome::Tolerated, Cause::QuorumState { .. }) => {
             "This release discards the file and starts."
         }

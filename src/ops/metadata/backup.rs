@@ -1,0 +1,235 @@
+//! Writes, rotates and reads backups of the cluster's metadata.
+
+use std::fs::{self, DirBuilder, File, Permissions};
+use std::io::{self, Write as _};
+use std::num::NonZeroUsize;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+
+use super::leader::fetch_committed;
+use super::node::{inspect, read_node, unreadable};
+use crate::cluster::inspection::LogEnd;
+use crate::disk::RealStorage;
+use crate::engine::read_current_files;
+use crate::format::quantity::duration_text;
+use crate::ops::broker::candidate::real_path;
+use crate::ops::preflight::Ports;
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode};
+use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::settings::input::read_input;
+use crate::terms::{limits, shell};
+
+/// A running node whose last record is older than this does not follow a leader, which writes twice a second.
+const MAX_LAG_MS: i64 = 600_000;
+
+/// The result of a backup.
+pub(crate) struct Saved {
+    pub(crate) backup: Backup,
+    pub(crate) path: PathBuf,
+    /// Whether the file is new. Otherwise the newest backup has the same records.
+    pub(crate) is_written: bool,
+    pub(crate) deleted: Vec<PathBuf>,
+    /// Why the records do not come from the quorum, although the node is running.
+    pub(crate) quorum_errors: Vec<String>,
+    pub(crate) warnings: Vec<String>,
+}
+
+/// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there.
+pub(crate) fn save_backup(
+    context: &Context,
+    dir: &Path,
+    keep: NonZeroUsize,
+) -> Result<Saved, OpError> {
+    let inspection = inspect(context)?;
+    let node = read_node(context, &inspection, Ports::Leave)?;
+    check_outside_log_dirs(dir, &node)?;
+    let (backup, quorum_errors) = take(context, &node, inspection.presence.is_down())?;
+    let unwritable = |error: io::Error| {
+        OpError::failed(format!("cannot write a backup into {}", dir.display()))
+            .code(ErrorCode::FileUnwritable)
+            .because(&error)
+            .hint("Name a directory that this user can write to, on a volume with free space.")
+    };
+    DirBuilder::new()
+        .recursive(true)
+        .mode(0o700)
+        .create(dir)
+        .map_err(unwritable)?;
+    // Two runs must not delete each other's file.
+    let folder = File::open(dir).map_err(unwritable)?;
+    rustix::fs::flock(&folder, rustix::fs::FlockOperation::LockExclusive)
+        .map_err(|it| unwritable(it.into()))?;
+
+    let mut warnings = Vec::new();
+    let mut older = siblings(dir, &backup).map_err(unwritable)?;
+    let mut same = None;
+    // A file that cannot be read is left alone, and does not count as one of the newest.
+    while let Some((_, path)) = older.last() {
+        match read_backup(path) {
+            Ok(newest) => {
+                backup.check_continues(&newest, &path.display().to_string())?;
+                if newest.records.end == backup.records.end {
+                    same = older.pop().map(|(_, path)| path);
+                }
+                break;
+            }
+            Err(error) => warnings.push(format!("{}.", error.in_one_line())),
+        }
+        older.pop();
+    }
+    let is_written = same.is_none();
+    let path = same.unwrap_or_else(|| dir.join(backup.file_name()));
+    if is_written {
+        write_private(dir, &path, &backup.encode())
+            .and_then(|()| folder.sync_all())
+            .map_err(unwritable)?;
+        read_backup(&path)?;
+    }
+    older.truncate(older.len().saturating_sub(keep.get() - 1));
+    let deleted: Vec<PathBuf> = older.into_iter().map(|(_, path)| path).collect();
+    deleted
+        .iter()
+        .try_for_each(fs::remove_file)
+        .map_err(unwritable)?;
+
+    let lag = context.now.0.saturating_sub(backup.as_of().0);
+    if backup.origin.source == BackupSource::RunningNode && lag > MAX_LAG_MS {
+        let age = duration_text(lag.unsigned_abs() / 1000);
+        warnings.push(format!(
+            "The last record is {age} old, so this node may not follow the quorum."
+        ));
+    }
+    Ok(Saved {
+        backup,
+        path,
+        is_written,
+        deleted,
+        quorum_errors,
+        warnings,
+    })
+}
+
+/// Reads the metadata from the quorum if the node is running, and else from the node's files.
+fn take(
+    context: &Context,
+    node: &LocalNode,
+    is_stopped: bool,
+) -> Result<(Backup, Vec<String>), OpError> {
+    let damaged = || {
+        OpError::refused(
+            "the metadata log is missing, damaged or being repaired, so no backup was written",
+        )
+        .code(ErrorCode::MetadataIncomplete)
+        .hint("See what is wrong: krescue metadata check")
+    };
+    let cluster_id = node.meta().and_then(|it| it.cluster_id).ok_or_else(|| {
+        OpError::refused("the cluster is unknown: the metadata log dir has no meta.properties with a cluster id")
+            .code(ErrorCode::MetadataIncomplete)
+            .hint("Name the node's server.properties with --config, and check that the volume is mounted.")
+    })?;
+    let origin = |source| BackupOrigin {
+        cluster_id: cluster_id.clone(),
+        created: context.now,
+        host: context.host.clone(),
+        node_id: node.id(),
+        source,
+    };
+    let (source, errors) = if is_stopped {
+        (BackupSource::StoppedNode, Vec::new())
+    } else {
+        match fetch_committed(context, node)?
+            .map(|files| Backup::new(origin(BackupSource::Quorum), files))
+        {
+            Ok(Some(backup)) => return Ok((backup, Vec::new())),
+            Ok(None) => (
+                BackupSource::RunningNode,
+                vec!["the leader's log is damaged".to_owned()],
+            ),
+            Err(errors) => (BackupSource::RunningNode, errors),
+        }
+    };
+    let (Some(home), Some(log)) = (node.home(), node.inspection()) else {
+        return Err(damaged());
+    };
+    let dir = home.path.join(METADATA_LOG_DIR);
+    if dir.join(GUARD_FILE).exists() || is_stopped && log.file_beyond_end.is_some() {
+        return Err(damaged());
+    }
+    let files = read_current_files(&RealStorage, &dir, log).map_err(|error| unreadable(&error))?;
+    Ok((
+        Backup::new(origin(source), files).ok_or_else(damaged)?,
+        errors,
+    ))
+}
+
+fn check_outside_log_dirs(dir: &Path, node: &LocalNode) -> Result<(), OpError> {
+    let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+    let existing = real_path(
+        absolute
+            .ancestors()
+            .find(|it| it.exists())
+            .unwrap_or(&absolute),
+    );
+    if node
+        .startup
+        .dirs
+        .iter()
+        .any(|it| existing.starts_with(real_path(&it.path)))
+    {
+        return Err(OpError::usage(format!("--to {} is inside a log dir", dir.display()))
+            .code(ErrorCode::InsideLogDir)
+            .hint("Name a directory on another disk. Kafka does not start with an unknown directory in a log dir."));
+    }
+    Ok(())
+}
+
+/// Returns the backups of the same cluster in `dir`, oldest first.
+fn siblings(dir: &Path, backup: &Backup) -> io::Result<Vec<(LogEnd, PathBuf)>> {
+    let mut found = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let end = entry
+            .file_name()
+            .to_str()
+            .and_then(|name| backup.end_of_sibling(name));
+        found.extend(end.map(|end| (end, entry.path())));
+    }
+    found.sort();
+    Ok(found)
+}
+
+/// Creates `path` with all of `bytes` or not at all, for its owner only.
+fn write_private(dir: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let mut builder = tempfile::Builder::new();
+    let mut file = builder
+        .prefix(".krescue-")
+        .permissions(Permissions::from_mode(0o600))
+        .tempfile_in(dir)?;
+    file.write_all(bytes)?;
+    file.as_file().sync_all()?;
+    file.persist(path).map(drop).map_err(|it| it.error)
+}
+
+/// Reads a backup, and checks its checksum and its records.
+pub(crate) fn read_backup(path: &Path) -> Result<Backup, OpError> {
+    let name = path.display();
+    if path.is_dir() {
+        return Err(OpError::usage(format!("{name} is a directory"))
+            .code(ErrorCode::FileUnreadable)
+            .hint(format!(
+                "Name the newest backup in it. List them with: ls -t {}",
+                shell::quote_path(path)
+            )));
+    }
+    let bytes = read_input(path, limits::METADATA_BACKUP.len()).map_err(|error| {
+        OpError::failed(format!("cannot read the backup {name}"))
+            .code(ErrorCode::FileUnreadable)
+            .because(&error)
+    })?;
+    Backup::decode(&bytes).map_err(|error| {
+        OpError::usage(format!("{name} is not a usable metadata backup: {error}"))
+            .code(ErrorCode::FileInvalid)
+            .hint("Copy the file again, or use an older backup.")
+    })
+}

@@ -1,0 +1,143 @@
+//! Finds out whether the other controllers are stopped. Only a refused connection shows that: a firewall or a network
+//! policy makes a healthy controller time out.
+
+use std::io::{self, ErrorKind};
+use std::time::Duration;
+
+use crate::client::{Address, network};
+use crate::ops::{ErrorCode, OpError};
+use crate::plan::metadata::{LocalNode, configured_endpoints};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What a connection to a controller showed.
+enum Answer {
+    Running,
+    Stopped,
+    /// The text says what happened instead of an answer.
+    Silent(String),
+}
+
+/// The state of the other controllers.
+pub(super) struct Controllers {
+    /// The address of one that is running.
+    pub(super) running: Option<String>,
+    /// Each one that did not answer, with the cause.
+    silent: Vec<String>,
+}
+
+impl Controllers {
+    pub(super) fn ask(node: &LocalNode) -> Self {
+        let addresses = other_controllers(node);
+        let answers: Vec<Answer> = std::thread::scope(|scope| {
+            let asking: Vec<_> = addresses.iter().map(|it| scope.spawn(|| ask(it))).collect();
+            let joined = asking.into_iter().map(std::thread::ScopedJoinHandle::join);
+            joined
+                .map(|it| it.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+                .collect()
+        });
+        let mut this = Self {
+            running: None,
+            silent: Vec::new(),
+        };
+        for (address, answer) in addresses.into_iter().zip(answers) {
+            match answer {
+                Answer::Running => this.running = this.running.or(Some(address)),
+                Answer::Silent(cause) => this.silent.push(format!("{address} ({cause})")),
+                Answer::Stopped => {}
+            }
+        }
+        this
+    }
+
+    /// Refuses unless all are stopped. Returns the silent ones if the operator says that they are.
+    pub(super) fn require_stopped(self, assume_stopped: bool) -> Result<Vec<String>, OpError> {
+        let refused = |text: String| OpError::refused(text).code(ErrorCode::QuorumUnsafe);
+        if let Some(address) = self.running {
+            return Err(refused(format!(
+                "the controller at {address} is running, so a new log would compete with its log"
+            ))
+            .hint("If the quorum has a leader, fetch its log instead: krescue metadata repair")
+            .hint("Otherwise stop all nodes first."));
+        }
+        if self.silent.is_empty() || assume_stopped {
+            return Ok(self.silent);
+        }
+        Err(refused(format!("these controllers did not answer, so they may be running: {}", self.silent.join(", ")))
+            .hint("A firewall or a network policy can hide a healthy quorum, and this repair could then replace its metadata.")
+            .hint("Check on each of their hosts that Kafka is stopped. Then make the plan again with --assume-stopped."))
+    }
+}
+
+/// Returns the addresses of the other controllers, from the configuration and from the voter records.
+pub(super) fn other_controllers(node: &LocalNode) -> Vec<String> {
+    let own = own_addresses(node);
+    let voters = node
+        .list("controller.quorum.voters")
+        .filter_map(|it| it.split_once('@'));
+    let voters = voters
+        .filter(|(id, _)| id.trim().parse() != Ok(node.id()))
+        .map(|(_, address)| address);
+    let servers = node.list("controller.quorum.bootstrap.servers");
+    let configured = voters.chain(servers.filter(|it| !own.iter().any(|own| own == it)));
+    let recorded = node
+        .records
+        .voters
+        .iter()
+        .flatten()
+        .filter(|it| it.id != node.id());
+    let recorded = recorded.filter_map(|it| it.endpoints.first().map(address_text));
+    let mut addresses: Vec<String> = Vec::new();
+    for address in configured.map(str::to_owned).chain(recorded) {
+        if !addresses.contains(&address) {
+            addresses.push(address);
+        }
+    }
+    addresses
+}
+
+/// Returns the addresses of this node's controller listener.
+pub(super) fn own_addresses(node: &LocalNode) -> Vec<String> {
+    let own = format!("{}@", node.id());
+    let voters = node.list("controller.quorum.voters");
+    let mut addresses: Vec<String> = voters
+        .filter_map(|it| it.strip_prefix(&own))
+        .map(str::to_owned)
+        .collect();
+    addresses.extend(configured_endpoints(node).iter().map(address_text));
+    addresses.dedup();
+    addresses
+}
+
+fn address_text((_, host, port): &(String, String, u16)) -> String {
+    let (host, port) = (host.clone(), *port);
+    Address { host, port }.to_string()
+}
+
+fn ask(text: &str) -> Answer {
+    let Ok(address) = Address::parse(text) else {
+        return Answer::Silent("not an address".to_owned());
+    };
+    let mut answer = None;
+    for socket in network::resolve((address.host.as_str(), address.port)) {
+        let Err(error) = network::connect_blocking(socket, || Ok(CONNECT_TIMEOUT)) else {
+            return Answer::Running;
+        };
+        match error.kind() {
+            ErrorKind::ConnectionRefused => answer = answer.or(Some(Answer::Stopped)),
+            // On a host without IPv6, `localhost` may still resolve to `::1`.
+            kind if kind != ErrorKind::TimedOut
+                && socket.is_ipv6()
+                && socket.ip().is_loopback() => {}
+            _ => answer = Some(silent(&error)),
+        }
+    }
+    answer.unwrap_or_else(|| Answer::Silent("its name has no usable address".to_owned()))
+}
+
+fn silent(error: &io::Error) -> Answer {
+    Answer::Silent(match error.kind() {
+        ErrorKind::TimedOut => "the connection timed out".to_owned(),
+        kind => kind.to_string(),
+    })
+}

@@ -1,0 +1,260 @@
+//! The file that `metadata backup` writes.
+//!
+//! ```text
+//! header    one line of JSON: kind, schema, cluster_id, created, host, node_id, source, files [name, bytes]
+//! files     a snapshot, and the log after it, as Kafka wrote them; either may be absent
+//! checksum  "sha256:", 64 hex digits, a line feed; it covers every byte before it
+//! ```
+//!
+//! The records are copied and not interpreted, so a backup also works for a release that krescue does not know.
+
+use serde::{Deserialize, Serialize};
+
+use super::refusal::{Refusal, RefusalKind};
+use crate::cluster::inspection::{LogEnd, ReadableRecords};
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::record_batch::UncheckedBatch;
+use crate::plan::sha256;
+use crate::terms::{Offset, Timestamp};
+
+const KIND: &str = "metadata_backup";
+const SCHEMA: u32 = 1;
+const CHECKSUM_LEN: usize = 72;
+const SUFFIX: &str = ".backup";
+
+/// The names and the bytes of the files of a metadata log.
+pub(crate) type LogFiles = Vec<(String, Vec<u8>)>;
+
+/// Where a backup was read. The JSON names are stable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum BackupSource {
+    /// The quorum's leader gave the committed records.
+    Quorum,
+    RunningNode,
+    StoppedNode,
+}
+
+/// Who made a backup, and when.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct BackupOrigin {
+    pub(crate) cluster_id: String,
+    pub(crate) created: Timestamp,
+    pub(crate) host: String,
+    pub(crate) node_id: i32,
+    pub(crate) source: BackupSource,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Header {
+    kind: String,
+    schema: u32,
+    #[serde(flatten)]
+    origin: BackupOrigin,
+    files: Vec<FileEntry>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct FileEntry {
+    name: String,
+    bytes: usize,
+}
+
+/// Why a file is not a usable backup.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum BackupError {
+    #[error("its first line is not the header of a backup")]
+    NoHeader,
+    #[error("it has format version {0}, which only a newer krescue reads")]
+    Schema(u32),
+    #[error("its checksum does not match, so it is cut off or damaged")]
+    Checksum,
+    #[error("its records are incomplete")]
+    Incomplete,
+}
+
+/// A consistent copy of a cluster's metadata. It holds secrets.
+pub(crate) struct Backup {
+    pub(crate) origin: BackupOrigin,
+    pub(crate) records: ReadableRecords,
+    files: LogFiles,
+}
+
+impl Backup {
+    /// Makes a backup from a log's newest snapshot and its segments. Returns `None` if the log has lost records.
+    pub(crate) fn new(origin: BackupOrigin, files: LogFiles) -> Option<Self> {
+        let all = ReadableRecords::of_files(&files);
+        // A running node may be writing its last batch.
+        if !all.is_whole() || all.has_torn_tail && origin.source == BackupSource::StoppedNode {
+            return None;
+        }
+        let files = without_covered_batches(files);
+        let records = ReadableRecords::of_files(&files);
+        (records.is_whole() && records.applied == all.applied).then_some(Self {
+            origin,
+            records,
+            files,
+        })
+    }
+
+    /// Returns the time of the last record, or else of the backup.
+    pub(crate) fn as_of(&self) -> Timestamp {
+        Some(self.records.timestamp())
+            .filter(|it| it.0 > 0)
+            .unwrap_or(self.origin.created)
+    }
+
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let entry = |(name, bytes): &(String, Vec<u8>)| FileEntry {
+            name: name.clone(),
+            bytes: bytes.len(),
+        };
+        let header = Header {
+            kind: KIND.to_owned(),
+            schema: SCHEMA,
+            origin: self.origin.clone(),
+            files: self.files.iter().map(entry).collect(),
+        };
+        let mut bytes = serde_json::to_vec(&header).unwrap_or_default();
+        bytes.push(b'\n');
+        for (_, file) in &self.files {
+            bytes.extend(file);
+        }
+        let checksum = checksum(&bytes);
+        bytes.extend(checksum.as_bytes());
+        bytes
+    }
+
+    /// Reads a backup, and checks its checksum and every record.
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, BackupError> {
+        #[derive(Deserialize)]
+        struct Format {
+            kind: String,
+            schema: u32,
+        }
+        let line = bytes
+            .split(|byte| *byte == b'\n')
+            .next()
+            .unwrap_or_default();
+        let format = serde_json::from_slice::<Format>(line)
+            .ok()
+            .filter(|it| it.kind == KIND);
+        match format.ok_or(BackupError::NoHeader)?.schema {
+            SCHEMA => {}
+            other => return Err(BackupError::Schema(other)),
+        }
+        let (covered, stored) = bytes.split_at(bytes.len().saturating_sub(CHECKSUM_LEN));
+        if stored != checksum(covered).as_bytes() {
+            return Err(BackupError::Checksum);
+        }
+        let header: Header = serde_json::from_slice(line).map_err(|_| BackupError::NoHeader)?;
+        let mut rest = covered.get(line.len() + 1..).unwrap_or_default();
+        let mut files = Vec::new();
+        for entry in header.files {
+            let (file, after) = rest
+                .split_at_checked(entry.bytes)
+                .ok_or(BackupError::Incomplete)?;
+            files.push((entry.name, file.to_vec()));
+            rest = after;
+        }
+        let records = ReadableRecords::of_files(&files);
+        if !rest.is_empty() || !records.is_whole() {
+            return Err(BackupError::Incomplete);
+        }
+        Ok(Self {
+            origin: header.origin,
+            records,
+            files,
+        })
+    }
+
+    /// Returns the name of the file, such as `metadata-CLUSTER-20261227T120000Z-7-81234.backup` for epoch 7.
+    pub(crate) fn file_name(&self) -> String {
+        let time = self.origin.created.rfc3339();
+        let time = time
+            .split('.')
+            .next()
+            .unwrap_or_default()
+            .replace(['-', ':'], "");
+        let LogEnd { epoch, offset } = self.records.end;
+        format!("{}{time}Z-{epoch}-{offset}{SUFFIX}", self.name_prefix())
+    }
+
+    fn name_prefix(&self) -> String {
+        let is_other = |it: char| !it.is_ascii_alphanumeric() && it != '-';
+        format!(
+            "metadata-{}-",
+            self.origin.cluster_id.replace(is_other, "_")
+        )
+    }
+
+    /// Returns the end of the records in the file `name`, if that is a backup of the same cluster. Unlike the time in the
+    /// name, it orders the backups also after the clock was wrong.
+    pub(crate) fn end_of_sibling(&self, name: &str) -> Option<LogEnd> {
+        let rest = name
+            .strip_prefix(&self.name_prefix())?
+            .strip_suffix(SUFFIX)?;
+        let [_, epoch, offset] = rest.split('-').collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        Some(LogEnd {
+            epoch: epoch.parse().ok()?,
+            offset: Offset(offset.parse().ok()?),
+        })
+    }
+
+    /// Refuses metadata that does not continue the backup `newest`, in the file `name`. Otherwise a timer would replace
+    /// the good backups with those of a cluster that has lost its log.
+    pub(crate) fn check_continues(&self, newest: &Self, name: &str) -> Result<(), Refusal> {
+        let (end, before) = (self.records.end, newest.records.end);
+        let mut topics = newest.records.image.topics().peekable();
+        let is_known = |id| {
+            self.records.image.topic_name(id).is_some() || self.records.deleted_topics.contains(&id)
+        };
+        let cause = if end < before {
+            format!(
+                "the metadata ends at offset {} in epoch {}, but the backup {name} reaches offset {} in epoch {}",
+                end.offset, end.epoch, before.offset, before.epoch
+            )
+        } else if topics.peek().is_some() && !topics.any(|(_, topic)| is_known(topic.topic_id)) {
+            format!("the metadata has none of the topics in the backup {name}")
+        } else {
+            return Ok(());
+        };
+        Err(RefusalKind::Conflict
+            .because(cause)
+            .hint("This node lags, or the cluster has lost its metadata. No backup was written or deleted. Run: krescue metadata check")
+            .hint("If the metadata is right, move the old backups away, or name another directory with --to."))
+    }
+}
+
+fn checksum(bytes: &[u8]) -> String {
+    format!("sha256:{}\n", sha256(bytes))
+}
+
+/// Joins the segments into one that has only the whole batches after the snapshot.
+fn without_covered_batches(files: LogFiles) -> LogFiles {
+    let (segments, mut kept): (LogFiles, LogFiles) = files
+        .into_iter()
+        .partition(|(name, _)| PartitionFile::parse(name).is_log());
+    let ends = kept
+        .iter()
+        .filter_map(|(name, _)| match PartitionFile::parse(name) {
+            PartitionFile::MetadataSnapshot { end_offset, .. } => Some(end_offset),
+            _ => None,
+        });
+    let covered = ends.max().unwrap_or(Offset::ZERO);
+    let (mut start, mut log) = (None, Vec::new());
+    for (_, bytes) in &segments {
+        let mut rest = bytes.as_slice();
+        while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
+            if batch.header().next_offset() > covered {
+                start.get_or_insert(batch.header().base_offset);
+                log.extend(rest.get(..rest.len() - after.len()).unwrap_or_default());
+            }
+            rest = after;
+        }
+    }
+    kept.extend(start.map(|start| (segment_file_name(start, FileKind::Log), log)));
+    kept
+}

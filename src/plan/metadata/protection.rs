@@ -1,0 +1,404 @@
+//! Chooses the settings of each topic after a loss, so that Kafka deletes and compacts nothing that it would have kept.
+//!
+//! A lost record may have set any override of an older topic, and any dynamic default of the brokers. Only an override
+//! that was written after the last loss is known. A topic's cleanup policy is never changed: its retention and its
+//! compaction are turned off instead.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::merge::MergeInputs;
+use super::partitions::Topic;
+use super::refusal::{Refusal, RefusalKind, listed};
+use super::suspension::{FOREVER, Suspensions, UNLIMITED};
+use crate::cluster::inspection::ReadableRecords;
+use crate::cluster::{ConfigKey, ConfigLevels, ConfigPhase, LogConfig};
+use crate::format::quantity::counted;
+use crate::format::remote_log_metadata::REMOTE_METADATA_TOPIC;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::terms::shell;
+
+const POLICY: &str = ConfigKey::CLEANUP_POLICY.topic;
+const RETENTION_MS: &str = ConfigKey::RETENTION_MS.topic;
+const RETENTION_BYTES: &str = ConfigKey::RETENTION_BYTES.topic;
+const MIN_LAG: &str = ConfigKey::MIN_COMPACTION_LAG_MS.topic;
+const MAX_LAG: &str = ConfigKey::MAX_COMPACTION_LAG_MS.topic;
+const TIERED: &str = ConfigKey::REMOTE_STORAGE_ENABLE.topic;
+const CONFLUENT_TIERED: &str = "confluent.tier.enable";
+/// The settings that decide what the cleaner removes.
+const COMPACTION_KEYS: [&str; 4] = [
+    POLICY,
+    MIN_LAG,
+    ConfigKey::DELETE_RETENTION_MS.topic,
+    ConfigKey::MIN_CLEANABLE_DIRTY_RATIO.topic,
+];
+/// Kafka's own topics, each with the policy that Kafka gives it. It gives the last two an unlimited retention.
+const KAFKA_TOPICS: [(&str, &str); 4] = [
+    ("__consumer_offsets", "compact"),
+    ("__transaction_state", "compact"),
+    ("__share_group_state", "delete"),
+    (REMOTE_METADATA_TOPIC, "delete"),
+];
+
+/// Which of the recorded settings are still right.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Known {
+    /// The operator says that nothing changed after the records end.
+    All,
+    /// The log is complete from its last lost record to its end.
+    AfterLastLoss,
+    /// Records may be missing at the end, or anywhere.
+    Nothing,
+}
+
+/// The overrides of one topic.
+pub(super) type Configs<'a> = BTreeMap<&'a str, &'a str>;
+/// The keys that the protection has set, each with its override before.
+type Changes<'a> = Vec<(&'static str, Option<&'a str>)>;
+
+pub(super) fn is_kafka_topic(name: &str) -> bool {
+    KAFKA_TOPICS.iter().any(|(it, _)| *it == name)
+}
+
+/// Returns whether a topic with these overrides keeps segments in tiered storage.
+pub(super) fn is_tiered<'a>(mut configs: impl Iterator<Item = (&'a str, &'a str)>) -> bool {
+    configs.any(|(key, value)| [TIERED, CONFLUENT_TIERED].contains(&key) && is_true(value))
+}
+
+fn is_true(value: &str) -> bool {
+    value.trim().eq_ignore_ascii_case("true")
+}
+
+/// Protects the topics of one new snapshot, and collects what the plan says about them.
+pub(super) struct Protection<'a> {
+    records: &'a ReadableRecords,
+    inputs: &'a MergeInputs<'a>,
+    known: Known,
+    /// The defaults that each broker will have, or `None` if those of one are unknown.
+    defaults: Option<Vec<LogConfig>>,
+    /// The topic key that turns tiering on, and the sign that the cluster uses it.
+    tiering: Option<(&'static str, String)>,
+    may_be_tiered: Vec<&'a str>,
+    changed: Vec<(&'a str, Changes<'a>)>,
+    pub(super) suspensions: Suspensions,
+}
+
+impl<'a> Protection<'a> {
+    pub(super) fn new(
+        records: &'a ReadableRecords,
+        inputs: &'a MergeInputs<'a>,
+        known: Known,
+    ) -> Self {
+        let defaults = inputs.brokers().map(|broker| {
+            let levels = ConfigLevels {
+                told: None,
+                image: Some(&records.image),
+                broker_id: Some(broker.node_id),
+                named: None,
+                server_properties: &broker.setup.as_ref()?.properties,
+                moment: ConfigPhase::Running,
+            };
+            LogConfig::resolve("", &levels).ok()
+        });
+        Self {
+            records,
+            inputs,
+            known,
+            defaults: defaults.collect(),
+            tiering: tiering_sign(records, inputs),
+            may_be_tiered: Vec::new(),
+            changed: Vec::new(),
+            suspensions: Suspensions::of(&records.image),
+        }
+    }
+
+    /// Returns whether `test` may hold for the defaults of some broker.
+    fn any_default(&self, test: impl Fn(&LogConfig) -> bool) -> bool {
+        self.defaults
+            .as_ref()
+            .is_none_or(|all| all.iter().any(test))
+    }
+
+    /// Returns the overrides that the new snapshot gives a topic.
+    pub(super) fn configs(&mut self, name: &'a str, topic: &Topic<'_>) -> Configs<'a> {
+        let records = self.records;
+        // The configs of a topic can outlive its own record. Those of an older topic with the same name do not apply.
+        let is_replaced = topic.recorded.is_none() && records.image.topic(name).is_some();
+        let mut configs: Configs<'a> = records
+            .image
+            .topic_configs(name)
+            .filter(|_| !is_replaced)
+            .collect();
+        let given = self.inputs.topic_configs.get(name);
+        configs.extend(
+            given
+                .into_iter()
+                .flatten()
+                .map(|(key, value)| (key.as_str(), value.as_str())),
+        );
+        let known = if topic.recorded.is_some() {
+            self.known
+        } else {
+            Known::Nothing
+        };
+        if known == Known::All {
+            return configs;
+        }
+        if let Some((_, policy)) = KAFKA_TOPICS.iter().find(|(it, _)| *it == name) {
+            if *configs.entry(POLICY).or_insert(policy) != "compact" {
+                for key in [RETENTION_MS, RETENTION_BYTES] {
+                    configs.entry(key).or_insert(UNLIMITED);
+                }
+            }
+            return configs;
+        }
+        let is_given = |key: &str| given.is_some_and(|it| it.contains_key(key));
+        let is_recent =
+            |key: &str| known == Known::AfterLastLoss && records.is_set_after_loss(name, key);
+        let has_all_overrides =
+            known == Known::AfterLastLoss && records.complete_topics.contains(&topic.id);
+        let known_keys: BTreeSet<&str> = configs
+            .keys()
+            .copied()
+            .filter(|key| is_given(key) || is_recent(key))
+            .collect();
+
+        let mut changes = Changes::new();
+        let (deletes, compacts) = self.policy(&mut configs, has_all_overrides, &mut changes);
+        if let Some((key, _)) = self.tiering {
+            // Apache Kafka does not tier compacted topics, and Confluent can tier by a default of the brokers.
+            let is_ruled_out =
+                key == TIERED && (has_all_overrides || compacts && known_keys.contains(POLICY));
+            if !is_ruled_out
+                && !known_keys.contains(key)
+                && !configs.get(key).is_some_and(|it| is_true(it))
+            {
+                self.may_be_tiered.push(name);
+            }
+        }
+        let mut wanted = Vec::new();
+        for key in [RETENTION_MS, RETENTION_BYTES] {
+            // Under a lost policy of compact, Kafka would have ignored even a known limit.
+            if deletes && !(known_keys.contains(key) && known_keys.contains(POLICY)) {
+                wanted.push((key, UNLIMITED));
+            }
+        }
+        if compacts
+            && !is_given(MIN_LAG)
+            && !COMPACTION_KEYS.iter().all(|key| known_keys.contains(key))
+        {
+            wanted.push((MIN_LAG, FOREVER));
+            // Kafka rejects every later change to a topic whose minimum lag exceeds its maximum lag.
+            if configs.contains_key(MAX_LAG)
+                || self.any_default(|it| it.max_compaction_lag_ms.value < i64::MAX)
+            {
+                wanted.push((MAX_LAG, FOREVER));
+            }
+        }
+        // Without uploads, Kafka accepts a local limit only if it equals the topic's limit.
+        if deletes
+            && configs
+                .get(ConfigKey::REMOTE_LOG_COPY_DISABLE.topic)
+                .is_some_and(|it| is_true(it))
+        {
+            wanted.extend(
+                [
+                    ConfigKey::LOCAL_RETENTION_MS,
+                    ConfigKey::LOCAL_RETENTION_BYTES,
+                ]
+                .map(|it| (it.topic, it.default)),
+            );
+        }
+        for (key, value) in wanted.into_iter().filter(|(key, _)| !is_given(key)) {
+            let before = configs.insert(key, value);
+            if before != Some(value) {
+                changes.push((key, before));
+                if self.suspends(key, before) {
+                    self.suspensions.add(topic.id, key);
+                }
+            }
+        }
+        if !changes.is_empty() {
+            self.changed.push((name, changes));
+        }
+        configs
+    }
+
+    /// Returns whether a topic may delete and whether it may compact. A topic that may have lost its policy, on brokers
+    /// that do not compact by default, gets `delete`: with retention off, that keeps every record.
+    fn policy(
+        &self,
+        configs: &mut Configs<'a>,
+        has_all_overrides: bool,
+        changes: &mut Changes<'a>,
+    ) -> (bool, bool) {
+        if let Some(policy) = configs.get(POLICY) {
+            let has = |word: &str| {
+                policy
+                    .split(',')
+                    .any(|it| it.trim().eq_ignore_ascii_case(word))
+            };
+            return (has("delete"), has("compact"));
+        }
+        let has_defaults = self.defaults.is_some();
+        if has_defaults && self.any_default(|it| it.cleanup_policy.value.compacts()) {
+            return (
+                self.any_default(|it| it.cleanup_policy.value.deletes()),
+                true,
+            );
+        }
+        if !(has_defaults && has_all_overrides) {
+            configs.insert(POLICY, "delete");
+            changes.push((POLICY, None));
+        }
+        (true, false)
+    }
+
+    /// Returns whether the protective value of `key` stops something that Kafka would do with the override `before`.
+    fn suspends(&self, key: &str, before: Option<&str>) -> bool {
+        match key {
+            RETENTION_MS => before.is_some() || self.any_default(|it| it.retention_ms.value >= 0),
+            RETENTION_BYTES => {
+                before.is_some() || self.any_default(|it| it.retention_bytes.value >= 0)
+            }
+            _ => key == MIN_LAG,
+        }
+    }
+
+    /// Refuses if a topic may be tiered. Kafka raises the log start offset of a topic that is not tiered to its first
+    /// local segment, and later deletes the remote segments below it.
+    pub(super) fn check_tiering(&self) -> Result<(), Refusal> {
+        let Some((key, sign)) = self
+            .tiering
+            .as_ref()
+            .filter(|_| !self.may_be_tiered.is_empty())
+        else {
+            return Ok(());
+        };
+        let mut refusal = RefusalKind::Incomplete
+            .because(format!(
+                "the cluster uses tiered storage ({sign}), and {key} is unknown for these topics: {}",
+                self.may_be_tiered.join(", ")
+            ))
+            .hint("A tiered topic that starts without this setting loses its remote records for good.")
+            .hint(format!(
+                "For each topic, write the line \"TOPIC {key}=true\" or \"TOPIC {key}=false\" into a file, and add --topic-config FILE. If in doubt, write true."
+            ));
+        if self.known == Known::Nothing && self.records.is_whole() {
+            refusal = refusal.hint("If no setting changed after the records end, --trust-settings settles the topics that they have.");
+        }
+        Err(refusal)
+    }
+
+    /// Names the protected topics. Each also gets a note with the command that takes the protection off again.
+    pub(super) fn findings(&self) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        let code = FindingCode::RetentionSuspended;
+        if !self.changed.is_empty() {
+            let text = format!(
+                "Retention and compaction are turned off for {}, because their settings or the brokers' defaults may be \
+                 lost: {}.",
+                counted(self.changed.len(), "topic"),
+                listed(self.changed.iter().map(|(name, _)| name))
+            );
+            let next = "Give the settings with --topic-config FILE, or restore them after the startup. With --verbose, \
+                        the plan lists every topic with its last known settings.";
+            findings.push(Finding::new(code, Severity::Warning, text).next(next));
+        }
+        for (name, changes) in &self.changed {
+            let keys: Vec<&str> = changes.iter().map(|(key, _)| *key).collect();
+            let text = format!("Topic {name} gets the overrides {}.", keys.join(", "));
+            let next = format!(
+                "To return to its last known settings: {}",
+                restore_command(name, changes)
+            );
+            findings.push(Finding::new(code, Severity::Routine, text).next(next));
+        }
+        if self.known == Known::All {
+            let text = "The recorded topics keep their recorded settings. If a retention was raised after the records end, \
+                        Kafka deletes by the old value.";
+            findings.push(
+                Finding::new(FindingCode::MetadataLost, Severity::Loss, text)
+                    .next("If in doubt, leave out --trust-settings."),
+            );
+        }
+        findings
+    }
+}
+
+fn restore_command(topic: &str, changes: &Changes<'_>) -> String {
+    let set = changes
+        .iter()
+        .filter_map(|(key, before)| Some(format!("{key}={}", (*before)?)));
+    let unset = changes
+        .iter()
+        .filter(|(_, before)| before.is_none())
+        .map(|(key, _)| (*key).to_owned());
+    let mut words = [
+        "kafka-configs.sh",
+        "--bootstrap-server",
+        "HOST:PORT",
+        "--alter",
+    ]
+    .map(str::to_owned)
+    .to_vec();
+    words.extend(shell::option("--topic", topic));
+    for (option, list) in [
+        ("--add-config", Vec::from_iter(set)),
+        ("--delete-config", Vec::from_iter(unset)),
+    ] {
+        if !list.is_empty() {
+            words.extend(shell::option(option, list.join(",")));
+        }
+    }
+    shell::join(words)
+}
+
+/// Returns the topic key that turns tiering on, and a sign that the cluster uses it.
+fn tiering_sign(
+    records: &ReadableRecords,
+    inputs: &MergeInputs<'_>,
+) -> Option<(&'static str, String)> {
+    let of_node = inputs.nodes().find_map(|node| {
+        let id = node.node_id;
+        let is_on = |key: &str| {
+            node.property(key)
+                .is_some_and(|it| !it.eq_ignore_ascii_case("false"))
+        };
+        let holds = |topic: &str| node.replicas.iter().any(|it| it.topic == topic);
+        let has_cache = node
+            .setup
+            .as_ref()
+            .is_some_and(|it| it.has_remote_index_cache);
+        let signs = [
+            (
+                CONFLUENT_TIERED,
+                is_on("confluent.tier.feature"),
+                "sets confluent.tier.feature",
+            ),
+            (
+                CONFLUENT_TIERED,
+                holds("_confluent-tier-state"),
+                "holds _confluent-tier-state",
+            ),
+            (
+                TIERED,
+                is_on("remote.log.storage.system.enable"),
+                "sets remote.log.storage.system.enable",
+            ),
+            (
+                TIERED,
+                holds(REMOTE_METADATA_TOPIC),
+                "holds __remote_log_metadata",
+            ),
+            (TIERED, has_cache, "has a remote-log-index-cache"),
+        ];
+        let (key, _, sign) = signs.into_iter().find(|(_, is_seen, _)| *is_seen)?;
+        Some((key, format!("node {id} {sign}")))
+    });
+    of_node.or_else(|| {
+        let image = &records.image;
+        let mut topics = image.topics().map(|(name, _)| name);
+        let name = topics.find(|name| image.topic_config(name, TIERED).is_some_and(is_true))?;
+        Some((TIERED, format!("topic {name} is tiered")))
+    })
+}
