@@ -27,6 +27,8 @@ cp -a %{staged}/usr %{buildroot}
 %files
 %defattr(-, root, root, -)
 /usr/bin/krescue
+/usr/lib/systemd/system/krescue-metadata-backup.service
+/usr/lib/systemd/system/krescue-metadata-backup.timer
 /usr/share/bash-completion/completions/krescue
 /usr/share/fish/vendor_completions.d/krescue.fish
 /usr/share/zsh/site-functions/_krescue

@@ -135,6 +135,76 @@ fn to_json(yaml: &Yaml) -> Value {
     }
 }
 
+/// The configuration has the keys and the placeholders that Strimzi's operator generates.
+#[test]
+fn the_rescue_pod_of_strimzi_has_the_configuration_for_a_metadata_repair() {
+    let node = crate::metadata_repair::node::Node::new();
+    let root = node.root().to_str().unwrap();
+    let mut pod = strimzi();
+    assert!(
+        answer(&pod, &[], 0)["warnings"][0]
+            .as_str()
+            .unwrap()
+            .contains("server.config")
+    );
+    let volume = json!({ "name": "kafka-metrics-and-logging", "configMap": { "name": "my-cluster-brokers-2" } });
+    let config_mount = mount(
+        "kafka-metrics-and-logging",
+        &format!("{root}/custom-config/"),
+    );
+    pod["spec"]["volumes"]
+        .as_array_mut()
+        .unwrap()
+        .push(volume.clone());
+    pod["spec"]["containers"][0]["volumeMounts"]
+        .as_array_mut()
+        .unwrap()
+        .push(config_mount);
+    let answer = answer(&pod, &[], 0);
+    assert_eq!(answer["warnings"], json!([]));
+    assert_eq!(answer["manifest"]["spec"]["volumes"][3], volume);
+    assert_eq!(container(&answer)["volumeMounts"][3]["readOnly"], true);
+    let variable = &container(&answer)["env"][0];
+    assert_eq!(variable["name"], "KRESCUE_CONFIG");
+
+    let config = format!(
+        "node.id=1\nprocess.roles=broker,controller\ncontroller.listener.names=CONTROLPLANE-9090\n\
+         controller.quorum.voters=1@127.0.0.1:0\nlog.dirs={root}/data1,{root}/data2\nmetadata.log.dir={root}/data1\n\
+         listeners=CONTROLPLANE-9090://127.0.0.1:0,REPLICATION-9091://127.0.0.1:0\ninter.broker.listener.name=REPLICATION-9091\n\
+         listener.security.protocol.map=CONTROLPLANE-9090:SSL,REPLICATION-9091:SSL\nbroker.rack=${{strimzidir:{root}/init:rack.id}}\n\
+         listener.name.controlplane-9090.ssl.keystore.key=${{strimzisecrets:kafka/pod:pod.key}}\n\
+         config.providers=strimzisecrets,strimzidir\n\
+         config.providers.strimzisecrets.class=io.strimzi.kafka.KubernetesSecretConfigProvider\n\
+         config.providers.strimzidir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
+         offsets.topic.num.partitions=4\noffsets.topic.replication.factor=1\ntransaction.state.log.num.partitions=4\n"
+    );
+    let path = variable["value"].as_str().unwrap();
+    fs::create_dir(node.path("custom-config")).unwrap();
+    fs::write(path, config).unwrap();
+    fs::remove_dir_all(node.path("data1/__cluster_metadata-0")).unwrap();
+    let log_dirs = format!("{root}/data1,{root}/data2");
+    let target = [
+        "--config",
+        path,
+        "--log-dirs",
+        &log_dirs,
+        "--kafka-version",
+        "4.4.0",
+        "--state-dir",
+        "state",
+    ];
+    run(
+        node.root(),
+        &[
+            &target[..],
+            &["metadata", "rebuild", "--apply", "--yes-to-all"],
+        ]
+        .concat(),
+    )
+    .exits(0);
+    assert!(node.path("data1/__cluster_metadata-0").is_dir());
+}
+
 #[test]
 fn a_strimzi_broker_is_held_down_by_orphaning_its_pod_set() {
     let answer = answer(&strimzi(), &[], 0);

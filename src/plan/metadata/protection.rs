@@ -78,6 +78,8 @@ pub(super) struct Protection<'a> {
     /// The topic key that turns tiering on, and the sign that the cluster uses it.
     tiering: Option<(&'static str, String)>,
     may_be_tiered: Vec<&'a str>,
+    /// The topics whose retention or compaction is off.
+    protected: Vec<&'a str>,
     changed: Vec<(&'a str, Changes<'a>)>,
     pub(super) suspensions: Suspensions,
 }
@@ -106,6 +108,7 @@ impl<'a> Protection<'a> {
             defaults: defaults.collect(),
             tiering: tiering_sign(records, inputs),
             may_be_tiered: Vec::new(),
+            protected: Vec::new(),
             changed: Vec::new(),
             suspensions: Suspensions::of(&records.image),
         }
@@ -208,7 +211,10 @@ impl<'a> Protection<'a> {
                 .map(|it| (it.topic, it.default)),
             );
         }
-        for (key, value) in wanted.into_iter().filter(|(key, _)| !is_given(key)) {
+        wanted.retain(|(key, _)| !is_given(key));
+        let is_protected = !wanted.is_empty();
+        self.protected.extend(is_protected.then_some(name));
+        for (key, value) in wanted {
             let before = configs.insert(key, value);
             if before != Some(value) {
                 changes.push((key, before));
@@ -217,7 +223,7 @@ impl<'a> Protection<'a> {
                 }
             }
         }
-        if !changes.is_empty() {
+        if is_protected || !changes.is_empty() {
             self.changed.push((name, changes));
         }
         configs
@@ -293,18 +299,23 @@ impl<'a> Protection<'a> {
     pub(super) fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         let code = FindingCode::RetentionSuspended;
-        if !self.changed.is_empty() {
+        if !self.protected.is_empty() {
             let text = format!(
                 "Retention and compaction are turned off for {}, because their settings or the brokers' defaults may be \
                  lost: {}.",
-                counted(self.changed.len(), "topic"),
-                listed(self.changed.iter().map(|(name, _)| name))
+                counted(self.protected.len(), "topic"),
+                listed(&self.protected)
             );
             let next = "Give the settings with --topic-config FILE, or restore them after the startup. With --verbose, \
                         the plan lists every topic with its last known settings.";
             findings.push(Finding::new(code, Severity::Warning, text).next(next));
         }
         for (name, changes) in &self.changed {
+            if changes.is_empty() {
+                let text = format!("Topic {name} keeps every record by its last known settings, which may be outdated.");
+                findings.push(Finding::new(code, Severity::Routine, text));
+                continue;
+            }
             let keys: Vec<&str> = changes.iter().map(|(key, _)| *key).collect();
             let text = format!("Topic {name} gets the overrides {}.", keys.join(", "));
             let next = format!(

@@ -11,6 +11,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.TopicAuthorizationException;
 import org.apache.kafka.common.errors.TopicExistsException;
 import org.apache.kafka.common.resource.*;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -27,6 +28,8 @@ public final class MetadataProof {
     private static final long OLD_MS = TimeUnit.DAYS.toMillis(30);
     private static final TopicPartition ORDERS = new TopicPartition("orders", 0);
     private static String bootstrap;
+    /** Counts the writes of {@link #settle}, so that each has later timestamps. */
+    private static long settled;
 
     public static void main(String[] args) throws Exception {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
@@ -50,6 +53,31 @@ public final class MetadataProof {
             case "topic" -> {
                 create(admin, words[2], 2, Short.parseShort(words[3]), Map.of());
                 produce(words[2], 2, 20, 0);
+            }
+            case "reborn" -> {
+                admin.deleteTopics(List.of("reborn")).all().get();
+                create(admin, "reborn", 1, Short.parseShort(words[2]), Map.of());
+                produce("reborn", 1, 10, TimeUnit.HOURS.toMillis(1));
+            }
+            case "delete" -> admin.deleteTopics(List.of(words[2])).all().get();
+            case "alter" -> alter(admin, words[2], words[3], words[4], words[5]);
+            case "describe" -> {
+                ConfigResource topic = new ConfigResource(ConfigResource.Type.TOPIC, words[2]);
+                StringJoiner all = new StringJoiner(" ");
+                admin.describeConfigs(List.of(topic)).all().get().get(topic).entries().forEach(it -> all.add(it.name() + "=" + it.value()));
+                return all.toString();
+            }
+            case "settle" -> settle(admin);
+            case "history" -> history(admin);
+            case "before-backup" -> {
+                createOn(admin, "moved", 2, Map.of());
+                createOn(admin, "gone", 3, Map.of());
+                produce("moved", 1, 10, 0);
+                allow(admin, "bob", "*");
+            }
+            case "after-backup" -> changeTopics(admin);
+            case "login" -> {
+                return login(admin, words[2], words[3], List.of(words[4].split(",")));
             }
             case "more" -> produce("orders", 3, 30, 0);
             case "read" -> {
@@ -112,9 +140,18 @@ public final class MetadataProof {
     }
 
     private static void create(Admin admin, String topic, int partitions, short replicas, Map<String, String> configs) throws Exception {
+        create(admin, new NewTopic(topic, partitions, replicas).configs(configs), partitions);
+    }
+
+    /** Creates a topic with one partition on one broker. */
+    private static void createOn(Admin admin, String topic, int broker, Map<String, String> configs) throws Exception {
+        create(admin, new NewTopic(topic, Map.of(0, List.of(broker))).configs(configs), 1);
+    }
+
+    private static void create(Admin admin, NewTopic topic, int partitions) throws Exception {
         until(null, () -> {
             try {
-                admin.createTopics(List.of(new NewTopic(topic, partitions, replicas).configs(configs))).all().get();
+                admin.createTopics(List.of(topic)).all().get();
             } catch (ExecutionException e) {
                 if (!(e.getCause() instanceof TopicExistsException)) {
                     throw e;
@@ -124,7 +161,7 @@ public final class MetadataProof {
         });
         Map<TopicPartition, OffsetSpec> ends = new HashMap<>();
         for (int partition = 0; partition < partitions; partition++) {
-            ends.put(new TopicPartition(topic, partition), OffsetSpec.latest());
+            ends.put(new TopicPartition(topic.name(), partition), OffsetSpec.latest());
         }
         until(null, () -> admin.listOffsets(ends).all().get().toString());
     }
@@ -146,7 +183,97 @@ public final class MetadataProof {
         }
     }
 
+    /** Writes old records with one key. Under segment.ms=1, each is in a segment of its own. */
+    private static void produceSegments(String topic, int count, long age) throws Exception {
+        try (Producer<String, String> producer = producer()) {
+            for (int number = 0; number < count; number++) {
+                send(producer, topic, 1, 1, age - number * 1000L);
+            }
+        }
+    }
+
+    /** A name or a value of "-" stands for all brokers, or for the removal of the setting. */
+    private static void alter(Admin admin, String type, String name, String key, String value) throws Exception {
+        ConfigResource resource = new ConfigResource(ConfigResource.Type.valueOf(type.toUpperCase(Locale.ROOT)), name.equals("-") ? "" : name);
+        AlterConfigOp.OpType operation = value.equals("-") ? AlterConfigOp.OpType.DELETE : AlterConfigOp.OpType.SET;
+        admin.incrementalAlterConfigs(Map.of(resource, List.of(new AlterConfigOp(new ConfigEntry(key, value), operation)))).all().get();
+    }
+
+    private static List<Integer> brokers(Admin admin) throws Exception {
+        return admin.describeCluster().nodes().get().stream().map(it -> it.id()).sorted().toList();
+    }
+
+    /** Waits until retention and the cleaner have each removed new records twice on every broker, so a whole pass has run. */
+    private static void settle(Admin admin) throws Exception {
+        List<String> expiring = new ArrayList<>();
+        List<String> compacted = new ArrayList<>();
+        for (int broker : brokers(admin)) {
+            expiring.add("expiring" + broker);
+            compacted.add("compacted" + broker);
+            createOn(admin, "expiring" + broker, broker, Map.of("retention.ms", "1000"));
+            createOn(admin, "compacted" + broker, broker, Map.of("cleanup.policy", "compact", "segment.ms", "1", "min.cleanable.dirty.ratio", "0"));
+        }
+        for (int round = 0; round < 2; round++) {
+            for (int index = 0; index < expiring.size(); index++) {
+                produce(expiring.get(index), 1, 1, OLD_MS);
+                produceSegments(compacted.get(index), 3, OLD_MS - settled++ * 10_000L);
+            }
+            Map<TopicPartition, OffsetSpec> starts = new HashMap<>();
+            Map<TopicPartition, OffsetSpec> ends = new HashMap<>();
+            for (String topic : expiring) {
+                starts.put(new TopicPartition(topic, 0), OffsetSpec.earliest());
+                ends.put(new TopicPartition(topic, 0), OffsetSpec.latest());
+            }
+            until("" + sum(admin, ends), () -> "" + sum(admin, starts));
+            // The active segment and the newest record before it remain.
+            until("" + 2 * compacted.size(), () -> read(admin, compacted).split(":")[0]);
+        }
+    }
+
+    private static long sum(Admin admin, Map<TopicPartition, OffsetSpec> offsets) throws Exception {
+        return admin.listOffsets(offsets).all().get().values().stream().mapToLong(it -> it.offset()).sum();
+    }
+
+    private static void history(Admin admin) throws Exception {
+        alter(admin, "broker", "-", "log.retention.ms", "-1");
+        create(admin, "clicks", 1, (short) 1, Map.of("remote.storage.enable", "true", "local.retention.ms", "1", "segment.ms", "1"));
+        create(admin, "aged", 1, (short) 1, Map.of());
+        produceSegments("clicks", 5, OLD_MS);
+        produce("aged", 1, 10, OLD_MS);
+    }
+
+    private static void changeTopics(Admin admin) throws Exception {
+        admin.deleteTopics(List.of("gone")).all().get();
+        admin.createPartitions(Map.of("archive", NewPartitions.increaseTo(2))).all().get();
+        produce("archive", 2, 10, OLD_MS);
+        admin.alterPartitionReassignments(Map.of(new TopicPartition("moved", 0), Optional.of(new NewPartitionReassignment(List.of(3))))).all().get();
+        until("0", () -> "" + admin.listPartitionReassignments().reassignments().get().size());
+        produce("moved", 1, 10, 0);
+    }
+
+    /** Creates a SCRAM user who may read a topic. */
+    private static void allow(Admin admin, String user, String topic) throws Exception {
+        admin.createAcls(List.of(new AclBinding(new ResourcePattern(ResourceType.TOPIC, topic, PatternType.LITERAL),
+            new AccessControlEntry("User:" + user, "*", AclOperation.READ, AclPermissionType.ALLOW)))).all().get();
+        admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion(user,
+            new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096), "secret"))).all().get();
+    }
+
+    private static String login(Admin admin, String address, String user, List<String> topics) throws Exception {
+        try {
+            return read(admin, topics, "bootstrap.servers", address, "security.protocol", "SASL_PLAINTEXT", "sasl.mechanism", "SCRAM-SHA-256",
+                "sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required username=" + user + " password=secret;");
+        } catch (TopicAuthorizationException e) {
+            return "denied";
+        }
+    }
+
     private static void fill(Admin admin, short replicas) throws Exception {
+        // A topic of this name is created again later, and must not get this retention.
+        until("" + replicas, () -> "" + brokers(admin).size());
+        createOn(admin, "reborn", brokers(admin).get(replicas - 1), Map.of("retention.ms", "60000"));
+        create(admin, "lagged", 1, replicas, Map.of("cleanup.policy", "compact", "segment.ms", "1", "min.compaction.lag.ms", "" + 2 * OLD_MS));
+        produceSegments("lagged", 5, OLD_MS);
         create(admin, "orders", 3, replicas, Map.of());
         create(admin, "payments", 2, replicas, Map.of());
         create(admin, "extra", 1, replicas, Map.of());
@@ -172,19 +299,16 @@ public final class MetadataProof {
             consumer.assign(List.of(ORDERS));
             consumer.commitSync(Map.of(ORDERS, new OffsetAndMetadata(7)));
         }
-        admin.createAcls(List.of(new AclBinding(new ResourcePattern(ResourceType.TOPIC, "orders", PatternType.LITERAL),
-            new AccessControlEntry("User:alice", "*", AclOperation.READ, AclPermissionType.ALLOW)))).all().get();
-        admin.alterUserScramCredentials(List.of(new UserScramCredentialUpsertion("alice",
-            new ScramCredentialInfo(ScramMechanism.SCRAM_SHA_256, 4096), "secret"))).all().get();
+        allow(admin, "alice", "orders");
     }
 
     /** Returns the number of committed records in {@code topics}, and a hash of their offsets, keys and values. */
-    private static String read(Admin admin, List<String> topics) throws Exception {
+    private static String read(Admin admin, List<String> topics, Object... login) throws Exception {
         List<TopicPartition> partitions = new ArrayList<>();
         admin.describeTopics(topics).allTopicNames().get()
             .forEach((name, topic) -> topic.partitions().forEach(it -> partitions.add(new TopicPartition(name, it.partition()))));
         List<String> records = new ArrayList<>();
-        try (Consumer<String, String> consumer = consumer()) {
+        try (Consumer<String, String> consumer = consumer(login)) {
             consumer.assign(partitions);
             consumer.seekToBeginning(partitions);
             Map<TopicPartition, Long> ends = consumer.endOffsets(partitions);

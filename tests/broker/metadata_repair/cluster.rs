@@ -19,10 +19,10 @@ use crate::support::process::Process;
 use crate::support::tree;
 
 pub(super) const COMBINED: &str = "broker,controller";
-const TOPICS: &str = "orders,payments,archive,table,late,last";
+const TOPICS: &str = "orders,payments,archive,table,lagged,reborn,late,last";
 const STARTED: &str = "Kafka Server started";
 const SETTINGS: &str = "controller.listener.names=CONTROLLER
-listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT
+listener.security.protocol.map=CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT
 offsets.topic.num.partitions=3
 transaction.state.log.num.partitions=3
 transaction.state.log.min.isr=1
@@ -33,6 +33,7 @@ broker.heartbeat.interval.ms=500
 auto.create.topics.enable=false
 log.initial.task.delay.ms=0
 log.retention.check.interval.ms=500
+log.cleaner.backoff.ms=200
 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 super.users=User:ANONYMOUS
 num.network.threads=1
@@ -40,6 +41,28 @@ num.io.threads=2";
 /// These settings give many segments and snapshots.
 const WHILE_FILLING: &str =
     "metadata.log.segment.ms=1200\nmetadata.log.max.record.bytes.between.snapshots=900";
+
+const TIERING: &str = "remote.log.storage.system.enable=true
+remote.log.storage.manager.class.name=DirectoryStorage
+remote.log.storage.manager.impl.prefix=rsm.config.
+remote.log.metadata.manager.impl.prefix=rlmm.config.
+remote.log.metadata.manager.listener.name=PLAINTEXT
+rlmm.config.remote.log.metadata.topic.replication.factor=1
+rlmm.config.remote.log.metadata.topic.min.isr=1
+rlmm.config.remote.log.metadata.topic.num.partitions=1
+remote.log.manager.task.interval.ms=500";
+const LOGINS: &str = "sasl.enabled.mechanisms=SCRAM-SHA-256
+listener.name.users.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;";
+
+/// What a cluster has in addition to the usual topics.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Variant {
+    Plain,
+    /// A tiered topic, and a topic that depends on a dynamic default.
+    Tiered,
+    /// A listener with SCRAM, and a backup from before the last changes.
+    BackedUp,
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Quorum {
@@ -51,6 +74,7 @@ struct Node {
     roles: &'static str,
     port: u16,
     controller_port: u16,
+    login_port: u16,
     process: Option<Process>,
 }
 
@@ -59,6 +83,11 @@ pub(super) struct Cluster {
     kafka: Arc<Kafka>,
     root: TempDir,
     quorum: Quorum,
+    variant: Variant,
+    /// The topics whose records must survive, comma-separated.
+    pub(super) topics: String,
+    /// The file of the backup, if the variant has one.
+    pub(super) backup: String,
     nodes: Vec<Node>,
     clients: Child,
     answers: BufReader<ChildStdout>,
@@ -70,10 +99,22 @@ pub(super) struct Cluster {
 impl Cluster {
     /// Fills a cluster and kills it. Of three brokers, node 1 is killed first, and lags in records and in metadata.
     pub(super) fn fill(version: &str, quorum: Quorum, roles: &[&'static str]) -> Self {
-        let mut cluster = Self::format(version, quorum, roles);
+        Self::fill_as(version, quorum, roles, Variant::Plain)
+    }
+
+    pub(super) fn fill_as(
+        version: &str,
+        quorum: Quorum,
+        roles: &[&'static str],
+        variant: Variant,
+    ) -> Self {
+        let mut cluster = Self::format(version, quorum, roles, variant);
         let (all, brokers) = (cluster.ids(""), cluster.ids("broker").len());
         cluster.start(&all);
         cluster.ask(&format!("fill {brokers}"));
+        if variant == Variant::BackedUp {
+            cluster.back_up_and_change();
+        }
         let mut replicas = brokers;
         if brokers == 3 {
             cluster.ask("isr 3");
@@ -82,24 +123,72 @@ impl Cluster {
             cluster.ask("more");
             replicas = 2;
         }
-        for topic in ["late", "last"] {
+        for command in ["topic late", "reborn", "topic last"] {
             cluster.wait_for_next_segment();
-            cluster.ask(&format!("topic {topic} {replicas}"));
+            cluster.ask(&format!("{command} {replicas}"));
+        }
+        if variant == Variant::Tiered {
+            cluster.add_history();
         }
         cluster.wait_for_next_segment();
-        cluster.records = cluster.ask(&format!("read {TOPICS}"));
+        cluster.records = cluster.ask(&format!("read {}", cluster.topics));
         cluster.kill(&all);
         for id in all {
             if brokers < 3 || id > 1 {
                 drop_newer_snapshots(&cluster.log(id));
             }
-            cluster.configure(id, "");
         }
-        tree::copy(&cluster.path("nodes"), &cluster.path("filled"));
+        cluster.keep_as_filled();
         cluster
     }
 
-    fn format(version: &str, quorum: Quorum, roles: &[&'static str]) -> Self {
+    /// Makes the stopped nodes the state that each case starts from.
+    pub(super) fn keep_as_filled(&self) {
+        for id in self.ids("") {
+            self.configure(id, "");
+        }
+        tree::copy(&self.path("nodes"), &self.path("filled"));
+    }
+
+    fn back_up_and_change(&mut self) {
+        self.ask("before-backup");
+        let dir = self.path("backups");
+        let saved = self.krescue(1, 0, &["metadata", "backup", "--to", dir.to_str().unwrap()]);
+        assert_eq!(saved.lines[0]["source"], "quorum", "{}", saved.text);
+        saved.lines[0]["file"]
+            .as_str()
+            .unwrap()
+            .clone_into(&mut self.backup);
+        self.ask("after-backup");
+        self.topics.push_str(",moved");
+        for (id, partition) in [(2, "moved-0"), (3, "gone-0")] {
+            self.wait_until_gone(id, partition);
+        }
+    }
+
+    fn add_history(&mut self) {
+        self.ask("history");
+        self.topics.push_str(",aged,clicks");
+        self.wait_until_gone(1, "clicks-0/00000000000000000000.log");
+    }
+
+    fn wait_until_gone(&self, id: usize, path: &str) {
+        let end = Instant::now() + STARTUP_TIMEOUT;
+        while ["data1", "data2"]
+            .iter()
+            .any(|dir| self.folder(id).join(dir).join(path).exists())
+        {
+            assert!(Instant::now() < end, "node {id} keeps {path}");
+            std::thread::sleep(Duration::from_millis(50));
+        }
+    }
+
+    pub(super) fn format(
+        version: &str,
+        quorum: Quorum,
+        roles: &[&'static str],
+        variant: Variant,
+    ) -> Self {
         let kafka = Kafka::resolve(version);
         let extras = JvmExtras {
             options: Vec::new(),
@@ -112,17 +201,21 @@ impl Cluster {
             .spawn()
             .unwrap();
         let node = |roles: &&'static str| {
-            let ports = free_ports(2);
+            let ports = free_ports(3);
             Node {
                 roles,
                 port: ports[0],
                 controller_port: ports[1],
+                login_port: ports[2],
                 process: None,
             }
         };
         let cluster = Self {
             root: tempfile::tempdir().unwrap(),
             quorum,
+            variant,
+            topics: TOPICS.to_owned(),
+            backup: String::new(),
             nodes: roles.iter().map(node).collect(),
             answers: BufReader::new(clients.stdout.take().unwrap()),
             clients,
@@ -182,11 +275,25 @@ impl Cluster {
                 format!("CONTROLLER://{}", self.controller_address(id)),
             ),
         ];
-        let listeners: Vec<String> = listeners
+        let mut listeners: Vec<String> = listeners
             .into_iter()
             .filter(|(role, _)| roles.contains(role))
             .map(|(_, it)| it)
             .collect();
+        let variant = match self.variant {
+            Variant::Plain => String::new(),
+            Variant::Tiered => format!(
+                "{TIERING}\nrsm.config.dir={}/remote",
+                self.folder(id).display()
+            ),
+            Variant::BackedUp => {
+                listeners.push(format!(
+                    "USERS://127.0.0.1:{}",
+                    self.nodes[id - 1].login_port
+                ));
+                LOGINS.to_owned()
+            }
+        };
         let quorum = match self.quorum {
             Quorum::Static => format!(
                 "voters={}",
@@ -205,7 +312,7 @@ impl Cluster {
         let text = format!(
             "process.roles={roles}\nnode.id={id}\nlisteners={listeners}\ncontroller.quorum.{quorum}\n\
              log.dirs={0}/data1,{0}/data2\noffsets.topic.replication.factor={brokers}\n\
-             transaction.state.log.replication.factor={brokers}\n{SETTINGS}\n{more}\n",
+             transaction.state.log.replication.factor={brokers}\n{SETTINGS}\n{variant}\n{more}\n",
             folder.display()
         );
         fs::write(self.config(id), text).unwrap();
@@ -242,7 +349,17 @@ impl Cluster {
     }
 
     fn launch(&mut self, id: usize) -> &mut Process {
-        let mut command = self.kafka.attached("384m", "kafka.Kafka");
+        let storage = || {
+            self.kafka.jar_from(
+                "DirectoryStorage",
+                include_str!("../java/DirectoryStorage.java"),
+            )
+        };
+        let extras = JvmExtras {
+            options: Vec::new(),
+            jars: Vec::from_iter((self.variant == Variant::Tiered).then(storage)),
+        };
+        let mut command = self.kafka.attached_with("384m", "kafka.Kafka", &extras);
         let process = Process::spawn(
             command.arg(self.config(id)),
             &self.folder(id).join("server.log"),
@@ -396,16 +513,37 @@ impl Cluster {
         all.filter(|name| name.ends_with("-stray")).collect()
     }
 
-    /// Checks that the running nodes serve all records and clients, also after `restarted` are killed and started again.
+    /// Returns the reminder of `status` that retention is off, or an empty text.
+    pub(super) fn reminder(&self, id: usize) -> String {
+        let text = self.run(id, &["status"]).text;
+        let reminder = text.split_once("Retention or compaction has been off");
+        reminder
+            .map_or("", |(_, rest)| rest.split('"').next().unwrap())
+            .to_owned()
+    }
+
+    /// Checks that bob logs in and reads every record, and that alice logs in and may still read only `orders`.
+    pub(super) fn prove_logins(&mut self) {
+        let address = format!("127.0.0.1:{}", self.nodes[0].login_port);
+        let read = |user: &str, topics: &str| format!("login {address} {user} {topics}");
+        assert_eq!(self.ask(&read("bob", &self.topics)), self.records);
+        assert_eq!(self.ask(&read("alice", "orders")), self.ask("read orders"));
+        assert_eq!(self.ask(&read("alice", "archive")), "denied");
+    }
+
+    /// Checks that the running nodes serve all records and clients after retention and the cleaner have run, also after
+    /// `restarted` are killed and started again.
     pub(super) fn prove(&mut self, restarted: &[usize]) {
-        let read = format!("read {TOPICS} {}", self.records);
+        let read = format!("read {} {}", self.topics, self.records);
         self.ask(&format!("brokers {}", self.running("broker").len()));
+        self.ask("settle");
         self.ask(&read);
         assert_eq!(self.ask("resume"), "7");
         self.ask("write");
         let written = self.ask("read extra,fresh");
         self.kill(restarted);
         self.start(restarted);
+        self.ask("settle");
         self.ask(&read);
         self.ask(&format!("read extra,fresh {written}"));
         for id in self.running("") {
@@ -428,8 +566,11 @@ impl Cluster {
         fs::remove_dir_all(self.path("nodes")).unwrap();
         tree::copy(&self.path("filled"), &self.path("nodes"));
         if let Ok(repair) = catch_unwind(AssertUnwindSafe(|| repair(self))) {
-            let count = self.records.split(':').next().unwrap();
-            eprintln!("| {name} | {repair} | {count} of {count} |");
+            let counted = self.records.split_once(':');
+            let served = counted.map_or("settings only".to_owned(), |(count, _)| {
+                format!("{count} of {count}")
+            });
+            eprintln!("| {name} | {repair} | {served} |");
         } else {
             let kept = tempfile::tempdir().unwrap().keep().join("nodes");
             self.kill(&self.ids(""));

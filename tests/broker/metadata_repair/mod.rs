@@ -5,6 +5,7 @@
 mod cluster;
 #[path = "../../it/metadata_repair/damage.rs"]
 mod damage;
+mod kept;
 mod one_voter;
 mod three_voters;
 
@@ -25,6 +26,9 @@ macro_rules! for_each_version {
 }
 
 for_each_version!(
+    kept::tiering_and_defaults,
+    kept::restored_backup,
+    kept::random_histories,
     one_voter::only_voter,
     one_voter::standalone,
     one_voter::separate_controller,

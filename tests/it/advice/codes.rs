@@ -119,7 +119,8 @@ table! {
     CleanerGaveUp | HangingTransaction => Harmless("It is about a running broker, and does not affect a start."),
     DecisionRefused | DecisionTaken | Truncated | WholeBatchCut | NoEffect | LastInSyncCopy | OtherReplicas
         | LogStartMoves | NotMirrored | GroupsBelowStart | TieredStorage | SpaceStillMissing | RangeRepaired
-        | RangeDropped | SalvageEffect | MetadataLost | RetentionSuspended | FactsMissing | ManualStep => OF_A_PLAN,
+        | RangeDropped | SalvageEffect | MetadataLost | FactsMissing | ManualStep => OF_A_PLAN,
+    RetentionSuspended => Harmless("The settings can be restored only after the start."),
 }
 
 fn write(broker: &Broker, base: i64, suffix: &str, bytes: &[u8]) {

@@ -13,6 +13,13 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     book.export("KRESCUE_CONFIG", "server.properties");
     book.export("KRESCUE_KAFKA_VERSION", "4.4.0");
 
+    book.replace("/var/backups/krescue", "backups");
+    let saved = book
+        .json("metadata backup --to")
+        .exits(0)
+        .kind("metadata_backup");
+    book.replace("/tmp/metadata.backup", saved[0]["file"].as_str().unwrap());
+
     fs::write(log.join("quorum-state"), "").unwrap();
     let check = book.json("metadata check").exits(3);
     assert_eq!(check.kind("metadata_log")[0]["startup"], "exits");
@@ -25,12 +32,25 @@ fn the_controller_will_not_start_or_all_topics_are_gone() {
     book.json("--from").exits(0);
 
     fs::remove_dir_all(&log).unwrap();
+    book.json("--verify").exits(0);
+    book.json("rebuild --backup").exits(3);
+    book.json("rebuild --backup").exits(0);
+
+    fs::remove_dir_all(&log).unwrap();
     node.make_stray("data1/orders-0");
     book.json("metadata rebuild").exits(3);
     book.json("metadata rebuild --apply").exits(0);
     assert!(node.path("data1/orders-0").exists());
-    let ready = book.json("preflight").exits(0);
-    assert_eq!(ready.summary()["verdict"], "safe_to_start");
+    let ready = book.json("preflight").exits(3);
+    assert_eq!(ready.summary()["verdict"], "start_with_care");
+    let warnings = ready
+        .kind("finding")
+        .into_iter()
+        .filter(|it| it["severity"] != "routine");
+    assert_eq!(
+        warnings.map(|it| it["code"].clone()).collect::<Vec<_>>(),
+        ["retention_suspended"]
+    );
     assert_eq!(
         book.json("metadata show").kind("metadata_partition").len(),
         33

@@ -78,7 +78,7 @@ fn an_older_copy_does_not_replace_an_intact_log() {
 }
 
 #[test]
-fn one_of_several_voters_continues_in_the_next_epoch() {
+fn one_of_several_voters_skips_every_epoch_in_which_it_may_have_voted() {
     let state = |node: &Node| -> Value {
         serde_json::from_slice(&fs::read(node.log.0.join("quorum-state")).unwrap()).unwrap()
     };
@@ -91,7 +91,7 @@ fn one_of_several_voters_continues_in_the_next_epoch() {
         node.log.write("quorum-state", b"");
         node.apply(words);
         let state = state(&node);
-        assert_eq!(state["leaderEpoch"], epoch + 1);
+        assert_eq!(state["leaderEpoch"], epoch + 1_000_000);
         assert_eq!([&state["leaderId"], &state["votedId"]], [-1, -1]);
     }
 }

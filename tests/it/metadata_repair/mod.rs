@@ -1,8 +1,11 @@
 //! `krescue metadata` on the files of real nodes. `tests/broker/metadata_repair/` starts Kafka on the results.
 
+mod backups;
 mod copies;
 mod damage;
+mod inputs;
 mod interrupted;
 pub(crate) mod node;
 mod refusals;
 mod repairs;
+mod settings;

@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::UNIX_EPOCH;
 
+use krescue::format::record::NewRecord;
+use krescue::format::record_batch::{Attributes, BatchHeader, encode_batch};
+use krescue::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -21,6 +24,7 @@ pub(super) const ONLY_VOTER: &str = "controller.quorum.voters=1@127.0.0.1:0";
 pub(crate) struct Node {
     folder: TempDir,
     pub(super) log: Log,
+    release: &'static str,
 }
 
 /// The files of the node. Its indexes are emptied, because they are preallocated and the tests compare every byte.
@@ -72,6 +76,7 @@ impl Node {
         let node = Self {
             log: Log::of(folder.path()),
             folder,
+            release: "4.4.0",
         };
         node.configure("");
         node
@@ -89,6 +94,63 @@ impl Node {
             self.root().display()
         );
         fs::write(self.path("server.properties"), text).unwrap();
+    }
+
+    pub(super) fn add_setting(&self, line: &str) {
+        let path = self.path("server.properties");
+        fs::write(&path, fs::read_to_string(&path).unwrap() + line + "\n").unwrap();
+    }
+
+    pub(super) fn on_release(self, release: &'static str) -> Self {
+        Self { release, ..self }
+    }
+
+    /// Appends a batch with these records to the metadata log.
+    pub(super) fn append(&self, values: &[Vec<u8>]) {
+        let (mut records, count) = (Vec::new(), i32::try_from(values.len()).unwrap());
+        if count == 0 {
+            return;
+        }
+        for (value, offset_delta) in values.iter().zip(0..) {
+            let value = Some(value.as_slice());
+            NewRecord {
+                offset_delta,
+                value,
+                ..NewRecord::default()
+            }
+            .encode_into(&mut records);
+        }
+        let end = self.check();
+        let (offset, time) = (
+            end["end_offset"].as_i64().unwrap(),
+            Timestamp(1_798_263_900_000),
+        );
+        let header = BatchHeader {
+            base_offset: Offset(offset),
+            batch_length: 0,
+            partition_leader_epoch: LeaderEpoch(end["epoch"].as_i64().unwrap().try_into().unwrap()),
+            magic: 2,
+            crc: 0,
+            attributes: Attributes::default(),
+            last_offset_delta: count - 1,
+            base_timestamp: time,
+            max_timestamp: time,
+            producer_id: ProducerId(-1),
+            producer_epoch: ProducerEpoch(-1),
+            base_sequence: -1,
+            records_count: count,
+        };
+        let batch = encode_batch(&header, &records);
+        match self.log.segments().pop() {
+            Some(last) => self.log.edit(&last, |bytes| bytes.extend(batch)),
+            None => self.log.write(&format!("{offset:020}.log"), &batch),
+        }
+    }
+
+    /// Returns the overrides of a topic in the metadata log.
+    pub(super) fn configs(&self, topic: &str) -> Value {
+        let mut topics = self.metadata(&["show"]).kind("metadata_topic").into_iter();
+        topics.find(|it| it["topic"] == topic).unwrap()["configs"].take()
     }
 
     pub(crate) fn root(&self) -> &Path {
@@ -127,7 +189,7 @@ impl Node {
 
     pub(super) fn text(&self, words: &[&str]) -> RunOutput {
         let target = ["--config", "server.properties", "--state-dir", "state"];
-        let release = ["--kafka-version", "4.4.0"];
+        let release = ["--kafka-version", self.release];
         run(self.root(), &[&target, &release[..], words].concat())
     }
 
@@ -195,6 +257,24 @@ impl Node {
         self.configure("node.id=2\nprocess.roles=broker\nlisteners=PLAINTEXT://127.0.0.1:0");
         self
     }
+}
+
+/// Returns a short string as a metadata record holds it.
+pub(super) fn compact(text: &str) -> Vec<u8> {
+    [&[u8::try_from(text.len() + 1).unwrap()], text.as_bytes()].concat()
+}
+
+/// Returns a `ConfigRecord`. The resource is 2 for a topic, and 4 for a broker.
+pub(super) fn config(resource: u8, name: &str, key: &str, value: Option<&str>) -> Vec<u8> {
+    let value = value.map_or(vec![0], compact);
+    [
+        vec![1, 4, 0, resource],
+        compact(name),
+        compact(key),
+        value,
+        vec![0],
+    ]
+    .concat()
 }
 
 /// Returns the hash of the plan that a run showed or applied.

@@ -12,7 +12,7 @@ use crate::support::lock::hold_lock;
 const CLUSTER: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 const OTHER_ID: &str = "J8aAPcfLQt2bqs1JT_rMgQ";
 
-fn lost() -> Node {
+pub(super) fn lost() -> Node {
     let node = Node::small();
     node.log.lose();
     node

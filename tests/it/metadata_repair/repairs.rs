@@ -2,11 +2,10 @@
 
 use std::fs;
 
-use krescue::format::record::NewRecord;
 use serde_json::json;
 
 use super::damage::{DAMAGE, damage, names};
-use super::node::{Node, plan_of};
+use super::node::{Node, config, plan_of};
 use crate::support::apply::{contents, copy_tree};
 
 fn repairs_and_undoes(repair: &str) {
@@ -195,33 +194,8 @@ fn a_log_in_its_own_log_dir_is_rebuilt_there() {
 #[test]
 fn show_hides_secrets() {
     let node = Node::small();
-    let (last, secret) = (node.log.segments().pop().unwrap(), "hunter2");
-    let compact = |text: &str| [&[u8::try_from(text.len() + 1).unwrap()], text.as_bytes()].concat();
-    // A `ConfigRecord` of broker 1.
-    let value = [
-        vec![1, 4, 0, 4],
-        compact("1"),
-        compact("ssl.key.password"),
-        compact(secret),
-        vec![0],
-    ]
-    .concat();
-    let mut records = Vec::new();
-    NewRecord {
-        value: Some(&value),
-        ..NewRecord::default()
-    }
-    .encode_into(&mut records);
-    let end = node.check()["end_offset"].as_i64().unwrap();
-    node.log.edit(&last, |bytes| {
-        let mut batch = [&bytes[..61], &records].concat();
-        batch[..8].copy_from_slice(&end.to_be_bytes());
-        let length = u32::try_from(batch.len() - 12).unwrap();
-        batch[8..12].copy_from_slice(&length.to_be_bytes());
-        let crc = crc32c::crc32c(&batch[21..]);
-        batch[17..21].copy_from_slice(&crc.to_be_bytes());
-        bytes.extend(batch);
-    });
+    let secret = "hunter2";
+    node.append(&[config(4, "1", "ssl.key.password", Some(secret))]);
 
     for shown in [
         node.metadata(&["show"]),

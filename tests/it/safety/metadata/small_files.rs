@@ -44,7 +44,7 @@ fn one_of_three_voters_may_lose_its_vote_only_under_conditions() {
     node.finding()
         .stops_startup("metadata_log")
         .in_file("quorum-state")
-        .advises("only while all other voters are up");
+        .advises("may start only while all other voters are up");
 }
 
 #[test]

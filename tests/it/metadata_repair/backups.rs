@@ -1,0 +1,285 @@
+//! `metadata backup`, and the rebuild from its file.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::time::{Duration, UNIX_EPOCH};
+
+use serde_json::Value;
+
+use super::damage::{damage, names};
+use super::node::{Node, config};
+use crate::support::apply::copy_tree;
+use crate::support::lock::hold_lock;
+
+fn save(node: &Node, more: &[&str]) -> Value {
+    let ran = node.metadata(&[&["backup", "--to", "backups"], more].concat());
+    ran.exits(0).kind("metadata_backup").remove(0)
+}
+
+/// Makes a backup, and returns its absolute path.
+fn backup_of(node: &Node) -> String {
+    let path = node.path(save(node, &[])["file"].as_str().unwrap());
+    path.display().to_string()
+}
+
+fn change(node: &Node, retention: &str) {
+    node.append(&[config(2, "orders", "retention.ms", Some(retention))]);
+}
+
+#[test]
+fn a_backup_is_private_and_changes_no_log_dir() {
+    let node = Node::new();
+    let before = node.files();
+    let saved = save(&node, &[]);
+    let file = saved["file"].as_str().unwrap();
+    assert!(node.files() == before);
+    assert_eq!(
+        fs::metadata(node.path(file)).unwrap().permissions().mode() & 0o777,
+        0o600
+    );
+    assert_eq!(names(&node.path("backups")).len(), 1);
+
+    let verified = node
+        .metadata(&["backup", "--verify", file])
+        .exits(0)
+        .kind("metadata_backup")
+        .remove(0);
+    let image = node.metadata(&["show"]).kind("metadata_image").remove(0);
+    for field in [
+        "end_offset",
+        "epoch",
+        "features",
+        "acls",
+        "scram_credentials",
+        "quotas",
+    ] {
+        assert_eq!(verified[field], image[field], "{field}");
+    }
+    assert_eq!(verified["source"], "stopped_node");
+    let reference = include_str!("../../../docs/json.md");
+    for field in saved.as_object().unwrap().keys() {
+        assert!(reference.contains(&format!("`{field}`")), "{field}");
+    }
+    let inside = node
+        .metadata(&["backup", "--to", "data2/new/backups"])
+        .exits(2);
+    assert_eq!(inside.summary()["error_code"], "inside_log_dir");
+}
+
+#[test]
+fn a_running_node_without_a_controller_gives_its_files() {
+    let node = Node::small();
+    let _lock = hold_lock(&node.path("data1"));
+    let last = node.log.segments().pop().unwrap();
+    let end = node.check()["end_offset"].clone();
+    change(&node, "5000");
+    node.log
+        .edit(&last, |bytes| bytes.truncate(bytes.len() - 9));
+    let ran = node
+        .metadata(&["backup", "--to", "backups", "--now", "4000000000000"])
+        .exits(3);
+    let saved = ran.kind("metadata_backup").remove(0);
+    assert_eq!(
+        [&saved["source"], &saved["end_offset"]],
+        [&"running_node".into(), &end]
+    );
+    assert!(
+        saved["warnings"][0]
+            .as_str()
+            .unwrap()
+            .contains("may not follow")
+    );
+}
+
+#[test]
+fn only_the_newest_backups_of_this_cluster_are_kept() {
+    let node = Node::small();
+    let mut files = Vec::new();
+    fs::create_dir(node.path("backups")).unwrap();
+    let foreign = ["metadata-other-20200101T000000Z-1-5.backup", "notes.txt"];
+    for name in foreign {
+        fs::write(node.path("backups").join(name), "").unwrap();
+    }
+    for retention in ["1", "2", "3"] {
+        change(&node, retention);
+        files.push(node.path(save(&node, &["--keep", "2"])["file"].as_str().unwrap()));
+    }
+    assert_eq!(save(&node, &["--keep", "2"])["written"], false);
+    assert_eq!(
+        files.iter().map(|it| it.exists()).collect::<Vec<_>>(),
+        [false, true, true]
+    );
+    assert_eq!(names(&node.path("backups")).len(), 2 + foreign.len());
+    node.text(&["metadata", "backup", "--to", "backups", "--keep", "0"])
+        .exits(2);
+}
+
+#[test]
+fn a_timer_does_not_replace_good_backups_after_a_loss() {
+    let node = Node::small();
+    save(&node, &[]);
+    let before = names(&node.path("backups"));
+    let refused = |code: &str| {
+        let ran = node
+            .metadata(&["backup", "--to", "backups", "--keep", "1"])
+            .exits(4);
+        assert_eq!(ran.summary()["error_code"], code);
+        assert_eq!(names(&node.path("backups")), before);
+    };
+    damage("flipped bit above")(&node.log);
+    refused("metadata_incomplete");
+    node.log.end_before("late");
+    refused("metadata_conflict");
+    node.log.lose();
+    refused("metadata_incomplete");
+    // A new log is far ahead of the backup, but has none of its topics.
+    for dir in ["data1/orders-0", "data2/orders-1", "data1/orders-2"] {
+        fs::write(
+            node.path(dir).join("partition.metadata"),
+            "version: 0\ntopic_id: J8aAPcfLQt2bqs1JT_rMgQ",
+        )
+        .unwrap();
+    }
+    node.apply(&["rebuild"]);
+    refused("metadata_conflict");
+}
+
+#[test]
+fn a_damaged_backup_is_refused() {
+    let node = Node::small();
+    let whole = fs::read(backup_of(&node)).unwrap();
+    node.log.lose();
+    for position in [0, 50, whole.len() / 2, whole.len() - 73, whole.len() - 1] {
+        let mut flipped = whole.clone();
+        flipped[position] ^= 1;
+        for bytes in [&flipped[..], &whole[..position]] {
+            fs::write(node.path("bad"), bytes).unwrap();
+            let ran = node.metadata(&["backup", "--verify", "bad"]).exits(2);
+            assert_eq!(ran.summary()["error_code"], "file_invalid");
+        }
+    }
+    node.refuses(&["rebuild", "--backup", "bad"], "file_invalid");
+    node.refuses(&["repair", "--backup", "bad"], "usage");
+}
+
+#[test]
+fn a_backup_of_another_cluster_is_refused() {
+    let (node, other) = (Node::small(), Node::small());
+    other.replace(
+        "data1/meta.properties",
+        "MkU3OEVBNTcwNTJENDM2Qg",
+        "J8aAPcfLQt2bqs1JT_rMgQ",
+    );
+    node.log.lose();
+    node.refuses(
+        &["rebuild", "--backup", &backup_of(&other)],
+        "cluster_mismatch",
+    );
+}
+
+#[test]
+fn a_restore_follows_the_disks_and_lists_the_changes() {
+    let (node, old) = (Node::new(), Node::new());
+    old.log.end_before("late");
+    let backup = backup_of(&old);
+    node.log.lose();
+    let dirs_of = |topic: &str| {
+        let dirs = ["data1", "data2"].map(|it| node.path(it));
+        let all = dirs
+            .iter()
+            .flat_map(|dir| names(dir).into_iter().map(move |name| dir.join(name)));
+        all.filter(|it| it.file_name().unwrap().to_str().unwrap().starts_with(topic))
+            .collect::<Vec<_>>()
+    };
+    for dir in dirs_of("payments-") {
+        fs::remove_dir_all(dir).unwrap();
+    }
+    copy_tree(&node.path("data1/orders-0"), &node.path("data1/orders-3"));
+    let moved = Node::small().into_second_broker();
+    moved.log.lose();
+    for (host, dir) in [
+        (&node, "data2/orders-1"),
+        (&moved, "data1/orders-0"),
+        (&moved, "data1/orders-2"),
+    ] {
+        fs::remove_dir_all(host.path(dir)).unwrap();
+    }
+    // A startup on the empty log has made the moved partition a stray.
+    moved.make_stray("data2/orders-1");
+
+    let out = node
+        .apply(&["rebuild", "--backup", &backup, "--facts", &moved.export()])
+        .out;
+    for change in [
+        "without settings: last, late.",
+        "no broker has a directory: payments.",
+        "orders (3 to 4 partitions)",
+        "Moved to other brokers since the backup: orders-1.",
+        "may have changed since",
+    ] {
+        assert!(out.contains(change), "{change}: {out}");
+    }
+    let shown = node.metadata(&["show"]);
+    let mut partitions = shown.kind("metadata_partition");
+    assert!(partitions.iter().all(|it| it["topic"] != "payments"));
+    partitions.retain(|it| it["topic"] == "orders");
+    let replicas: Vec<String> = partitions
+        .iter()
+        .map(|it| it["replicas"].to_string())
+        .collect();
+    assert_eq!(replicas, ["[1]", "[2]", "[1]", "[1]"]);
+    assert_eq!(node.configs("orders")["retention.ms"], "-1");
+}
+
+#[test]
+fn trusted_settings_stay_and_no_counter_goes_back() {
+    let node = Node::new();
+    change(&node, "5000");
+    let (backup, before) = (backup_of(&node), node.metadata(&["show"]));
+    node.log.lose();
+    let segment = fs::File::open(node.path("data1/orders-0/00000000000000000000.log")).unwrap();
+    segment
+        .set_modified(UNIX_EPOCH + Duration::from_secs(2_000_000_000))
+        .unwrap();
+    node.refuses(&["rebuild", "--trust-settings"], "precondition");
+    node.apply(&["rebuild", "--backup", &backup, "--trust-settings"]);
+
+    let after = node.metadata(&["show"]);
+    assert_eq!(after.kind("metadata_topic"), before.kind("metadata_topic"));
+    let [old, new] = [&before, &after].map(|it| it.kind("metadata_image").remove(0));
+    for field in [
+        "features",
+        "acls",
+        "scram_credentials",
+        "quotas",
+        "broker_configs",
+    ] {
+        assert_eq!(new[field], old[field], "{field}");
+    }
+    for field in ["epoch", "next_producer_id"] {
+        assert!(new[field].as_i64() > old[field].as_i64(), "{field}");
+    }
+    // An idle controller writes two records a second, and the partitions were written for six more years.
+    assert!(new["end_offset"].as_i64() > Some(2 * 6 * 365 * 86_400));
+    for (old, new) in before
+        .kind("metadata_partition")
+        .iter()
+        .zip(after.kind("metadata_partition"))
+    {
+        assert!(new["leader_epoch"].as_i64() > old["leader_epoch"].as_i64());
+    }
+    assert!(!node.run(&["preflight"]).out.contains("retention_suspended"));
+}
+
+#[test]
+fn a_backup_of_format_1_is_restored() {
+    let node = Node::new();
+    let topics = node.metadata(&["show"]).kind("metadata_topic");
+    node.log.lose();
+    let backup = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/tests/golden/metadata-backup/format-1.backup"
+    );
+    node.apply(&["rebuild", "--backup", backup, "--trust-settings"]);
+    assert_eq!(node.metadata(&["show"]).kind("metadata_topic"), topics);
+}
