@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use crate::disk::Volume;
+use crate::disk::{Volume, unless_hung};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::{Candidate, Inspection, find_candidates};
@@ -29,9 +29,9 @@ impl Modified {
     pub(super) fn read(candidate: &Candidate) -> Self {
         let broker = &candidate.broker;
         let dirs = &broker.log_dirs.value;
-        let time = |path: &PathBuf| path.metadata().and_then(|it| it.modified()).ok();
+        let time = |path: &PathBuf| unless_hung(path, |it| it.metadata().ok()?.modified().ok())?;
         Self {
-            layout: dirs.iter().map(|dir| layout(dir)).collect(),
+            layout: dirs.iter().map(|dir| unless_hung(dir, layout)?).collect(),
             times: dirs.iter().chain(&broker.path).map(time).collect(),
         }
     }

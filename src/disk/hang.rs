@@ -192,6 +192,19 @@ pub(crate) fn unless_hung<T: Send + 'static>(
     guarded(Care::Remote, (DiskAction::Stat, path), call).ok()
 }
 
+/// Like [`unless_hung`], for an absolute path whose disk is not watched yet.
+pub(crate) fn first_contact<T: Send + 'static>(
+    path: &Path,
+    call: impl FnOnce(&Path) -> T + Send + 'static,
+) -> Option<T> {
+    on_helper(DiskAction::Stat, path, call).ok()
+}
+
+/// Checks whether `path` is a directory on a disk that answers.
+pub(crate) fn is_answering_dir(path: &Path) -> bool {
+    unless_hung(path, Path::is_dir) == Some(true)
+}
+
 /// Counts the stuck calls in the log dir of `path`. Fails with the one that makes a call on `path` pointless.
 fn stuck_beside(path: &Path) -> Result<usize, (DiskAction, PathBuf)> {
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);

@@ -11,7 +11,8 @@ use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
 use crate::present::text::rate;
-use crate::settings::{BrokerConfig, Source, Sourced, check_log_dirs};
+use crate::settings::{BrokerConfig, Source, Sourced};
+use crate::ops::broker::hung_dirs::check_answering;
 use crate::terms::{TopicPartition, shell};
 
 /// Where to look for the partitions.
@@ -70,7 +71,7 @@ impl ExportSelection {
             }
             ExportFrom::Broker => {
                 let broker = candidate.insert(only_candidate(find_candidates(context)?)?);
-                let mut checked = check_log_dirs(&broker.broker.log_dirs)?;
+                let mut checked = check_answering(&broker.broker.log_dirs)?;
                 if checked.usable.is_empty() && !checked.broken.is_empty() {
                     return Err(checked.broken.swap_remove(0).into());
                 }

@@ -122,6 +122,7 @@ pub(crate) fn salvage(
         wrong.push("the offsets do not rise to the old log end offset".to_owned());
     }
     // What salvage leaves: indexes for `verify --fix`, offsets before the first segment, and an epoch that may be new.
+    // Kafka's startup deletes the indexes of a lost segment.
     let is_about_index = |it: &&Alarm| it.file.ends_with("index") && it.code != "index_orphaned";
     let is_reported = alarms
         .iter()
@@ -131,7 +132,8 @@ pub(crate) fn salvage(
     wrong.extend(misread.map(|at| format!("consumers misread the transaction at offset {at}")));
     let is_left = |it: &&Alarm| {
         let is_at_start = it.code == "segment_missing" && !files.contains_key(&it.file);
-        is_index_damaged && is_about_index(it) || is_at_start || is_about_epochs(it)
+        let is_orphan = it.code == "index_orphaned";
+        is_index_damaged && is_about_index(it) || is_at_start || is_orphan || is_about_epochs(it)
     };
     let stays = alarms.iter().find(|it| !is_left(it));
     wrong.extend(stays.map(|it| format!("after the salvage, verify finds {it:?}")));

@@ -84,7 +84,12 @@ fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check
         "the high watermark",
         next,
     );
-    let is_kept = !partition.is_compacted() || batches.iter().any(|it| it.last == dirty - 1);
+    // The cleaner drops that batch only if it was aborted. Its transaction is then open in the snapshot.
+    let snapshot = files.get(&log::name(dirty, "snapshot"));
+    let mut entries = snapshot.iter().flat_map(|it| it[10..].chunks_exact(46));
+    let is_kept = !partition.is_compacted()
+        || batches.iter().any(|it| it.last == dirty - 1)
+        || entries.any(|it| number(it, 38, 8) >= 0);
     check(is_kept, "the last batch that was cleaned", dirty);
 }
 
@@ -139,8 +144,10 @@ fn producers(files: &Files, batches: &[Batch], check: Check<'_>) {
             let (producer, last) = (number(entry, 0, 8), number(entry, 14, 8));
             let own = || batches.iter().filter(|it| it.producer == producer);
             let state = (number(entry, 8, 2), number(entry, 10, 4));
-            let described =
-                own().find(|it| (it.producer_epoch, it.sequence + it.last - it.base) == state);
+            // The group coordinator gives all its batches the sequence number 0.
+            let described = own().rfind(|it| {
+                it.base < end && (it.producer_epoch, it.sequence + it.last - it.base) == state
+            });
             check(
                 last < 0 || described.is_none_or(|it| it.last == last),
                 "the snapshot",

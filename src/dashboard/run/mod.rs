@@ -209,7 +209,7 @@ impl Dashboard {
         let sender = messages.clone();
         crate::disk::report_hangs_to(move |text| {
             tracing::warn!(target: "engine", "{text}");
-            let level = crate::app::Level::Warn;
+            let level = Level::Warn;
             let _ = sender.send(Message::Event(Event::Notice { level, text }));
         });
         let (replay, why) = match &opening.show {

@@ -121,7 +121,7 @@ fn checked_size(
 }
 
 /// Returns the byte within the batch, and the bit, whose flip explains the checksum mismatch.
-fn flipped_bit(
+pub(super) fn flipped_bit(
     source: &mut impl SegmentSource,
     header: &BatchHeader,
     range: Range<u64>,

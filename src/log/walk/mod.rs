@@ -26,9 +26,11 @@ pub(crate) use range::{DamagedRange, Defect, Doubt, Found};
 pub(crate) use source::{SegmentSource, header_at, valid_at};
 pub(crate) use witnesses::Witnesses;
 
+use self::origin::SECTOR;
 use self::placement::{Placed, Placement, shift};
 use self::search::{Floor, Search, next_legacy};
 use self::source::legacy_at;
+use crate::format::batch::LOG_OVERHEAD_I64;
 use crate::format::record_batch::BatchHeader;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 
@@ -123,10 +125,9 @@ impl<'a> BatchWalk<'a> {
             let mut producers = self.producers.iter();
             producers.any(|(id, it)| it.open.is_some_and(|record| !is_open(id, record)))
         });
-        // The cleaner also keeps the batch that ends at its checkpoint.
         let is_dirty = segment.dirty_from.is_some_and(|from| {
             let is_known = from > Offset::ZERO;
-            is_known && (end..=next).contains(&from)
+            is_known && ((end..next).contains(&from) || segment.cleaned_end() == Some(next))
                 || self.is_dense && (is_known || segment.len > 0)
         });
         segment.names_offset_from(end) || lacks_marker || is_dirty && is_next_dense()
@@ -211,6 +212,7 @@ impl<'a> BatchWalk<'a> {
             after,
             defect,
             gave_up: self.search.gave_up(),
+            is_unreadable: !source.is_readable(self.position..end),
             foreign_from,
             doubt: doubt.or(ambiguous.map(Doubt::Origin)),
             is_dense: self.is_dense,
@@ -249,8 +251,12 @@ impl<'a> BatchWalk<'a> {
             })
         };
         let right = following.map(|it| it.plus(-span(header)));
+        // A lost sector can end inside the base offset.
+        let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
         right.is_some_and(|it| {
-            it >= self.next_offset && is_one_bit_from(header.base_offset, it.0, it.0)
+            it >= self.next_offset
+                && (is_one_bit_from(header.base_offset, it.0, it.0)
+                    || is_split && it != header.base_offset)
         })
     }
 

@@ -19,9 +19,8 @@ impl BatchWalk<'_> {
         let is_continued = direct.is_some_and(|it| it.base_offset == header.next_offset());
         if header.base_offset < self.next_offset {
             // The first batch of a follower's log can start below the segment's base offset.
-            return wrong_if(
-                !(self.position == 0 && self.segment.can_hold(header) && is_continued),
-            );
+            let is_first = self.position == 0 && self.segment.previous_epoch.is_none();
+            return wrong_if(!(is_first && self.segment.can_hold(header) && is_continued));
         }
         if is_continued || !self.segment.can_hold(header) {
             return wrong_if(!is_continued);

@@ -7,11 +7,12 @@
 //! | The other files | A seam beside the run is unexplained | Both are explained |
 //! |---|---|---|
 //! | Speak for the run | Kept | Kept |
-//! | Are silent | Ambiguous, unless the run is long, or starts or ends exactly as the segment does | Kept |
+//! | Are silent | Ambiguous, unless the run is long, or ends exactly as the segment does | Kept |
 //! | Speak against it | Foreign | Ambiguous |
 
 use std::ops::Range;
 
+use super::correction::flipped_bit;
 use super::search::{lengths_before, next_header};
 use super::source::{SegmentSource, crc_of, fits, header_at, valid_at};
 use super::witnesses::Votes;
@@ -25,7 +26,7 @@ use crate::terms::{Offset, limits};
 /// A longer run is not taken for a misdirected write unless a file speaks against it.
 const LONG_RUN: u64 = 1 << 20;
 /// The smallest unit that a disk writes or loses.
-const SECTOR: u64 = 512;
+pub(super) const SECTOR: u64 = 512;
 /// The most bytes that the varints at the start of a record have.
 const RECORD_START: u64 = 26;
 
@@ -46,6 +47,8 @@ struct Seam {
     is_bridge: bool,
     /// Whether the damage needs no foreign bytes as its cause: it is one batch, a zeroed sector or a torn end.
     is_explained: bool,
+    /// Whether it starts with neither a header nor padding. A foreign sector would go on with one of them.
+    is_garbled: bool,
 }
 
 struct Run {
@@ -92,7 +95,7 @@ impl<'a> Survey<'a> {
             };
             let known = self.excluded.len();
             let right = self.follow(source, &mut run)?;
-            let is_suspect = !left.is_explained || !right.is_explained;
+            let is_suspect = !(left.is_explained && (right.is_explained || right.is_garbled));
             let is_own = std::mem::take(&mut continues_log);
             if let Some(excluded) = self.judge(source, &run, is_suspect).filter(|_| !is_own) {
                 let mut later = self.excluded.split_off(known);
@@ -139,16 +142,13 @@ impl<'a> Survey<'a> {
     ) -> Option<Excluded> {
         let (segment, Range { start, end }) = (self.segment, run.range.clone());
         let is_suspect = is_suspect && end - start <= LONG_RUN;
-        let starts_exactly = start == 0
-            && segment.base_offset > Offset::ZERO
-            && run.first.base_offset == segment.base_offset;
         let ends_exactly = end == segment.len
             && (!segment.is_dense_at(segment.base_offset)
                 || segment.next_base.is_none_or(|it| it == run.next_offset));
         let is_foreign = match run.votes.result() {
             (pro, contra) if pro > contra || pro == contra && !is_suspect => return None,
             (0, 0) if lengths_before(source, start).contains(&(end - start)) => true,
-            (0, 0) if starts_exactly || ends_exactly => return None,
+            (0, 0) if ends_exactly => return None,
             (pro, contra) => is_suspect && pro == 0 && contra > 0,
         };
         Some(Excluded {
@@ -165,6 +165,7 @@ impl<'a> Survey<'a> {
             next,
             is_bridge: true,
             is_explained: true,
+            is_garbled: false,
         };
         let here = valid_at(source, start, len);
         if here.is_some() || start >= len {
@@ -185,7 +186,8 @@ impl<'a> Survey<'a> {
         let (end, next) = self.next_run(source, start + 1, records_end);
         let is_one_batch = header.is_some_and(|it| {
             (HEADER_LEN as u64..=limits::CORRECTED_BATCH.bytes()).contains(&(end - start))
-                && crc_of(source, 0, start + CHECKED_FROM as u64..end) == it.crc
+                && (crc_of(source, 0, start + CHECKED_FROM as u64..end) == it.crc
+                    || start + it.size() == end && flipped_bit(source, &it, start..end).is_some())
         });
         let is_torn =
             next.is_none() && header.is_none_or(|it| it.magic == MAGIC && start + it.size() > len);
@@ -197,6 +199,7 @@ impl<'a> Survey<'a> {
                 || is_torn
                 || header.is_some_and(|it| start + it.size() == end)
                 || has_zeroed_sector(source, start..end),
+            is_garbled: header.is_some_and(|it| is_garbled(source, start, &it, expected)),
         }
     }
 
@@ -279,6 +282,21 @@ fn record_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader)
     let mut cursor = Cursor::new(source.read(key_end, RECORD_START));
     let value_end = field_len(&mut cursor)? + key_end + cursor.position() as u64;
     (attributes == 0 && is_inside && value_end < end).then_some(end)
+}
+
+/// Checks whether the sector at `start` goes on with bytes that are neither zeros nor the header of a batch from `expected`.
+fn is_garbled(
+    source: &mut impl SegmentSource,
+    start: u64,
+    header: &BatchHeader,
+    expected: Offset,
+) -> bool {
+    let rest = source.read(start, SECTOR - start % SECTOR);
+    let gap = header.base_offset.0.saturating_sub(expected.0);
+    rest.len() >= CHECKED_FROM
+        && !are_zeros(rest)
+        && header.magic != MAGIC
+        && !(0..=i64::from(i32::MAX)).contains(&gap)
 }
 
 /// Checks whether `range` has a sector of zeros, which is also how an unreadable one reads.

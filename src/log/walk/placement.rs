@@ -124,7 +124,7 @@ impl Placed<'_> {
         let abort = abort
             .filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
         // The cleaner keeps the last batch of each run. The time index usually names that batch too.
-        let cleaned = (segment.dirty_from)
+        let cleaned = (segment.cleaned_end())
             .filter(|_| segment.witnesses.times.is_empty() && is_bounded)
             .map(|it| it.plus(-1));
         let last_offsets = [

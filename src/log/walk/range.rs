@@ -87,6 +87,8 @@ pub(crate) struct DamagedRange {
     pub(crate) defect: Defect,
     /// Whether the search hit its limit, so that the range may contain valid batches.
     pub(crate) gave_up: bool,
+    /// Whether the disk could not read some of its bytes.
+    pub(crate) is_unreadable: bool,
     /// The position from which the range has batches that are not part of the log, or may not be.
     pub(crate) foreign_from: Option<u64>,
     pub(crate) doubt: Option<Doubt>,
@@ -112,6 +114,7 @@ impl DamagedRange {
             after: None,
             defect: Defect::Invalid,
             gave_up: false,
+            is_unreadable: false,
             foreign_from: None,
             doubt: None,
             is_dense: segment.is_dense_at(first_offset),
@@ -148,6 +151,7 @@ impl DamagedRange {
         self.resume_offset.is_none()
             && self.defect == Defect::Invalid
             && !self.gave_up
+            && !self.is_unreadable
             && self.doubt.is_none()
             && self.foreign_from != Some(0)
             && checkpoints.all(|it| it <= self.first_offset)

@@ -3,7 +3,7 @@
 //! A checksum shows that bytes are a batch, but not that the batch belongs here. The indexes and the producer snapshot
 //! were written when the batch was appended, so they can show that.
 
-use super::SegmentContext;
+use super::{SegmentContext, span};
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record_batch::BatchHeader;
 use crate::format::time_index::TimeEntry;
@@ -45,6 +45,13 @@ impl SegmentContext {
         later.take_while(move |it| it.last_offset <= last)
     }
 
+    /// Returns the cleaner's checkpoint if a batch must end there. The cleaner keeps that batch, unless it was aborted.
+    pub(super) fn cleaned_end(&self) -> Option<Offset> {
+        let mut producers = self.witnesses.producers.iter().flatten();
+        let is_open = producers.any(|it| it.current_txn_first_offset.is_some());
+        self.dirty_from.filter(|_| !is_open)
+    }
+
     /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
     pub(crate) fn names_offset_from(&self, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
@@ -62,9 +69,13 @@ impl SegmentContext {
     }
 }
 
-/// Checks whether a snapshot's entry has the producer and the sequence numbers of this batch.
+/// Checks whether a snapshot's entry has the producer, the sequence numbers and the timestamp of this batch.
 pub(super) fn describes(entry: &SnapshotEntry, header: &BatchHeader) -> bool {
+    // A marker changes the entry's timestamp, and compaction changes the batch's.
+    let keeps_time =
+        !header.attributes.is_transactional() && i64::from(header.records_count) == span(header);
     entry.producer_id == header.producer_id
+        && (!keeps_time || entry.timestamp == header.max_timestamp)
         && entry.last_sequence == header.last_sequence()
         && entry.offset_delta == header.last_offset_delta
 }
@@ -110,6 +121,12 @@ impl Votes {
             } else if is_data && !(ends_here && entry.producer_id == header.producer_id) {
                 self.snapshot.misses += 1;
             }
+        }
+        if let Some((0, first)) = self.previous {
+            // Only a log's first segment can start below its name. A batch that was lowered would fit at its right place.
+            self.is_out_of_place |= segment.previous_epoch.is_some()
+                && first.base_offset < segment.base_offset
+                && header.base_offset < segment.base_offset.plus(span(&first));
         }
         if let Some((at, previous)) = self.previous.filter(|_| after == header.base_offset) {
             // Kafka names a new segment after its first batch.

@@ -337,7 +337,7 @@ fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> 
     own.into_iter()
         .chain(log_dirs)
         .map(|dir| dir.join(METADATA_DIR))
-        .find(|dir| dir.is_dir())
+        .find(|dir| crate::disk::is_answering_dir(dir))
 }
 
 /// Replays the metadata log, and adds its problems to `topics`.

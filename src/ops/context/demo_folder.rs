@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use crate::client::network;
 use crate::client::recorded::{self, RecordedCluster};
 use crate::demo::{ANSWERS, MARKER, Marker};
+use crate::disk::first_contact;
 use crate::ops::{OpError, clock};
 
 /// The reason that every attempt to connect reports.
@@ -56,10 +57,12 @@ pub(super) fn enter<'a>(
 
 /// Returns the folder of the demo that contains `path`.
 fn folder_of(path: &Path) -> Option<PathBuf> {
-    let real = path.canonicalize().or_else(|_| std::path::absolute(path));
-    let real = real.unwrap_or_else(|_| path.to_owned());
-    let folder = real.ancestors().find(|folder| is_marked(folder));
-    folder.map(Path::to_owned)
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    first_contact(&path, |path| {
+        let real = path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let folder = real.ancestors().find(|folder| is_marked(folder));
+        folder.map(Path::to_owned)
+    })?
 }
 
 /// Only the owner of a folder can mark it. A marker that another user leaves in `/tmp` has no effect.

@@ -194,7 +194,8 @@ impl EvacuationRequest {
                 .try_for_each(|it| check_salvaged(&made.plan, it))?;
         }
         let candidate = &planner.inspection.candidate;
-        if candidate.replaced_log_dirs.contains(&dirs.source) {
+        // Without the configuration, it is unknown whether that still has the source.
+        if candidate.broker.path.is_none() || candidate.replaced_log_dirs.contains(&dirs.source) {
             let has_metadata =
                 |dir: &PathBuf| RealStorage.stat(&dir.join(METADATA_LOG_DIR)).is_ok();
             let metadata_dir = dirs

@@ -37,7 +37,7 @@ impl CatchUpWatch {
         let dir = dirs
             .chain(&inspection.log_dirs)
             .map(|dir| dir.join(METADATA))
-            .find(|dir| dir.is_dir())?;
+            .find(|dir| crate::disk::is_answering_dir(dir))?;
         Some(Self {
             dir,
             broker,

@@ -16,7 +16,7 @@ mod placement;
 
 use std::path::{Path, PathBuf};
 
-pub(crate) use self::gaps::{Gap, GapMap, GapState};
+pub(crate) use self::gaps::{GapMap, GapState};
 pub(crate) use self::placement::{Arrival, Space, place};
 use super::{FileStamp, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict, sha256};
 use crate::format::file_name::PartitionFile;

@@ -312,7 +312,9 @@ impl<'a> Protection<'a> {
         }
         for (name, changes) in &self.changed {
             if changes.is_empty() {
-                let text = format!("Topic {name} keeps every record by its last known settings, which may be outdated.");
+                let text = format!(
+                    "Topic {name} keeps every record by its last known settings, which may be outdated."
+                );
                 findings.push(Finding::new(code, Severity::Routine, text));
                 continue;
             }

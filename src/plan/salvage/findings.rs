@@ -38,7 +38,7 @@ pub(crate) fn findings(salvage: &Salvage, effects: &Effects<'_>) -> Vec<Finding>
     {
         let bytes = rewrite.unreadable.iter().map(|it| it.end - it.start).sum();
         let text = format!(
-            "The disk cannot read {} of this segment. krescue deletes no byte that it cannot back up, so the old file stays in the log dir as .krescue-original-*.",
+            "The disk cannot read {} of this segment. No backup can be complete, so the original file is kept.",
             size_text(bytes)
         );
         findings.push(

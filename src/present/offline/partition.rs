@@ -21,6 +21,10 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
             let to = relocation.to.display();
             return match relocation.copied_bytes {
                 0 => format!("will be moved to {to}. No data has to be copied."),
+                // An evacuation leaves the source as it is.
+                size if relocation.freed == 0 => {
+                    format!("will be copied to {to} ({}).", bytes(size))
+                }
                 size => format!(
                     "will be moved to {to}. {} will be copied and verified.",
                     bytes(size)

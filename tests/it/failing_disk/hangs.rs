@@ -1,50 +1,17 @@
 //! Commands on a broker of which one disk does not answer.
 
-use std::io::{BufRead as _, BufReader};
-use std::process::Stdio;
-use std::sync::mpsc;
-use std::time::Duration;
-
 use serde_json::Value;
 
-use super::{FailingDisk, command};
+use super::FailingDisk;
 
-/// Runs a command while `fault` holds. Returns its JSON lines up to the last one, which has the kind `last`.
-///
-/// The process cannot exit before the disk answers, so the fault ends after that line.
+/// Runs a command while `fault` holds. Returns its JSON lines, of which the last one has the kind `last`.
 fn lines_despite(fault: &str, words: &str, last: &str) -> Option<Vec<Value>> {
     let disk = FailingDisk::mount()?;
     disk.set(fault);
-    let mut command = command(&disk.tree, "d1,d2", words);
-    let mut child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let (out, (sender, receiver)) = (child.stdout.take().unwrap(), mpsc::channel());
-    std::thread::spawn(move || {
-        BufReader::new(out)
-            .lines()
-            .try_for_each(|it| sender.send(it.unwrap()))
-    });
-    let mut lines: Vec<Value> = Vec::new();
-    while lines.last().is_none_or(|it| it["kind"] != last) {
-        let Ok(line) = receiver.recv_timeout(Duration::from_secs(120)) else {
-            break;
-        };
-        lines.push(serde_json::from_str(&line).unwrap());
-    }
-    disk.set("");
-    let err = String::from_utf8(child.wait_with_output().unwrap().stderr).unwrap();
-    assert!(
-        lines.last().is_some_and(|it| it["kind"] == last),
-        "{lines:?}\n{err}"
-    );
-    assert!(
-        err.contains(&format!("{} hangs", disk.tree.path("d1").display())),
-        "{err}"
-    );
-    Some(lines)
+    let ran = disk.run_until(words, last);
+    let named = format!("{} hangs", disk.tree.path("d1").display());
+    assert!(ran.err.contains(&named), "{}", ran.err);
+    Some(ran.lines())
 }
 
 fn verdict_of<'a>(lines: &'a [Value], partition: &str) -> Option<&'a str> {

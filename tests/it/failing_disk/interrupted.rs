@@ -96,11 +96,11 @@ fn a_hang_stops_no_other_partition_and_a_rerun_reads_only_the_rest() {
     };
     let hung = format!("/u-0/{}", file_name(0, "log"));
     disk.set(&format!("hang read {hung}"));
-    let ran = disk.run(&format!("evacuate d1 {APPLY}")).exits(1);
+    let ran = disk.run_until(&format!("evacuate d1 {APPLY}"), "summary");
     assert!(ran.err.contains(&format!("d1{hung}")), "{}", ran.err);
+    ran.exits(1);
     assert!(contents(&disk.tree.path("disk/t-0")) == contents(&disk.tree.path("d2/t-0")));
     assert!(!disk.tree.path("d2/u-0").exists());
-    disk.set("");
     disk.tree.write("reads", "");
     disk.run(&format!("evacuate d1 {APPLY}")).exits(0);
     assert!(contents(&disk.tree.path("disk/u-0")) == contents(&disk.tree.path("d2/u-0")));

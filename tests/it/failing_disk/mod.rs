@@ -9,6 +9,8 @@ use std::fs;
 use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::mpsc;
+use std::time::Duration;
 
 use crate::support::fixture::{Tree, file_name};
 use crate::support::namespace::{inside, needs_root};
@@ -99,6 +101,27 @@ impl FailingDisk {
 
     fn run(&self, words: &str) -> RunOutput {
         krescue(&self.tree, "d1,d2", words)
+    }
+
+    /// Runs a command that must print a line of the kind `last`. The faults end then, because it cannot exit before.
+    fn run_until(&self, words: &str, last: &str) -> RunOutput {
+        let mut command = command(&self.tree, "d1,d2", words);
+        command.stdout(Stdio::piped()).stderr(Stdio::piped());
+        let mut child = command.spawn().unwrap();
+        let out = BufReader::new(child.stdout.take().unwrap());
+        let (sender, receiver) = mpsc::channel();
+        std::thread::spawn(move || out.lines().try_for_each(|it| sender.send(it.unwrap())));
+        let (mut text, mut has_ended) = (String::new(), false);
+        while !has_ended && let Ok(line) = receiver.recv_timeout(Duration::from_mins(2)) {
+            has_ended = line.starts_with(&format!(r#"{{"kind":"{last}""#));
+            text = text + &line + "\n";
+        }
+        self.set("");
+        let mut output = child.wait_with_output().unwrap();
+        output.stdout = text.into_bytes();
+        let ran = run_output(output);
+        assert!(has_ended, "{}\n{}", ran.out, ran.err);
+        ran
     }
 }
 

@@ -102,6 +102,27 @@ fn a_bad_sector_is_copied_from_a_donor() {
 }
 
 #[test]
+fn an_unreadable_end_above_the_high_watermark_is_not_taken_for_torn() {
+    for has_donor in [false, true] {
+        let tree = Tree::t4();
+        tree.add_partition("d2", "t-0", 4);
+        tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3500\n");
+        let log = tree.t0(3000, "log");
+        let storage = FaultyStorage::new(move |call| match call.action {
+            DiskAction::Read if call.path == log => Fault::BadPage(114_688),
+            _ => Fault::None,
+        });
+        let plan = plan(&tree, &storage, has_donor);
+        let log = &plan.plan.log_dirs[0].partitions[0];
+        let lost = Vec::from_iter((!has_donor).then_some([Offset(3990); 2]));
+        assert_eq!(log.verdict.salvage().unwrap().lost_offsets(), lost);
+        let outcome = apply(&storage, &tree.path("state"), &plan);
+        assert_eq!(outcome, JobOutcome::Done);
+        assert_eq!(read(&tree, 3000) == segment(3000), has_donor);
+    }
+}
+
+#[test]
 fn a_sector_that_can_be_read_again_is_not_dropped() {
     let tree = Tree::t4();
     let before = contents(&tree.path("d1"));

@@ -35,7 +35,7 @@ pub(super) fn configured_metadata_dir(inspection: &Inspection) -> Option<PathBuf
         !inspection.candidate.has_configured_log_dirs() && !named.contains(configured);
     let copy = named
         .iter()
-        .find(|dir| is_replaced && dir.join(METADATA_LOG_DIR).is_dir());
+        .find(|dir| is_replaced && crate::disk::is_answering_dir(&dir.join(METADATA_LOG_DIR)));
     Some(copy.unwrap_or(configured).clone())
 }
 
@@ -77,7 +77,8 @@ pub(super) fn retention_problem(facts: &StartupFacts) -> Option<Problem> {
 }
 
 fn contents(inspection: &Inspection, dir: &Path, while_running: WhileRunning) -> LogContents {
-    if !dir.is_dir() {
+    // If the disk hangs, the read reports that.
+    if crate::disk::unless_hung(dir, Path::is_dir) == Some(false) {
         return LogContents::Absent;
     }
     let known = inspection.topics.inspected.as_ref();

@@ -224,7 +224,9 @@ impl Inspection<'_> {
                 .iter()
                 .flatten()
                 .chain(self.snapshots.last());
-            known.fold(range.first_offset, |end, it| end.max(*it))
+            // No checkpoint knows the newest records, but an unreadable end had at least one.
+            let least = range.first_offset.plus(i64::from(range.is_unreadable));
+            known.fold(least, |end, it| end.max(*it))
         });
         let offsets =
             (range.first_offset < self.end).then(|| [range.first_offset, self.end.plus(-1)]);
