@@ -252,25 +252,21 @@ fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Res
     let global = &args.global;
     let context = |flags| Context::read(global, flags);
     let plain = || context(Flags::default());
-    let with_quarantine = |quarantine| {
+    let with_rate = |rate, quarantine| {
         context(Flags {
+            rate,
             quarantine,
             ..Flags::default()
         })
     };
+    let with_quarantine = |quarantine| with_rate(None, quarantine);
     if global.record.is_some() && !matches!(args.command, None | Some(Command::Watch(_))) {
         return Err(OpError::usage(
             "--record works only with the dashboard and with `krescue watch`",
         ));
     }
     match args.command {
-        Some(Command::Scan(args)) => {
-            let flags = Flags {
-                rate: args.rate,
-                ..Flags::default()
-            };
-            command::scan(&context(flags)?, &args, out)
-        }
+        Some(Command::Scan(args)) => command::scan(&with_rate(args.rate, None)?, &args, out),
         Some(Command::Recover(args)) => {
             command::recover(&with_quarantine(args.quarantine.clone())?, &args, out)
         }
@@ -281,12 +277,7 @@ fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Res
             command::truncate(&with_quarantine(args.quarantine.clone())?, &args, out)
         }
         Some(Command::Verify(args)) => {
-            let flags = Flags {
-                rate: args.rate,
-                quarantine: args.quarantine.clone(),
-                ..Flags::default()
-            };
-            command::verify(&context(flags)?, &args, out)
+            command::verify(&with_rate(args.rate, args.quarantine.clone())?, &args, out)
         }
         Some(Command::Preflight(args)) => {
             command::preflight(&with_quarantine(args.quarantine.clone())?, &args, out)

@@ -79,7 +79,7 @@ fn run(version: &str) {
     let start = offset(&mut trio, "trimmed", "earliest");
     let listed = cleanup(&mut trio, &["--free", "1"]);
     let text = &listed.text;
-    let trimmed = row(&listed, 3, "segments:trimmed-0").expect(text);
+    let trimmed = row(&listed, 3, "segments:trimmed-0").unwrap_or_else(|| panic!("{text}"));
     assert!(
         trimmed["log_start_offset"].as_i64().unwrap() <= start,
         "{trimmed}"

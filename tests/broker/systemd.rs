@@ -31,7 +31,7 @@ impl Systemd {
         let mut lines = BufReader::new(supervisor.stdout.take().unwrap()).lines();
         let init = lines
             .next()
-            .expect("this test needs root, cgroup2 and systemd")
+            .unwrap_or_else(|| panic!("this test needs root, cgroup2 and systemd"))
             .unwrap();
         let this = Self {
             supervisor,

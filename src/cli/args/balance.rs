@@ -11,6 +11,7 @@ use crate::settings::parse_rate;
 #[derive(Debug, ClapArgs)]
 #[group(skip)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct BalanceArgs {
     /// How far a log dir may be from its share. A lower value needs more moves
     #[arg(long, value_name = "PERCENT", default_value_t = DEFAULT_TOLERANCE, value_parser = parse_whole_percent)]

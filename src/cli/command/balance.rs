@@ -21,7 +21,7 @@ use crate::present::text::sentence;
 use crate::terms::shell;
 
 /// How long the guard of a throttle waits for a broker that is down, and the time between its attempts.
-const GUARD_TIMEOUT: Duration = Duration::from_secs(900);
+const GUARD_TIMEOUT: Duration = Duration::from_mins(15);
 const GUARD_PAUSE: Duration = Duration::from_secs(5);
 
 pub(in crate::cli) fn balance(

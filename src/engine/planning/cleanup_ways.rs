@@ -107,12 +107,11 @@ fn outside<'a>(
 ) -> &'a mut PartitionPlan {
     let name = outside_name(dir);
     let known = plan.partitions.iter().position(|it| it.dir_name == name);
-    let mut planned = match known {
-        Some(at) => plan.partitions.remove(at),
-        None => {
-            let verdict = Verdict::Delete(deletion(DeletionCost::Leftover(kind), 0));
-            PartitionPlan::of(name, None, verdict)
-        }
+    let mut planned = if let Some(at) = known {
+        plan.partitions.remove(at)
+    } else {
+        let verdict = Verdict::Delete(deletion(DeletionCost::Leftover(kind), 0));
+        PartitionPlan::of(name, None, verdict)
     };
     if let Verdict::Delete(deletion) = &mut planned.verdict {
         deletion.freed += freed;

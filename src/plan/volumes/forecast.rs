@@ -142,12 +142,12 @@ impl LoadMeter {
         sizes.sort_by(f64::total_cmp);
         let limit = 2.0 * sizes.get(later.len() / 2)?;
         let deleted: f64 = later.iter().map(|it| it.bytes.min(limit)).sum();
-        let periods = float(later.len() as u64);
-        let period_s = seconds(first.at, last.at) / periods;
+        let cycles = float(later.len() as u64);
+        let period_s = seconds(first.at, last.at) / cycles;
         let waited = seconds(last.at, now);
         (waited <= 1.5 * period_s + PASS_GRACE_S).then(|| Cycle {
             period_s,
-            bytes: deleted / periods,
+            bytes: deleted / cycles,
             next_in_s: (period_s - waited).max(0.0),
         })
     }

@@ -154,7 +154,8 @@ fn a_balance_moves_in_turns_and_puts_the_old_throttle_back(trio: &mut Trio) {
     let before = make_uneven(trio);
     let config = format!("config {THROTTLE}");
     trio.admin.run(&format!("set {THROTTLE} 999000000"));
-    becomes(trio, &config, "DYNAMIC_BROKER_CONFIG 999000000");
+    // The broker does not list this setting until it has a value.
+    wait_until(|| trio.admin.try_run(&config).is_ok());
     let mut balance = start_balance(trio, "--throttle 150KiB/s");
     let (mut most, mut was_throttled) = (0, false);
     wait_until(|| {
