@@ -10,9 +10,9 @@ use crate::disk::{DiskError, EntryKind, LOCK_FILE, RealStorage, Storage as _};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::DirName;
+use crate::ops::broker::hung_dirs::check_answering;
 use crate::present::text::rate;
 use crate::settings::{BrokerConfig, Source, Sourced};
-use crate::ops::broker::hung_dirs::check_answering;
 use crate::terms::{TopicPartition, shell};
 
 /// Where to look for the partitions.

@@ -3,7 +3,7 @@
 pub(crate) mod candidate;
 pub(crate) mod encoding;
 pub(crate) mod facts;
-pub(crate) pub(crate) mod hung_dirs;
+pub(crate) mod hung_dirs;
 pub(crate) mod identity;
 pub(crate) mod inspection;
 pub(crate) mod launch;
