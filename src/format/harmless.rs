@@ -82,11 +82,11 @@ fn type_of(key: &str) -> Option<Type> {
     })
 }
 
-/// Checks that `text` has no other setting in it, and no login before an `@`. A voter has its node id there.
+/// Checks that `text` has no other setting and no comment in it, and no login before an `@`. A voter has its node id there.
 fn is_plain_text(text: &str) -> bool {
     let has_login = |item: &str| {
         item.rsplit_once('@')
             .is_some_and(|(before, _)| before.trim().parse::<i32>().is_err())
     };
-    !may_hold_secret(text) && !text.contains('"') && !text.split(',').any(has_login)
+    !may_hold_secret(text) && !text.contains(['"', '#']) && !text.split(',').any(has_login)
 }

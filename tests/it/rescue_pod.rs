@@ -376,6 +376,21 @@ fn the_default_log_dir_is_not_trusted_if_a_hidden_value_can_replace_it() {
 }
 
 #[test]
+fn the_default_log_dir_is_not_trusted_beside_a_mounted_configuration() {
+    for path in ["/etc/kafka", "/any/server.properties"] {
+        let mut pod = stateful("confluentinc/cp-kafka:7.9.1", "/var/lib/kafka/data");
+        pod["spec"]["containers"][0]["volumeMounts"] =
+            json!([mount("data", "/var/lib/kafka/data"), mount("config", path)]);
+        pod["spec"]["volumes"] =
+            json!([claim("data", "kafka-1"), { "name": "config", "configMap": { "name": "k" } }]);
+        let warnings = answer(&pod, &[], 3)["warnings"].to_string();
+        assert!(warnings.contains("mounted configuration"), "{warnings}");
+    }
+    let script = "export BASH_ENV=/cfg/e; /etc/confluent/docker/run";
+    assert!(answer(&confluent(&["sh", "-c", script]), &[], 3)["log_dirs"].is_null());
+}
+
+#[test]
 fn the_metadata_log_dir_must_outlive_the_pod_and_is_mounted() {
     let mut pod = stateful("confluentinc/cp-kafka:7.9.1", "/var/lib/kafka/data");
     pod["spec"]["containers"][0]["env"] =

@@ -103,7 +103,7 @@ impl<'a> Search<'a> {
         let means = if certificate.signature_algorithm == alg_id::ECDSA_SHA512.as_ref() {
             "ECDSA and SHA-512"
         } else if self.algorithms_of(certificate).next().is_none() {
-            "an algorithm such as SHA-1 or DSA"
+            "an algorithm such as SHA-1, SHA-224, DSA, Ed448 or a rare variant of RSA-PSS"
         } else if !self.algorithms.iter().any(is_known_key) {
             "a key other than RSA, P-256, P-384 and Ed25519"
         } else if is_rsa && issuer.key.len() < MIN_RSA_KEY_LEN {

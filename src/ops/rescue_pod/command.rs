@@ -107,8 +107,9 @@ impl Setting {
                 let is_flag = word
                     .strip_prefix('-')
                     .is_some_and(|flags| flags.chars().all(|flag| "-cex".contains(flag)));
+                // Bash runs the file that `BASH_ENV` names.
                 is_flag
-                    || is_assignment(word)
+                    || is_assignment(word) && value_of(word, "BASH_ENV").is_none()
                     || WRAPPERS.contains(&program)
                     || START_SCRIPTS.contains(&word)
             }),

@@ -19,6 +19,14 @@ const METADATA_DIR: Setting = Setting {
     key: "metadata.log.dir",
     variables: &["KAFKA_METADATA_LOG_DIR", "KAFKA_CFG_METADATA_LOG_DIR"],
 };
+/// The dirs from which the images take a `server.properties`.
+const CONFIG_DIRS: [&str; 5] = [
+    "/bitnami/kafka/config",
+    "/etc/kafka",
+    "/mnt/shared/config",
+    "/opt/bitnami/kafka/config",
+    "/opt/kafka/config",
+];
 /// The volume that the images of Confluent and Apache declare.
 const IMAGE_VOLUME: &str = "/var/lib/kafka/data";
 
@@ -219,8 +227,22 @@ fn doubt(pod: &BrokerPod<'_>, log_dirs: &Shown, metadata_dir: &Shown) -> Option<
         (Shown::Unset, _) if !items(pod.container, "/envFrom").is_empty() => Some(
             "The log dirs are the image's default, but a variable from envFrom may replace it.",
         ),
+        (Shown::Unset, _) if mounts_config(pod) => Some(
+            "The log dirs are the image's default, but a mounted configuration file may replace it.",
+        ),
         _ => None,
     }
+}
+
+/// Checks whether the pod gets its `server.properties` from outside. An `emptyDir` holds one that a chart generates.
+fn mounts_config(pod: &BrokerPod<'_>) -> bool {
+    items(pod.container, "/volumeMounts").iter().any(|mount| {
+        let path = mount_path(mount);
+        let mut volumes = items(pod.json, "/spec/volumes").iter();
+        let volume = volumes.find(|volume| volume.get("name") == mount.get("name"));
+        (path.ends_with("server.properties") || CONFIG_DIRS.iter().any(|it| path == Path::new(it)))
+            && volume.is_none_or(|it| it.get("emptyDir").is_none())
+    })
 }
 
 /// Copies a mount. A `subPathExpr` is resolved, because the rescue pod has another name and other variables.
