@@ -92,10 +92,15 @@ impl PlanText<'_> {
     }
 
     /// Prints the command that applies the plan.
-    pub(super) fn how_to_apply(&mut self) -> io::Result<()> {
+    pub(super) fn how_to_apply(&mut self, better: Option<&NextStep>) -> io::Result<()> {
         writeln!(self.out)?;
         let command = apply_command(self.context, self.request, self.plan, self.hash);
-        next_command(self.out, "Apply this plan:", command)
+        let Some(better) = better else {
+            return next_command(self.out, "Apply this plan:", command);
+        };
+        paragraph(self.out, 0, "To apply this plan although it loses more:")?;
+        writeln!(self.out, "      {command}")?;
+        write_next_step(self.out, better)
     }
 
     pub(super) fn only_preview(&mut self) -> io::Result<()> {

@@ -32,6 +32,10 @@ pub(super) fn without_data_loss(
     rows.flat_map(file_system_advice).collect()
 }
 
+/// ext4 keeps about this part of itself, up to 16 MiB, whatever `tune2fs` says.
+const OWN_RESERVE_DIVISOR: u64 = 40;
+const MAX_OWN_RESERVE: u64 = 16 << 20;
+
 fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     let advice = |text: String, next: String| {
         Finding::new(FindingCode::Volume, Severity::Routine, text).next(next)
@@ -45,7 +49,7 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
     let mut found = Vec::new();
     if let Some(space) = facts.space
         && fs.starts_with("ext")
-        && space.reserved() > 0
+        && space.reserved() > (space.total / OWN_RESERVE_DIVISOR).min(MAX_OWN_RESERVE)
     {
         found.push(advice(
             format!(

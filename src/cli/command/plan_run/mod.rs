@@ -196,15 +196,13 @@ impl<'a> PlanRun<'a> {
     fn offer(&mut self, shown: Shown<'_>, is_stored: bool) -> Result<NextStep, OpError> {
         match gate::check_plan(self.context, shown.inspection, shown.plan, false) {
             Ok(()) if is_stored => {
-                self.with_text(shown, |text| text.how_to_apply())?;
+                let better = self.better_step.take();
+                self.with_text(shown, |text| text.how_to_apply(better.as_ref()))?;
                 let kind = StepKind::Plan {
                     action: "apply this plan".to_owned(),
                     arguments: self.request.arguments(self.context),
                 };
-                Ok(self
-                    .better_step
-                    .take()
-                    .unwrap_or(NextStep { kind, code: None }))
+                Ok(better.unwrap_or(NextStep { kind, code: None }))
             }
             Ok(()) => {
                 self.with_text(shown, |text| text.only_preview())?;
