@@ -85,6 +85,9 @@ fn the_list_is_in_the_order_of_loss_and_released_flags_take_no_new_kind() {
     let before = segments(&broker);
     let step = broker.step(&ran.summary()).unwrap();
     assert!(step.contains("--also moves --lossless"), "{step}");
+    let text = cleanup(&broker, &[], "--free 600k --quarantine none").out;
+    let (_, next) = text.rsplit_once("\nNext: ").unwrap();
+    assert!(next.contains("--also moves --lossless"), "{text}");
     let free = free_bytes(&broker.path("data1"));
     broker.follow(&ran.summary());
     assert!(free_bytes(&broker.path("data1")) >= free + 600 * 1024);
