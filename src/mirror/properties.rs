@@ -277,7 +277,8 @@ mod tests {
             value("offset.flush.interval.ms=1", "offset.flush.interval.ms"),
             None
         );
-        assert_eq!(value("a->b.anything=1", "anything").unwrap(), "1");
+        assert_eq!(value("a->b.anything=true", "anything").unwrap(), "true");
+        assert_eq!(value("a->b.anything=1", "anything").unwrap(), "[hidden]");
         assert_eq!(
             value(
                 "replication.policy.separator=_",
