@@ -52,7 +52,8 @@ fn a_stop_that_takes_partitions_offline_is_told_by_topic() {
     let offline = findings
         .iter()
         .find(|line| {
-            line["code"] == "below_min_isr" && line["text"].as_str().unwrap().starts_with("orders")
+            line["code"] == "below_min_isr"
+                && line["text"].as_str().unwrap().starts_with("Topic orders:")
         })
         .unwrap_or_else(|| panic!("{findings:#?}"));
     assert_eq!(offline["severity"], "loss");
