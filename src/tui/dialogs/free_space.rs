@@ -208,10 +208,7 @@ impl Page<'_> {
     fn backup(&self) -> Vec<Span<'static>> {
         let (form, theme) = (self.form, self.theme);
         let quarantine = form.fields.candidates.as_ref().map(|it| &it.quarantine);
-        let has_no_place = quarantine.is_some_and(Option::is_none)
-            || form.offer().is_some_and(|it| it.copies_here);
-        let is_unsaved = has_no_place || form.marked_ways().any(Way::is_move);
-        let needs_none = form.class().is_some() && !form.has_backup() && is_unsaved;
+        let needs_none = form.class().is_some() && !form.has_backup();
         let (text, style) = match (form.copies, form.offer()) {
             (Copies::None, _) => ("Deleted files are gone for good.", theme.danger),
             (Copies::Kept, None) => ("", theme.text),
