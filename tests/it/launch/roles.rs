@@ -255,7 +255,10 @@ fn zookeeper_mode_beside_its_zookeeper() {
             if state == "down" {
                 assert_eq!(preflight.exits(0).summary()["verdict"], "safe_to_start");
             } else {
-                assert_eq!(preflight.exits(3).codes()[0], "lock_held");
+                let findings = preflight.exits(3).kind("finding");
+                let serious = findings.iter().filter(|it| it["severity"] != "routine");
+                let serious: Vec<_> = serious.map(|it| &it["code"]).collect();
+                assert_eq!(serious, ["lock_held"]);
             }
         }
     }
