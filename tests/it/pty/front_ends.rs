@@ -105,7 +105,7 @@ const CASES: [Case; 7] = [
             write_broker(home).unwrap();
             "--config {}/server.properties --kafka-version 4.4.0"
         },
-        command: "cleanup --free 2500KiB --on {}/data1 --quarantine none",
+        command: "cleanup --free 2500KiB --on {}/data1 --also backups,moves,replicas --quarantine none",
         keys: &[
             (CHECKED, ":free 2500KiB data1\r"),
             ("of valid records are lost", "n\r"),
