@@ -254,8 +254,8 @@ fn dispatch(args: Args, choices: &CleanupChoiceArgs, out: &mut dyn Write) -> Res
     let plain = || context(Flags::default());
     let with_rate = |rate, quarantine| {
         context(Flags {
-            rate,
             quarantine,
+            rate,
             ..Flags::default()
         })
     };
