@@ -17,7 +17,7 @@ const OTHER_MEANING: [&str; 4] = [
     "present/confirm.rs",
 ];
 
-/// Returns each format string that starts with a name and goes on with two words or more.
+/// Returns each format string that starts with a name, followed by two words or more.
 fn led_by_a_name(files: &[SourceFile]) -> Vec<String> {
     let text = Regex::new(r#"(?s)"\{(\w*)\}([ :,](?:[^"\\]|\\.)*)"(?:,\s*([^,;)\n]*))?"#).unwrap();
     let name = Regex::new(&format!(r"(?:^|[._&])(?:{NAMES})$")).unwrap();

@@ -78,7 +78,7 @@ impl Layout {
         }
     }
 
-    /// Checks that each user who finds the configuration is told of a failure in `log`.
+    /// Checks that each user who finds the configuration sees a failure in `log`.
     fn check_log(&self, host: &Host, log: &str) {
         let now = jiff::Timestamp::now().strftime("%Y-%m-%d %H:%M:%S");
         let failure = format!(

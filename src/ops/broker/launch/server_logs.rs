@@ -17,7 +17,7 @@ const PACKAGE_DIRS: [&str; 3] = [
     "/var/log/confluent/kafka",
     "/var/snap/*kafka*/common/var/log/kafka",
 ];
-/// The same for a controller that Confluent's Ansible roles or the snap install, possibly beside a broker.
+/// The same for a controller that Confluent's Ansible roles or the snap install, possibly on the host of a broker.
 const CONTROLLER_DIRS: [&str; 2] = [
     "/var/log/controller",
     "/var/snap/*kafka*/common/var/log/kraft",
