@@ -281,8 +281,8 @@ fn dispatch(
     let plain = || context(Flags::default());
     let with_rate = |rate, quarantine| {
         context(Flags {
-            rate,
             quarantine,
+            rate,
             ..Flags::default()
         })
     };
