@@ -216,4 +216,8 @@ pub enum FormKind {
     AcceptLoss,
     /// Copies the selected log dir to the other disks.
     Evacuate,
+    /// Elects the best replica of the partition that is selected in the Replicas pane.
+    Elect,
+    /// Elects the best replica of every partition that has no leader.
+    ElectAll,
 }

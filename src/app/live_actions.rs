@@ -9,6 +9,7 @@ use crate::terms::{Offset, TopicPartition};
 use super::action::PaneId;
 use super::cluster_volumes;
 use super::operation::{MenuItem, Operation, RISK_IN_PLAN};
+use super::state::replicas::ReplicaPage;
 use super::state::{HostKey, State, TemporaryChange};
 use crate::present::admin::restore_arguments;
 use crate::present::confirm::class_word;
@@ -283,6 +284,10 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
             );
         }
     }
+    if let Some(partition) = leaderless(state) {
+        let text = format!("Elect the best replica of {partition}");
+        add('E', ask("elect".to_owned()), text, RISK_IN_PLAN);
+    }
     if let Some(request) = abort_request(state) {
         let text = "Abort the open transaction, if it hangs".to_owned();
         add(
@@ -308,6 +313,14 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
         );
     }
     items
+}
+
+/// Returns the partition that is selected in the Replicas pane, if it has no leader.
+fn leaderless(state: &State) -> Option<TopicPartition> {
+    let view = &state.view.replicas;
+    let is_listed = state.view.pane == PaneId::Replicas && view.page() != ReplicaPage::Brokers;
+    let row = view.selected(&state.shown().cluster)?;
+    (is_listed && row.leader.is_none()).then(|| row.partition.clone())
 }
 
 /// Returns the request to abort the oldest open transaction of the partition that the Segments pane shows.

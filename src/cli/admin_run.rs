@@ -12,7 +12,7 @@ use crate::engine::Confirmed;
 use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::freed::AppliedChange;
-use crate::ops::admin::gate::Gate;
+use crate::ops::admin::gate::{Change, Gate};
 use crate::ops::admin::next_step::{changes_nothing, step, trial};
 use crate::ops::admin::plan::plan_request;
 use crate::ops::admin::workflow::{
@@ -22,6 +22,7 @@ use crate::ops::admin::{LiveApply, MoveEnd};
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::next_step::Proposal;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
+use crate::plan::loss::LossAccount;
 use crate::plan::{AdminRequest, Class, LiveAction, LivePlan};
 use crate::present::admin::report::{changed_values, plan_effects, plan_title};
 use crate::present::command_line::short_hash;
@@ -85,6 +86,49 @@ pub(crate) struct AdminRun<'a> {
     pub(crate) applied: Option<AppliedChange>,
 }
 
+/// The parts of the flow that differ between the kinds of plan.
+pub(crate) trait Reviewed: Change {
+    /// Stores a plan, and returns its hash.
+    fn store(context: &Context, made: &AdminPlan<Self>) -> Result<String, OpError>;
+    fn phrase(&self, host: &str) -> Phrase;
+    /// Checks whether the cluster already is as the plan would leave it.
+    fn is_idle(&self) -> bool;
+    fn write(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan<Self>) -> Result<(), OpError>;
+    fn apply(
+        run: &mut AdminRun<'_>,
+        hash: &str,
+        made: &AdminPlan<Self>,
+        confirmed: Confirmed,
+    ) -> Result<Exit, OpError>;
+}
+
+impl Reviewed for LivePlan {
+    fn store(context: &Context, made: &AdminPlan) -> Result<String, OpError> {
+        store_live_plan(context, made)
+    }
+
+    fn phrase(&self, host: &str) -> Phrase {
+        Phrase::of_live(self, host)
+    }
+
+    fn is_idle(&self) -> bool {
+        changes_nothing(self)
+    }
+
+    fn write(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
+        run.write_plan(hash, made)
+    }
+
+    fn apply(
+        run: &mut AdminRun<'_>,
+        hash: &str,
+        made: &AdminPlan,
+        confirmed: Confirmed,
+    ) -> Result<Exit, OpError> {
+        run.apply(hash, made, confirmed)
+    }
+}
+
 impl AdminRun<'_> {
     /// Applies the stored plan that `--yes HASH` names, or returns `None` without that option.
     ///
@@ -103,28 +147,28 @@ impl AdminRun<'_> {
     }
 
     /// Stores and shows a plan. With `--apply`, confirms and applies it.
-    pub(crate) fn show(&mut self, made: &AdminPlan) -> Result<Exit, OpError> {
-        let hash = store_live_plan(self.context, made)?;
-        self.write_plan(&hash, made)?;
+    pub(crate) fn show<P: Reviewed>(&mut self, made: &AdminPlan<P>) -> Result<Exit, OpError> {
+        let hash = P::store(self.context, made)?;
+        P::write(self, &hash, made)?;
         if !self.answers.apply {
             let next = self.offer(&hash, &made.plan)?;
             return self.finish((&hash, made), Exit::Findings, &next, None, None);
         }
         if self.answers.yes_to_all {
-            return self.apply(&hash, made, Confirmed::YesToAll);
+            return P::apply(self, &hash, made, Confirmed::YesToAll);
         }
         match self.confirm(&hash, made) {
-            Ok(()) => self.apply(&hash, made, Confirmed::Typed),
+            Ok(()) => P::apply(self, &hash, made, Confirmed::Typed),
             Err(error) => self.refuse(&hash, made, error),
         }
     }
 
     /// Returns the arguments for a shell.
-    fn words(&self) -> String {
+    pub(super) fn words(&self) -> String {
         shell::join(&self.arguments)
     }
 
-    fn gate<'g>(&'g self, plan: &'g LivePlan) -> Gate<'g> {
+    fn gate<'g, P>(&'g self, plan: &'g P) -> Gate<'g, P> {
         Gate {
             context: self.context,
             client: &self.live.client,
@@ -134,7 +178,7 @@ impl AdminRun<'_> {
     }
 
     /// Asks the gate, and then the operator.
-    fn confirm(&mut self, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
+    fn confirm<P: Reviewed>(&mut self, hash: &str, made: &AdminPlan<P>) -> Result<(), OpError> {
         let plan = &made.plan;
         self.live.run(self.gate(plan).pass(Confirmed::Typed))?;
         if !confirm::can_ask() {
@@ -146,20 +190,25 @@ impl AdminRun<'_> {
             );
         }
         self.out.flush()?;
-        let Phrase::Exactly(phrase) = Phrase::of_live(plan, &self.context.host) else {
+        let Phrase::Exactly(phrase) = plan.phrase(&self.context.host) else {
             return confirm::ask_yes();
         };
         let question = format!("Type  {phrase}  to continue: ");
-        if plan.class() != Class::C {
+        if plan.risk() != Class::C {
             return confirm::ask_for(&question, &phrase);
         }
         let warning = account::plan_warning(&made.loss);
-        let warning = output::danger(warning.unwrap_or_else(|| admin::class_text(plan).to_owned()));
+        let warning = output::danger(warning.unwrap_or_else(|| admin::LOSES_RECORDS.to_owned()));
         confirm::ask_for(&output::lines([warning.to_string(), question]), &phrase)
     }
 
     /// Reports why a plan was not applied, with the step that leads on from it.
-    fn refuse(&mut self, hash: &str, made: &AdminPlan, error: OpError) -> Result<Exit, OpError> {
+    fn refuse<P>(
+        &mut self,
+        hash: &str,
+        made: &AdminPlan<P>,
+        error: OpError,
+    ) -> Result<Exit, OpError> {
         if !self.json {
             return Err(error);
         }
@@ -217,27 +266,49 @@ impl AdminRun<'_> {
         };
         let done = match self.live.run(apply.run(MoveEnd::Follow(&mut on_progress))) {
             Ok(done) => done,
-            Err(error) if error.exit == Exit::Refused => return self.refuse(hash, made, error),
-            Err(error) => {
-                let _ = error.write(&mut output::stderr());
-                let (next, cause) = (Proposal::outside(&error).shown, Some(error.to_string()));
-                return self.finish((hash, made), error.exit, &next, cause, Some(error.code));
-            }
+            Err(error) => return self.fail(hash, made, error),
         };
         self.applied = Some(AppliedChange::of(plan, &done));
+        let restore = self.restore_command(plan);
         if !self.json {
-            self.write_result(made, &done)?;
+            self.write_result(&made.loss, &done)?;
+            if let Some(command) = &restore {
+                output::next_command(self.out, RESTORE_LATER, command)?;
+            }
         }
         // A restore is no command to run now: it would undo the change before that has had its effect.
-        let next = self.restore_command(plan).map_or(NextStep::NOTHING, |it| {
+        let next = restore.map_or(NextStep::NOTHING, |it| {
             NextStep::outside(None, format!("{RESTORE_LATER} {it}"))
         });
-        if done.left.is_empty() {
-            self.finish((hash, made), Exit::Ok, &next, None, None)
-        } else {
-            let cause = Some(done.left.join("; "));
-            self.finish((hash, made), Exit::Findings, &next, cause, None)
+        self.end((hash, made), &done, &next)
+    }
+
+    /// Reports an apply that was refused or has failed.
+    pub(super) fn fail<P: Change>(
+        &mut self,
+        hash: &str,
+        made: &AdminPlan<P>,
+        error: OpError,
+    ) -> Result<Exit, OpError> {
+        if error.exit == Exit::Refused {
+            return self.refuse(hash, made, error);
         }
+        let _ = error.write(&mut output::stderr());
+        let (next, cause) = (Proposal::outside(&error).shown, Some(error.to_string()));
+        self.finish((hash, made), error.exit, &next, cause, Some(error.code))
+    }
+
+    /// Ends the run after an apply.
+    pub(super) fn end<P: Change>(
+        &mut self,
+        plan: (&str, &AdminPlan<P>),
+        done: &ApplyResult,
+        next: &NextStep,
+    ) -> Result<Exit, OpError> {
+        if done.left.is_empty() {
+            return self.finish(plan, Exit::Ok, next, None, None);
+        }
+        self.finish(plan, Exit::Findings, next, Some(done.left.join("; ")), None)
     }
 
     fn write_plan(&mut self, hash: &str, made: &AdminPlan) -> Result<(), OpError> {
@@ -291,12 +362,12 @@ impl AdminRun<'_> {
     }
 
     /// Returns the step that applies the plan, or the reason why it would be refused. Text output gets the same.
-    fn offer(&mut self, hash: &str, plan: &LivePlan) -> io::Result<NextStep> {
+    fn offer(&mut self, hash: &str, plan: &impl Reviewed) -> io::Result<NextStep> {
         let checked = self.live.run(self.gate(plan).check(Confirmed::ByHash));
         let command = self.apply_command(hash);
         let out: &mut dyn Write = if self.json { &mut io::sink() } else { self.out };
         match checked {
-            Ok(()) if changes_nothing(plan) => {
+            Ok(()) if plan.is_idle() => {
                 writeln!(
                     out,
                     "There is nothing to apply: the cluster is in this state already."
@@ -327,7 +398,11 @@ impl AdminRun<'_> {
         (plan.can_be_restored()).then(|| krescue_command(self.context, &arguments))
     }
 
-    fn write_result(&mut self, made: &AdminPlan, done: &ApplyResult) -> io::Result<()> {
+    pub(super) fn write_result(
+        &mut self,
+        loss: &LossAccount,
+        done: &ApplyResult,
+    ) -> io::Result<()> {
         if done.left.is_empty() {
             writeln!(self.out, "{}", output::good("Applied."))?;
         } else {
@@ -336,20 +411,17 @@ impl AdminRun<'_> {
         for line in done.left.iter().chain(&done.lines) {
             output::paragraph(self.out, 2, sentence(line))?;
         }
-        output::paragraph(self.out, 2, account::result_text(&made.loss))?;
-        for line in account::offline_lines(&made.loss) {
+        output::paragraph(self.out, 2, account::result_text(loss))?;
+        for line in account::offline_lines(loss) {
             output::paragraph(self.out, 2, output::warning(line.text))?;
-        }
-        if let Some(command) = self.restore_command(&made.plan) {
-            output::next_command(self.out, RESTORE_LATER, command)?;
         }
         Ok(())
     }
 
     /// Writes the JSON summary, and returns `exit`.
-    fn finish(
+    pub(super) fn finish<P: Change>(
         &mut self,
-        (hash, made): (&str, &AdminPlan),
+        (hash, made): (&str, &AdminPlan<P>),
         exit: Exit,
         next: &NextStep,
         cause: Option<String>,
@@ -358,7 +430,7 @@ impl AdminRun<'_> {
         if self.json {
             let line = LiveSummaryLine {
                 plan: hash.to_owned(),
-                class: made.plan.class(),
+                class: made.plan.risk(),
                 exit: exit.code(),
                 error_code: code.map(ErrorCode::name),
                 cause,

@@ -3,6 +3,7 @@
 mod admin_run;
 mod apply;
 pub mod args;
+mod cluster_run;
 pub mod command;
 mod compat;
 mod confirm;

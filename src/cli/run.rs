@@ -5,8 +5,10 @@ use std::io::{self, Write};
 
 use super::args::{
     AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, Invocation, MetadataArgs,
-    MetadataCommand, QuarantineCommand, RecoverDonorArgs, ReferenceCommand, StatusArgs, WatchArgs,
+    MetadataCommand, QuarantineCommand, ReassignmentArgs, RecoverDonorArgs, ReferenceCommand,
+    StatusArgs, WatchArgs,
 };
+use super::cluster_run::run_cluster_request;
 use super::command;
 use super::command::DumpDepth;
 use super::help;
@@ -18,6 +20,7 @@ use crate::ops::broker::partition_paths::check_partition_paths;
 use crate::ops::broker::topic_file::topic_config_problems;
 use crate::ops::mirror::input_files::halted_connectors;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::ClusterRequest;
 use crate::settings::Flags;
 use crate::terms::printable::{is_unprintable, printable};
 
@@ -53,6 +56,8 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let ends_in_summary = match &invocation.added {
         Some(AddedCommand::AcceptLoss(args)) => args.json,
         Some(AddedCommand::Evacuate(args)) => args.json,
+        Some(AddedCommand::Elect(args)) => args.json,
+        Some(AddedCommand::Groups(args)) => args.json,
         None => invocation.args.command.as_ref().is_some_and(prints_lines),
     };
     let exit = execute(invocation, &mut out).unwrap_or_else(|error| {
@@ -141,7 +146,11 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
                 Some(added) => dispatch_added(added, &invocation.args.global, out),
                 None => dispatch(
                     invocation.args,
-                    (&invocation.cleanup, &invocation.recover),
+                    (
+                        &invocation.cleanup,
+                        &invocation.recover,
+                        &invocation.replicas,
+                    ),
                     out,
                 ),
             };
@@ -268,12 +277,17 @@ fn dispatch_added(
         AddedCommand::Evacuate(args) => {
             command::evacuate(&context(args.quarantine.clone())?, &args, out)
         }
+        AddedCommand::Elect(args) => {
+            let request = ClusterRequest::Elect(args.partitions);
+            run_cluster_request(&context(None)?, &request, (&args.answers, args.json), out)
+        }
+        AddedCommand::Groups(args) => command::groups(&context(None)?, &args, out),
     }
 }
 
 fn dispatch(
     args: Args,
-    (choices, donor): (&CleanupChoiceArgs, &RecoverDonorArgs),
+    (choices, donor, reassignment): (&CleanupChoiceArgs, &RecoverDonorArgs, &ReassignmentArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let global = &args.global;
@@ -332,7 +346,7 @@ fn dispatch(
             out,
         ),
         Some(Command::Volumes(args)) => command::volumes(&plain()?, &args, out),
-        Some(Command::Replicas(args)) => command::replicas(&plain()?, &args, out),
+        Some(Command::Replicas(args)) => command::replicas(&plain()?, (&args, reassignment), out),
         Some(Command::Watch(args)) => watch(&args, global, out),
         Some(Command::Replay(args)) => command::replay(&args, global, out),
         Some(Command::Retention(args)) => command::retention(&plain()?, &args, out),

@@ -17,8 +17,11 @@ use kafka_protocol::messages::{
     SaslHandshakeRequest, SaslHandshakeResponse,
 };
 use kafka_protocol::messages::{
-    DescribeTransactionsRequest, DescribeTransactionsResponse, ListTransactionsRequest,
-    ListTransactionsResponse, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
+    AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
+    DescribeTransactionsRequest, DescribeTransactionsResponse, ElectLeadersRequest,
+    ElectLeadersResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+    ListTransactionsRequest, ListTransactionsResponse, WriteTxnMarkersRequest,
+    WriteTxnMarkersResponse,
 };
 use kafka_protocol::protocol::{Decodable, Encodable, HeaderVersion, Message};
 
@@ -261,10 +264,19 @@ api!(DescribeTransactionsRequest => DescribeTransactionsResponse, 65, "DescribeT
 api!(WriteTxnMarkersRequest => WriteTxnMarkersResponse, 27, "WriteTxnMarkers", 1,
     &[all(Array(&[LONG, all(Array(&[TEXT, all(Array(&[INT, SHORT]))]))]))]);
 
+api!(ElectLeadersRequest => ElectLeadersResponse, 43, "ElectLeaders", 2,
+    &[INT, since(1, Fixed(2)), all(Array(&[TEXT, all(Array(&[INT, SHORT, TEXT]))]))]);
+
+api!(AlterPartitionReassignmentsRequest => AlterPartitionReassignmentsResponse, 45, "AlterPartitionReassignments", 0,
+    &[INT, since(1, Fixed(1)), SHORT, TEXT, all(Array(&[TEXT, all(Array(&[INT, SHORT, TEXT]))]))]);
+
+api!(ListPartitionReassignmentsRequest => ListPartitionReassignmentsResponse, 46, "ListPartitionReassignments", 0,
+    &[INT, SHORT, TEXT, all(Array(&[TEXT, all(Array(&[INT, INTS, INTS, INTS]))]))]);
+
 impl Api for FetchRequest {
     const KEY: i16 = 1;
     const NAME: &'static str = "Fetch";
-    const MOST: i16 = 11;
+    const MOST: i16 = 12;
     const SHAPE: Shape = Shape {
         flexible: 12,
         fields: &[
@@ -352,6 +364,9 @@ pub fn decode_any(key: i16, version: i16, frame: &[u8]) -> Result<(), MessageErr
         of::<DescribeTransactionsRequest>(),
         of::<WriteTxnMarkersRequest>(),
         of::<FetchSnapshotRequest>(),
+        of::<ElectLeadersRequest>(),
+        of::<AlterPartitionReassignmentsRequest>(),
+        of::<ListPartitionReassignmentsRequest>(),
     ];
     let found = all.iter().find(|(known, _)| *known == key);
     let (_, decode) = found.ok_or_else(|| MessageError::Value(format!("no API {key}")))?;

@@ -165,12 +165,15 @@ pub struct KafkaError(pub i16);
 impl KafkaError {
     /// Kafka error code -1, `UNKNOWN_SERVER_ERROR`.
     pub const UNKNOWN_SERVER_ERROR: Self = Self(-1);
+    pub(crate) const OFFSET_OUT_OF_RANGE: Self = Self(1);
     /// Kafka error code 3, `UNKNOWN_TOPIC_OR_PARTITION`.
     pub const UNKNOWN_TOPIC_OR_PARTITION: Self = Self(3);
     /// Kafka error code 5, `LEADER_NOT_AVAILABLE`.
     pub const LEADER_NOT_AVAILABLE: Self = Self(5);
     pub(crate) const TOPIC_AUTHORIZATION_FAILED: Self = Self(29);
     pub(crate) const CLUSTER_AUTHORIZATION_FAILED: Self = Self(31);
+    pub(crate) const INVALID_REPLICA_ASSIGNMENT: Self = Self(39);
+    pub(crate) const TRANSACTIONAL_ID_AUTHORIZATION_FAILED: Self = Self(53);
     /// `SECURITY_DISABLED`: there is no authorizer.
     pub const SECURITY_DISABLED: Self = Self(54);
     /// Kafka error code 69, `GROUP_ID_NOT_FOUND`.

@@ -103,6 +103,15 @@ impl MetadataImage {
             .get(partition.partition)
     }
 
+    /// Replaces the leader and the ISR of a partition with those that the running cluster reports.
+    pub(crate) fn set_leader(&mut self, partition: &TopicPartition, leader: i32, isr: &[i32]) {
+        let id = self.topic_ids.get(&partition.topic);
+        let topic = id.and_then(|id| self.topics.get_mut(id));
+        if let Some(it) = topic.and_then(|(_, it)| it.partitions.get_mut(partition.partition)) {
+            (it.leader, it.isr) = (Some(leader), isr.into());
+        }
+    }
+
     /// Returns the overrides of the topic `name`, key to value.
     pub fn topic_configs(&self, name: &str) -> impl Iterator<Item = (&str, &str)> {
         self.configs(ResourceType::Topic, name)

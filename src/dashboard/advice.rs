@@ -6,6 +6,7 @@ use super::clock::now;
 use crate::app::state::advice::{Advice, FullDir, Offer, Refused};
 use crate::log::{FindingCode, Severity};
 use crate::ops::broker::Presence;
+use crate::ops::leaders::startup::election_for;
 use crate::ops::next_step::{Advisor, Proposal, Step};
 use crate::ops::offline::gate::{self, Refusal};
 use crate::ops::offline::prepare::Observer;
@@ -52,7 +53,13 @@ pub(super) fn advise(
     });
     let advice = Advice {
         step: proposal.shown.kind.clone(),
-        offer: offer(&proposal.shown),
+        offer: match (offer(&proposal.shown), &proposal.step) {
+            // The only step that is no offline plan is the election.
+            (Some(Offer::Plan { action, .. }), None) => {
+                election_for(&result.problems).map(|request| Offer::Cluster { action, request })
+            }
+            (offer, _) => offer,
+        },
         repairs: advisor.repairs,
         is_recovery: (proposal.step.as_ref()).is_some_and(|it| matches!(it.request, Request::Recover(_))),
         can_recover,

@@ -311,7 +311,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> Result<T, OpError> {
 }
 
 /// Returns an error with its causes and hints in one line.
-fn one_line(error: &OpError) -> String {
+pub(super) fn one_line(error: &OpError) -> String {
     let text = error.in_one_line();
     error
         .hints

@@ -14,6 +14,7 @@ mod effects;
 mod host_watch;
 mod input;
 mod inspect;
+mod leaders;
 mod listing;
 mod live;
 mod log_view;

@@ -85,8 +85,9 @@ pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_
 pub(crate) use read::replica_ends::read_replica_ends;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
-pub(crate) use store::live_store::audit_admin;
+pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub use store::live_store::{ActiveChange, LiveStore, audit_live};
+pub(crate) use store::live_store::{audit_admin, audit_change};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 pub use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};

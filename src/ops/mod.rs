@@ -14,6 +14,7 @@ pub(crate) mod diagnostics;
 pub(crate) mod error;
 mod error_code;
 pub(crate) mod export;
+pub(crate) mod leaders;
 pub(crate) mod metadata;
 pub mod mirror;
 pub(crate) mod next_step;

@@ -9,6 +9,7 @@ pub mod cleanup;
 mod cold_start;
 mod compat;
 mod content;
+pub(crate) mod election;
 pub(crate) mod evacuation;
 mod follower;
 mod inputs;
@@ -19,6 +20,7 @@ mod policy;
 pub mod preflight;
 pub mod recovery;
 mod recovery_plan;
+pub(crate) mod refill;
 pub mod relocation;
 mod repair;
 mod replicas;
@@ -44,7 +46,8 @@ pub use admin::{
     parse_topic_setting,
 };
 pub(crate) use admin::{
-    BrokerResult, DeletionTimes, MOVE_THROTTLE, NothingFreed, Pace, abort_arguments,
+    BrokerResult, ClusterAction, ClusterPlan, ClusterRequest, DeletionTimes, Election,
+    MOVE_THROTTLE, NothingFreed, Pace, Reassignment, ReplicaOrder, abort_arguments,
     kafka_abort_command,
 };
 pub use admin::{ReplicaMove, ReplicaMoves, TransactionAbort};

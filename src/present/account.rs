@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::loss::{MAX_NAMES, names_text};
+use super::next_step::NextStep;
 use super::plan_line::{PlanLine, Tone, line};
 use super::text::{self, capitalized, plural};
 use crate::plan::loss::{
@@ -359,9 +360,25 @@ fn groups_text(entries: &[&LossEntry]) -> Option<String> {
     };
     let unread = names(GroupEffect::Unread).map(|it| format!("Not read yet by {it}."));
     let beyond = names(GroupEffect::BeyondEnd)
-        .map(|it| format!("Committed beyond the new end, and can skip new records: {it}."));
+        .map(|it| format!("Committed beyond the new end, and can skip new records: {it}. Once the partition has a leader, run krescue groups --reset."));
     let sentences: Vec<_> = [unread, beyond].into_iter().flatten().collect();
     (!sentences.is_empty()).then(|| sentences.join(" "))
+}
+
+/// Returns the step for the groups that an applied plan may have left beyond the end of a log.
+pub(crate) fn reset_step(account: &LossAccount) -> NextStep {
+    let is_affected = |it: &LossEntry| {
+        !it.groups_complete
+            || it
+                .groups
+                .iter()
+                .any(|it| it.effect == GroupEffect::BeyondEnd)
+    };
+    if !account.entries.iter().any(is_affected) {
+        return NextStep::NOTHING;
+    }
+    let text = "Consumer groups may have committed beyond the new log ends. Check them on this host: krescue groups";
+    NextStep::outside(Some("commit_beyond_cut"), text)
 }
 
 /// Returns the warning that comes before a plan which loses data itself.

@@ -242,7 +242,7 @@ impl Confirmation {
         Self::new(text, Phrase::of_live(plan, host))
     }
 
-    fn new(text: Option<String>, of_command_line: Phrase) -> Self {
+    pub(crate) fn new(text: Option<String>, of_command_line: Phrase) -> Self {
         Self {
             shown: text.map_or_else(|| of_command_line.clone(), Phrase::Exactly),
             of_command_line,

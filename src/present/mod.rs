@@ -14,6 +14,8 @@ pub(crate) mod dump;
 pub(crate) mod explain;
 pub mod facts;
 pub(crate) mod findings;
+pub(crate) mod groups;
+pub(crate) mod leaders;
 pub(crate) mod loss;
 pub mod metadata;
 pub(crate) mod metadata_check;

@@ -99,8 +99,8 @@ pub(crate) fn hanging_text(open: &OpenTransaction, is_compacted: bool, now: Time
         ""
     };
     format!(
-        "A transaction of producer {} appears to hang. It is open since offset {}, and its last record is {} old. \
-         {BLOCKS_READERS}{compaction}",
+        "A transaction of producer {} may hang, which only its coordinator can tell. It is open since offset {}, and \
+         its last record is dated {} ago. {BLOCKS_READERS}{compaction}",
         open.producer_id,
         text::offset(open.first_offset),
         idle_time(open.timestamp, now)

@@ -145,7 +145,12 @@ pub const COMMANDS: [CommandHelp; 50] = [
 ];
 
 /// The commands that [`COMMANDS`] cannot take, because its length is part of its public type.
-const MORE_COMMANDS: [CommandHelp; 2] = [
+const MORE_COMMANDS: [CommandHelp; 3] = [
+    help(
+        "elect",
+        "",
+        "Elect a leader for each partition that has none",
+    ),
     help(
         "evacuate",
         "",

@@ -68,6 +68,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("metadata", []) => Action::Do(Operation::RepairMetadata),
         ("accept-loss", []) => Action::OpenForm(FormKind::AcceptLoss),
         ("evacuate", []) => Action::OpenForm(FormKind::Evacuate),
+        ("elect", []) => Action::OpenForm(FormKind::ElectAll),
         ("plan", []) => Action::Do(Operation::ShowPlan),
         ("hand-over", [word]) => Action::SetHandOver(hand_over(word)?),
         ("balance", []) => Action::Do(Operation::Balance),

@@ -5,7 +5,9 @@ use crate::app::state::ReplicaScope;
 use crate::app::state::replicas::{ReplicaPage, TotalLag};
 use crate::observe::cluster::{Cause, InSyncIn, ReplicaRow};
 use crate::present::admin;
-use crate::present::replicas::{Advice, HIDDEN_TOPICS_REMEDY, advice, log_text, remedy};
+use crate::present::replicas::{
+    Advice, HIDDEN_TOPICS_REMEDY, advice, log_text, remedy, remedy_here,
+};
 use crate::present::text::count;
 
 impl Sample<'_> {
@@ -78,7 +80,11 @@ impl Sample<'_> {
                     last.text = format!("{} {text}", last.text);
                 }
                 (Advice::Says, _) => notes.push(Tone::Plain.note(text)),
-                (Advice::Next, _) => notes.push(Tone::Next.note(text)),
+                (Advice::Next, _) => {
+                    let cause = row.causes.iter().find(|it| is_local && remedy(it) == text);
+                    let here = cause.and_then(remedy_here).map(str::to_owned);
+                    notes.push(Tone::Next.note(here.unwrap_or(text)));
+                }
             }
         }
         let lag = TotalLag::of(track.lag);

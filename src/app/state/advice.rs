@@ -52,6 +52,11 @@ pub(crate) enum Offer {
         action: String,
         arguments: Vec<String>,
     },
+    /// A change to the running cluster that has passed the gate.
+    Cluster {
+        action: String,
+        request: crate::plan::ClusterRequest,
+    },
     /// The question for the broker's Kafka version.
     Version,
 }
@@ -60,7 +65,7 @@ impl Offer {
     /// Returns what it does, as a command in lower case.
     pub(crate) fn action(&self) -> &str {
         match self {
-            Self::Plan { action, .. } => action,
+            Self::Plan { action, .. } | Self::Cluster { action, .. } => action,
             Self::Version => "enter the broker's Kafka version",
         }
     }

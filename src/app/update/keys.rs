@@ -8,8 +8,8 @@ use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State};
 use crate::app::{command, lines, operation};
 
 use super::{
-    acts, forms, free_space, live, mirror, notify, overlays, recovery, replicas, segments, sorting,
-    volumes,
+    acts, forms, free_space, leaders, live, mirror, notify, overlays, recovery, replicas, segments,
+    sorting, volumes,
 };
 
 /// Handles an action. An open dialog gets it first.
@@ -146,6 +146,8 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Vec<Effect>) {
         FormKind::FreeSpace => free_space::open(state, None, None, effects),
         FormKind::AcceptLoss => forms::open_accept_loss(state, effects),
         FormKind::Evacuate => forms::open_evacuation(state, effects),
+        FormKind::Elect => leaders::elect(state, partition.as_deref(), effects),
+        FormKind::ElectAll => leaders::elect(state, None, effects),
         FormKind::Undo => forms::open_undo(state, effects),
     }
 }

@@ -6,6 +6,7 @@ mod check;
 mod forms;
 mod free_space;
 mod keys;
+mod leaders;
 mod live;
 mod mirror;
 mod overlays;

@@ -12,6 +12,10 @@ pub(in crate::cli) enum AddedCommand {
     AcceptLoss(AcceptLossArgs),
     /// Copy the partitions of a failing disk to other disks
     Evacuate(super::EvacuateArgs),
+    /// Make the best replica the leader of partitions that have none
+    Elect(super::ElectArgs),
+    /// Show consumer groups, or reset those that would skip records
+    Groups(super::GroupsArgs),
 }
 
 /// Arguments of `accept-loss`.

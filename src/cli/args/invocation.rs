@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Subcommand as _};
 
 use super::{
-    AddedCommand, Args, CleanupChoiceArgs, Command, OutputArgs, RecoverDonorArgs, ReferenceCommand,
+    AddedCommand, Args, CleanupChoiceArgs, Command, OutputArgs, ReassignmentArgs, RecoverDonorArgs,
+    ReferenceCommand,
 };
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Options, terminal_columns};
@@ -27,6 +28,8 @@ pub(in crate::cli) struct Invocation {
     pub(in crate::cli) cleanup: CleanupChoiceArgs,
     /// The options that `recover` has gained since the release.
     pub(in crate::cli) recover: RecoverDonorArgs,
+    /// The options that `replicas` has gained since the release.
+    pub(in crate::cli) replicas: ReassignmentArgs,
     /// The command's name, or an empty string if none was given.
     pub(in crate::cli) name: String,
     /// The partitions that were named by the path of their dir.
@@ -56,7 +59,10 @@ impl Invocation {
             .transpose()?;
         let recover = matches.subcommand_matches("recover");
         let recover = recover.map(RecoverDonorArgs::from_arg_matches);
+        let replicas = matches.subcommand_matches("replicas");
+        let replicas = replicas.map(ReassignmentArgs::from_arg_matches);
         Ok(Self {
+            replicas: replicas.transpose()?.unwrap_or_default(),
             recover: recover.transpose()?.unwrap_or_default(),
             cleanup: cleanup.unwrap_or_default(),
             added,

@@ -14,6 +14,7 @@ mod evacuate;
 mod export;
 mod invocation;
 mod jobs;
+mod leaders;
 mod live;
 mod metadata;
 mod mirror;
@@ -54,6 +55,7 @@ pub(super) use evacuate::EvacuateArgs;
 pub use export::ExportArgs;
 pub(super) use invocation::Invocation;
 pub use jobs::{JobArgs, JobsArgs, StopArgs};
+pub(super) use leaders::{ElectArgs, GroupsArgs, ReassignmentArgs};
 pub use live::{CordonArgs, DeleteRecordsArgs, MoveArgs, QuotaArgs, RetentionArgs};
 pub use metadata::{MetadataArgs, MetadataCommand, MetadataPlanArgs};
 pub use mirror::{

@@ -9,7 +9,8 @@ use clap::builder::{StyledStr, Styles};
 use clap::{Arg, ArgAction, Args as _, Command, CommandFactory as _, Subcommand as _};
 
 use super::args::{
-    AddedCommand, Args, CleanupChoiceArgs, OutputArgs, RecoverDonorArgs, ReferenceCommand,
+    AddedCommand, Args, CleanupChoiceArgs, OutputArgs, ReassignmentArgs, RecoverDonorArgs,
+    ReferenceCommand,
 };
 
 const PAGES: &str = include_str!("pages.txt");
@@ -31,6 +32,7 @@ pub(super) fn documented() -> Command {
     let root =
         ReferenceCommand::augment_subcommands(AddedCommand::augment_subcommands(root)).about(about);
     let root = root.mut_subcommand("recover", RecoverDonorArgs::add_to);
+    let root = root.mut_subcommand("replicas", ReassignmentArgs::add_to);
     with_pages(
         root.mut_subcommand("cleanup", CleanupChoiceArgs::add_to),
         "",

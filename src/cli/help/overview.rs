@@ -5,7 +5,7 @@ use clap::{Arg, Command};
 
 use super::heading;
 
-const GROUPS: [(&str, &[&str]); 7] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     (
         "Inspect:",
         &[
@@ -38,14 +38,16 @@ const GROUPS: [(&str, &[&str]); 7] = [
         "Running cluster:",
         &[
             "replicas",
+            "elect",
+            "groups",
             "retention",
             "delete-records",
             "quota",
             "cordon",
             "transactions",
+            "mirror",
         ],
     ),
-    ("MirrorMaker 2:", &["mirror"]),
     (
         "History:",
         &["audit", "jobs", "stop", "quarantine", "replay"],

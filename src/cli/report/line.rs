@@ -86,6 +86,14 @@ pub(crate) enum Line<'a> {
     Moving(MovingLine),
     /// A plan for the running cluster.
     LivePlan(Box<LivePlanLine<'a>>),
+    /// A plan for leaders, reassignments or consumer groups.
+    #[serde(rename = "live_plan")]
+    ClusterPlan(Box<super::ClusterPlanLine<'a>>),
+    /// A running reassignment.
+    Reassignment(&'a crate::plan::Reassignment),
+    /// One commit of a consumer group.
+    #[serde(rename = "commit")]
+    Group(Box<super::GroupLine<'a>>),
     /// A setting of a topic.
     Config(ConfigLine),
     /// A setting of a topic, with the values that it overrides.

@@ -5,6 +5,7 @@ mod boot_line;
 pub(super) mod cleanup;
 pub(super) mod cleanup_text;
 mod json;
+mod leaders;
 mod line;
 mod live;
 mod mirror_line;
@@ -22,6 +23,7 @@ pub(super) use boot_line::{
     BootDirLine, BootEndLine, BootFindingLine, BootLine, BootSourceLine, BootThreadLine,
 };
 pub(super) use json::JsonReport;
+pub(super) use leaders::{ClusterPlanLine, GroupLine};
 pub(super) use line::{
     Advice, BackupLine, JobLine, Line, ProgressLine, RunLine, VerifiedLine, time,
 };

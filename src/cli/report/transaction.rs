@@ -108,7 +108,7 @@ pub(crate) fn write_text(
         ("PARTITION", Align::Left),
         ("START OFFSET", Align::Right),
         ("PRODUCER", Align::Right),
-        ("AGE", Align::Right),
+        ("DATED", Align::Right),
         ("STATE", Align::Left),
         ("TRANSACTIONAL ID", Align::Left),
     ]);
@@ -117,7 +117,7 @@ pub(crate) fn write_text(
             row.partition.to_string(),
             offset(row.start_offset),
             row.producer_id.to_string(),
-            idle_time(row.last_timestamp, report.at),
+            format!("{} ago", idle_time(row.last_timestamp, report.at)),
             row.state.name().to_owned(),
             row.transactional_id.as_deref().unwrap_or("-").to_owned(),
         ]);

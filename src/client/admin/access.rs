@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use kafka_protocol::messages::describe_producers_request::TopicRequest;
 use kafka_protocol::messages::{
-    DescribeAclsRequest, DescribeProducersRequest, DescribeProducersResponse, TopicName,
+    DescribeAclsRequest, DescribeProducersRequest, DescribeProducersResponse,
+    DescribeTransactionsRequest, TopicName, TransactionalId,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -15,9 +16,20 @@ use crate::terms::{ProducerId, Timestamp, TopicPartition};
 
 const TOPIC: i8 = 2;
 const CLUSTER: i8 = 4;
+const TRANSACTIONAL_ID: i8 = 5;
 const ANY: i8 = 1;
 const PREFIXED: i8 = 4;
 const ALLOW: i8 = 3;
+/// A transactional id, or the end of one, that no ACL names.
+const PROBE_ID: &str = "krescue.describe-permission-probe";
+
+fn acls_of(resource_type: i8) -> DescribeAclsRequest {
+    DescribeAclsRequest::default()
+        .with_resource_type_filter(resource_type)
+        .with_pattern_type_filter(ANY)
+        .with_operation(ANY)
+        .with_permission_type(ANY)
+}
 
 /// An ACL on a topic or a topic prefix.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,13 +81,7 @@ impl Client {
     ///
     /// Fails if no broker responds or the client is not authorized.
     pub async fn topic_acls(&self) -> Result<Option<Vec<TopicAcl>>, ClientError> {
-        let build = |_| {
-            DescribeAclsRequest::default()
-                .with_resource_type_filter(TOPIC)
-                .with_pattern_type_filter(ANY)
-                .with_operation(ANY)
-                .with_permission_type(ANY)
-        };
+        let build = |_| acls_of(TOPIC);
         let (response, _) = self.ask(Recipient::Any, build).await?;
         if KafkaError::of(response.error_code) == Some(KafkaError::SECURITY_DISABLED) {
             return Ok(None);
@@ -102,13 +108,7 @@ impl Client {
     /// `ListGroups` silently leaves out groups unless the client has Describe on the cluster. `DescribeAcls` needs the same
     /// permission and reports a refusal.
     pub(crate) async fn groups_may_be_hidden(&self) -> Option<String> {
-        let build = |_| {
-            DescribeAclsRequest::default()
-                .with_resource_type_filter(CLUSTER)
-                .with_pattern_type_filter(ANY)
-                .with_operation(ANY)
-                .with_permission_type(ANY)
-        };
+        let build = |_| acls_of(CLUSTER);
         let answer = self.ask(Recipient::Any, build).await;
         let cause = match answer.map(|(response, _)| KafkaError::of(response.error_code)) {
             Ok(None | Some(KafkaError::SECURITY_DISABLED)) => return None,
@@ -119,6 +119,30 @@ impl Client {
             Err(error) => format!("the permission check failed: {}", error.in_one_line()),
         };
         Some(format!("ACLs may hide consumer groups: {cause}"))
+    }
+
+    /// Returns whether `ListTransactions` may silently leave out transactional ids that this client may not describe.
+    ///
+    /// Ids that match the same ACLs get the same answer. So one id for each ACL, and one that matches none, cover all.
+    pub(crate) async fn transactions_may_be_hidden(&self) -> Result<bool, ClientError> {
+        let (acls, _) = self
+            .ask(Recipient::Any, |_| acls_of(TRANSACTIONAL_ID))
+            .await?;
+        if let Some(error) = KafkaError::of(acls.error_code) {
+            return Ok(error != KafkaError::SECURITY_DISABLED);
+        }
+        let build = |_| {
+            let named = acls.resources.iter().map(|it| match it.pattern_type {
+                PREFIXED => format!("{}{PROBE_ID}", it.resource_name),
+                _ => it.resource_name.to_string(),
+            });
+            let ids = named.chain([PROBE_ID.to_owned()]);
+            let ids = ids.map(|id| TransactionalId(StrBytes::from_string(id)));
+            DescribeTransactionsRequest::default().with_transactional_ids(ids.collect())
+        };
+        let (described, _) = self.ask(Recipient::Any, build).await?;
+        let denied = KafkaError::TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        Ok((described.transaction_states.iter()).any(|it| it.error_code == denied.0))
     }
 
     /// Returns the active producers of `partitions` from their leader `id`. Partitions with an error are omitted.

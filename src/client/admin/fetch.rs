@@ -1,20 +1,25 @@
 //! Fetches records from a partition's leader (`Fetch`), without a fetch session or a consumer group.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::fetch_response::PartitionData;
 use kafka_protocol::messages::{BrokerId, FetchRequest, TopicName};
 use kafka_protocol::protocol::StrBytes;
 
+use super::{EpochEnd, EpochRequest};
 use crate::client::cluster::{Client, Recipient, check_error_code};
-use crate::client::error::ClientError;
-use crate::terms::{Offset, ProducerId, TopicPartition};
+use crate::client::error::{ClientError, KafkaError};
+use crate::terms::{LeaderEpoch, Offset, ProducerId, TopicPartition};
 
 /// The isolation level that stops at the last stable offset and lists aborted transactions.
 const READ_COMMITTED: i8 = 1;
 const READ_UNCOMMITTED: i8 = 0;
 /// The session epoch of a full fetch that creates no session.
 const NO_SESSION: i32 = -1;
+/// An offset after the end of every log.
+const FAR_OFFSET: i64 = 1 << 62;
 
 /// The response to one fetch.
 #[derive(Debug, Clone, Default)]
@@ -56,6 +61,58 @@ impl Client {
     ) -> Result<Fetched, ClientError> {
         self.fetch_with(READ_UNCOMMITTED, id, partition, from, max_bytes)
             .await
+    }
+
+    /// Like [`Client::epoch_ends`], but any replica answers, even without a leader. It needs Read on the topics.
+    ///
+    /// A fetch from after the end of an epoch returns no records, but the point where the logs diverge.
+    pub(crate) async fn replica_epoch_ends(
+        &self,
+        id: i32,
+        questions: &[EpochRequest],
+    ) -> Result<BTreeMap<TopicPartition, Result<EpochEnd, KafkaError>>, ClientError> {
+        let mut topics: BTreeMap<&str, Vec<FetchPartition>> = BTreeMap::new();
+        for EpochRequest { partition, epoch } in questions {
+            let wanted = FetchPartition::default()
+                .with_partition(partition.partition)
+                .with_fetch_offset(FAR_OFFSET)
+                .with_last_fetched_epoch(epoch.0);
+            topics.entry(&partition.topic).or_default().push(wanted);
+        }
+        let build = |_| {
+            let topics = topics.iter().map(|(name, partitions)| {
+                FetchTopic::default()
+                    .with_topic(TopicName(StrBytes::from_string((*name).to_owned())))
+                    .with_partitions(partitions.clone())
+            });
+            FetchRequest::default()
+                .with_replica_id(BrokerId(-1))
+                .with_session_epoch(NO_SESSION)
+                .with_topics(topics.collect())
+        };
+        let (response, _) = self.ask(Recipient::Broker(id), build).await?;
+        check_error_code(response.error_code, None, || {
+            format!("reading the leader epochs of broker {id}")
+        })?;
+        let ends = response.responses.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|it| {
+                let diverging = &it.diverging_epoch;
+                let end = EpochEnd {
+                    epoch: Some(LeaderEpoch(diverging.epoch)).filter(|it| it.0 >= 0),
+                    end: Some(Offset(diverging.end_offset)).filter(|it| it.0 >= 0),
+                };
+                let answer = match KafkaError::of(it.error_code) {
+                    // The epoch is after the replica's latest one.
+                    None | Some(KafkaError::OFFSET_OUT_OF_RANGE) => Ok(end),
+                    Some(error) => Err(error),
+                };
+                (
+                    TopicPartition::new(topic.topic.to_string(), it.partition_index),
+                    answer,
+                )
+            })
+        });
+        Ok(ends.collect())
     }
 
     async fn fetch_with(

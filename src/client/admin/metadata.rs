@@ -122,6 +122,15 @@ impl Client {
         &self,
         topics: Option<&[String]>,
     ) -> Result<BTreeMap<TopicPartition, Vec<i32>>, ClientError> {
+        let lists = self.elr_lists(topics).await?.into_iter();
+        Ok(lists.map(|(key, (elr, _))| (key, elr)).collect())
+    }
+
+    /// Like [`Client::eligible_replicas`], with the last known ELR of each partition as well.
+    pub(crate) async fn elr_lists(
+        &self,
+        topics: Option<&[String]>,
+    ) -> Result<BTreeMap<TopicPartition, (Vec<i32>, Vec<i32>)>, ClientError> {
         let mut found = BTreeMap::new();
         let mut cursor: Option<Cursor> = None;
         let topics: Vec<_> = topics
@@ -143,7 +152,8 @@ impl Client {
                 for partition in topic.partitions {
                     let eligible = partition.eligible_leader_replicas.unwrap_or_default();
                     let key = TopicPartition::new(name.clone(), partition.partition_index);
-                    found.insert(key, ids(&eligible));
+                    let last_known = partition.last_known_elr.unwrap_or_default();
+                    found.insert(key, (ids(&eligible), ids(&last_known)));
                 }
             }
             cursor = response.next_cursor.map(|next| {
@@ -163,7 +173,7 @@ fn topic_request(name: &str) -> TopicRequest {
     TopicRequest::default().with_name(TopicName(StrBytes::from_string(name.to_owned())))
 }
 
-fn ids(list: &[BrokerId]) -> Vec<i32> {
+pub(super) fn ids(list: &[BrokerId]) -> Vec<i32> {
     list.iter().map(|id| id.0).collect()
 }
 

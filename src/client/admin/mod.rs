@@ -6,6 +6,7 @@ mod configs;
 mod epochs;
 mod fetch;
 mod groups;
+mod leaders;
 mod log_dirs;
 mod metadata;
 mod metadata_log;

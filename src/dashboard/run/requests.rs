@@ -9,6 +9,7 @@ use crate::app::state::forms::FormRequest;
 use crate::app::{Event, Level, PlanRequest};
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
+use crate::dashboard::leaders::{apply_cluster, plan_cluster};
 use crate::dashboard::live::plan_balance;
 use crate::dashboard::planning::{Asked, Task, Worker};
 use crate::dashboard::preflight::preflight;
@@ -50,6 +51,14 @@ impl Dashboard {
             &FormRequest::Balance { broker, throttle } => {
                 let candidate = self.candidates.get(self.chosen).cloned();
                 return plan_balance(&self.context, candidate, (broker, throttle), &self.messages);
+            }
+            FormRequest::Cluster(change) => {
+                let candidate = self.candidates.get(self.chosen).cloned();
+                return plan_cluster(&self.context, candidate, change.0.clone(), &self.messages);
+            }
+            FormRequest::ApplyCluster(hash) => {
+                let candidate = self.candidates.get(self.chosen).cloned();
+                return apply_cluster(&self.context, candidate, hash.clone(), &self.messages);
             }
             FormRequest::Step(arguments) => {
                 let mut offered = self.offered.as_deref().into_iter().chain(advised);

@@ -81,21 +81,7 @@ impl LiveStore {
     ///
     /// No plan or several plans match, or the plan is damaged.
     pub fn find(&self, prefix: &str) -> Result<(String, LivePlan), EngineError> {
-        let mut found: Vec<_> = names(&self.plans())
-            .into_iter()
-            .filter(|hash| hash.starts_with(prefix) && prefix.len() >= MIN_PREFIX)
-            .collect();
-        let none = || EngineError::NoSuchPlan {
-            prefix: prefix.to_owned(),
-            plans: self.plans(),
-        };
-        let hash = found.pop().ok_or_else(none)?;
-        if !found.is_empty() {
-            return Err(EngineError::AmbiguousPlan {
-                prefix: prefix.to_owned(),
-                count: found.len() + 1,
-            });
-        }
+        let hash = find_hash(&self.plans(), prefix)?;
         let plan: LivePlan = read(&self.plans().join(format!("{hash}.json")))?;
         if plan.hash() != hash {
             return Err(EngineError::damaged(
@@ -237,24 +223,57 @@ pub(crate) fn audit_admin(
     confirmed: Confirmed,
     (line, outcome): (&str, &str),
 ) -> Result<(), EngineError> {
+    let act = AuditAction::Live {
+        cluster_id: plan.cluster_id.clone(),
+        what: plan.description(),
+        line: line.to_owned(),
+        outcome: outcome.to_owned(),
+    };
+    let about = (hash, plan.restores.clone(), loss);
+    audit_change(state_dir, (who, at), about, confirmed, act)
+}
+
+/// Records `act` for the plan `hash`, with the hash of the plan that it undoes.
+pub(crate) fn audit_change(
+    state_dir: &Path,
+    (who, at): (&Who, Timestamp),
+    (hash, undoes, loss): (&str, Option<String>, Option<&LossAccount>),
+    confirmed: Confirmed,
+    act: AuditAction,
+) -> Result<(), EngineError> {
     let entry = AuditEntry {
         at: at.rfc3339(),
         who: who.into(),
         confirmed: Some(confirmed),
         plan: Some(hash.to_owned()),
-        undoes: plan.restores.clone(),
-        act: AuditAction::Live {
-            cluster_id: plan.cluster_id.clone(),
-            what: plan.description(),
-            line: line.to_owned(),
-            outcome: outcome.to_owned(),
-        },
+        undoes,
+        act,
     };
     let record = AuditRecord {
         entry,
         loss_account: loss.cloned(),
     };
     audit_line(state_dir, &record)
+}
+
+/// Returns the full hash of the one plan in `plans` that starts with `prefix`.
+pub(super) fn find_hash(plans: &Path, prefix: &str) -> Result<String, EngineError> {
+    let mut found: Vec<_> = names(plans)
+        .into_iter()
+        .filter(|hash| hash.starts_with(prefix) && prefix.len() >= MIN_PREFIX)
+        .collect();
+    let none = || EngineError::NoSuchPlan {
+        prefix: prefix.to_owned(),
+        plans: plans.to_owned(),
+    };
+    let hash = found.pop().ok_or_else(none)?;
+    if !found.is_empty() {
+        return Err(EngineError::AmbiguousPlan {
+            prefix: prefix.to_owned(),
+            count: found.len() + 1,
+        });
+    }
+    Ok(hash)
 }
 
 /// Writes a value as JSON, atomically and durably.

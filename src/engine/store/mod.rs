@@ -1,6 +1,7 @@
 //! The data in the state dir: plans and their file contents, old values of cluster changes, known damage, and verify
 //! results.
 
+pub(in crate::engine) mod cluster_store;
 pub(in crate::engine) mod content_pack;
 pub(in crate::engine) mod contents;
 pub(in crate::engine) mod damage_store;

@@ -29,7 +29,7 @@ pub(super) async fn plan(
     let age = idle_time(row.last_timestamp, clock::now());
     plan.notes = vec![
         sentence(&format!("the transaction hangs: {}", row.reason)),
-        format!("Its last record is {age} old."),
+        format!("Its producer dated its last record {age} ago."),
         "If the transaction was committed in other partitions, its records here are still discarded. This cannot be undone."
             .to_owned(),
     ];

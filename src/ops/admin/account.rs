@@ -9,8 +9,8 @@ use crate::terms::TopicPartition;
 
 /// A plan with its loss account. The plan's hash does not cover the account.
 #[derive(Debug, Clone)]
-pub(crate) struct AdminPlan {
-    pub(crate) plan: LivePlan,
+pub(crate) struct AdminPlan<P = LivePlan> {
+    pub(crate) plan: P,
     pub(crate) loss: LossAccount,
 }
 

@@ -77,7 +77,7 @@ impl ApplyResult {
         }
     }
 
-    fn outcome(&self) -> String {
+    pub(crate) fn outcome(&self) -> String {
         let done = self.lines.join("; ");
         if self.left.is_empty() {
             return done;
@@ -248,7 +248,7 @@ impl LiveApply<'_> {
                 "the brokers now enforce the quota".to_owned()
             }
             LiveAction::GroupPositions(positions) => {
-                return Ok(super::groups::set(client, positions).await);
+                return Ok(super::groups::set_each(client, &positions.changes).await.0);
             }
             LiveAction::AbortTransaction(abort) => return super::abort::send(client, abort).await,
             LiveAction::TopicConfigs { .. }

@@ -11,18 +11,27 @@ use crate::client::Client;
 use crate::engine::{Confirmed, audit_refusal};
 use crate::ops::cluster::connection::confirm_cluster;
 use crate::ops::{Context, ErrorCode, OpError, clock};
-use crate::plan::{CORDONED_LOG_DIRS, LiveAction, LivePlan};
+use crate::plan::{CORDONED_LOG_DIRS, Class, LiveAction, LivePlan};
+
+/// A kind of plan for the running cluster.
+pub(crate) trait Change: Sized {
+    fn risk(&self) -> Class;
+    /// Returns the id of the cluster that the plan was made for.
+    fn cluster(&self) -> Option<&str>;
+    /// Refuses if the values to change differ from those that the plan was made for.
+    async fn check_values(gate: &Gate<'_, Self>) -> Result<(), OpError>;
+}
 
 /// A plan and the cluster that it would change.
-pub(crate) struct Gate<'a> {
+pub(crate) struct Gate<'a, P = LivePlan> {
     pub(crate) context: &'a Context,
     pub(crate) client: &'a Client,
-    pub(crate) plan: &'a LivePlan,
+    pub(crate) plan: &'a P,
     /// The arguments of the krescue command that makes the plan again; `None` in the dashboard.
     pub(crate) words: Option<String>,
 }
 
-impl Gate<'_> {
+impl<P: Change> Gate<'_, P> {
     /// Returns the refusal that an apply would get now. It records nothing.
     pub(crate) async fn check(&self, confirmed: Confirmed) -> Result<(), OpError> {
         if let Some(why) = self.policy_refusal(confirmed) {
@@ -46,7 +55,7 @@ impl Gate<'_> {
 
     /// Returns why the session or the host's policy forbids the plan, if it does.
     fn policy_refusal(&self, confirmed: Confirmed) -> Option<String> {
-        let (policy, class) = (&self.context.settings.policy, self.plan.class());
+        let (policy, class) = (&self.context.settings.policy, self.plan.risk());
         let yes_to_all = policy.forbids_yes_to_all();
         let rule = policy.no_classes.iter().find(|rule| rule.value == class);
         (self.context.forbidden())
@@ -66,31 +75,46 @@ impl Gate<'_> {
     pub(super) async fn check_unchanged(&self) -> Result<(), OpError> {
         let client = self.client;
         let metadata = client.metadata(Some(&[])).await?;
-        let planned = self.plan.cluster_id.as_deref();
-        confirm_cluster(client, planned, metadata.cluster_id.as_deref())?;
-        let changed = |what: &str| {
-            Err(
-                OpError::refused(format!("{what} was changed since the plan was made"))
-                    .code(ErrorCode::PlanStale)
-                    .hint(self.replan_hint()),
-            )
-        };
-        if let Some(topic) = self.plan.topic() {
+        confirm_cluster(client, self.plan.cluster(), metadata.cluster_id.as_deref())?;
+        P::check_values(self).await
+    }
+
+    /// Returns the refusal of a plan that was made before `what` changed.
+    pub(crate) fn stale(&self, what: &str) -> OpError {
+        OpError::refused(format!("{what} was changed since the plan was made"))
+            .code(ErrorCode::PlanStale)
+            .hint(self.replan_hint())
+    }
+}
+
+impl Change for LivePlan {
+    fn risk(&self) -> Class {
+        self.class()
+    }
+
+    fn cluster(&self) -> Option<&str> {
+        self.cluster_id.as_deref()
+    }
+
+    async fn check_values(gate: &Gate<'_, Self>) -> Result<(), OpError> {
+        let client = gate.client;
+        let changed = |what: &str| Err(gate.stale(what));
+        if let Some(topic) = gate.plan.topic() {
             let id = topic_id(client, topic).await?;
-            if id.is_none() && self.plan.topic_id.is_some() {
+            if id.is_none() && gate.plan.topic_id.is_some() {
                 return Err(OpError::refused(format!("topic {topic} no longer exists"))
                     .code(ErrorCode::PlanStale)
                     .hint("Nothing was changed."));
             }
-            if is_recreated(self.plan, id.as_ref()) {
+            if is_recreated(gate.plan, id.as_ref()) {
                 let text =
                     format!("topic {topic} was deleted and recreated since the plan was made");
                 return Err(OpError::refused(text)
                     .code(ErrorCode::PlanStale)
-                    .hint(self.replan_hint()));
+                    .hint(gate.replan_hint()));
             }
         }
-        match &self.plan.act {
+        match &gate.plan.act {
             LiveAction::TopicConfigs { topic, changes } => {
                 let now = topic_values(client, topic).await?;
                 for change in changes {
@@ -113,7 +137,9 @@ impl Gate<'_> {
                 }
             }
             LiveAction::GroupPositions(positions) => {
-                if let Some(what) = super::groups::first_difference(client, positions).await? {
+                if let Some(what) =
+                    super::groups::first_difference(client, &positions.changes).await?
+                {
                     return changed(&what);
                 }
             }

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::apply::ApplyResult;
 use crate::client::{Client, ClientError, Committed};
 use crate::format::quantity::counted;
-use crate::plan::{GroupPosition, GroupPositions, SavedCommit};
+use crate::plan::{GroupPosition, SavedCommit};
 use crate::terms::TopicPartition;
 
 /// Returns the first difference from the plan: a group that has members now, or a committed offset that has changed.
 pub(crate) async fn first_difference(
     client: &Client,
-    positions: &GroupPositions,
+    positions: &[GroupPosition],
 ) -> Result<Option<String>, ClientError> {
     let active = active_groups(client).await?;
     for (group, changes) in by_group(positions) {
@@ -45,13 +45,18 @@ async fn active_groups(client: &Client) -> Result<BTreeSet<String>, ClientError>
 }
 
 /// Sets each group's offsets and reads them back. A failure for one group does not stop the others.
-pub(crate) async fn set(client: &Client, positions: &GroupPositions) -> ApplyResult {
-    let (mut groups, mut count, mut left) = (0_usize, 0_usize, Vec::new());
+///
+/// Also returns the changes that were made.
+pub(crate) async fn set_each<'a>(
+    client: &Client,
+    positions: &'a [GroupPosition],
+) -> (ApplyResult, Vec<&'a GroupPosition>) {
+    let (mut groups, mut set, mut left) = (0_usize, Vec::new(), Vec::new());
     for (group, changes) in by_group(positions) {
         match set_group(client, group, &changes).await {
             Ok(None) => {
                 groups += 1;
-                count += changes.len();
+                set.extend(changes);
             }
             Ok(Some(other)) => left.push(format!("group {group}: {other}")),
             Err(error) => left.push(format!("group {group}: {}", error.in_one_line())),
@@ -59,10 +64,10 @@ pub(crate) async fn set(client: &Client, positions: &GroupPositions) -> ApplyRes
     }
     let text = format!(
         "set and verified {} for {}",
-        counted(count, "offset"),
+        counted(set.len(), "offset"),
         counted(groups, "group")
     );
-    ApplyResult::new(vec![text], left)
+    (ApplyResult::new(vec![text], left), set)
 }
 
 /// Sets a group's offsets. Returns a description of the mismatch if another offset is read back.
@@ -116,9 +121,9 @@ fn kept(commit: Committed) -> (TopicPartition, SavedCommit) {
     (commit.partition, kept)
 }
 
-fn by_group(positions: &GroupPositions) -> BTreeMap<&str, Vec<&GroupPosition>> {
+fn by_group(positions: &[GroupPosition]) -> BTreeMap<&str, Vec<&GroupPosition>> {
     let mut groups: BTreeMap<&str, Vec<&GroupPosition>> = BTreeMap::new();
-    for change in &positions.changes {
+    for change in positions {
         groups.entry(&change.group).or_default().push(change);
     }
     groups

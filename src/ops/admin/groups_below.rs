@@ -1,7 +1,7 @@
 //! Finds the consumer groups that have not read the records that a plan deletes.
 
 use super::loss::DeletedRanges;
-use crate::client::{Client, ClientError};
+use crate::client::{Client, ClientError, Committed, ListedGroup};
 use crate::plan::GroupBelow;
 use crate::plan::cleanup::GroupCommits;
 use crate::terms::TopicPartition;
@@ -10,6 +10,8 @@ use crate::terms::TopicPartition;
 const MAX_GROUPS: usize = 1000;
 /// The topic of committed offsets. The leader of a group's partition in it is the group's coordinator.
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
+/// The protocol type of a share group, which keeps its position in another topic and commits no offsets.
+const SHARE_PROTOCOL: &str = "share";
 
 /// The groups whose committed offsets are below the new log start offsets.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -67,8 +69,42 @@ pub(crate) async fn group_commits(
     client: &Client,
     partitions: &[TopicPartition],
 ) -> Result<GroupCommits, ClientError> {
+    let listed = all_commits(client, Some(partitions), &[]).await?;
     let mut found = GroupCommits::default();
+    for (group, commits) in listed.groups {
+        for commit in commits {
+            let groups = found.committed.entry(commit.partition).or_default();
+            groups.insert(group.id.clone(), commit.offset);
+        }
+    }
+    if listed.unread.is_empty() {
+        found.read = listed.offsets_partitions.into_iter().collect();
+        found.partitions = i32::try_from(found.read.len()).ok();
+    }
+    found.unread = listed.unread;
+    Ok(found)
+}
+
+/// The groups of all brokers.
+#[derive(Debug, Default)]
+pub(crate) struct ListedCommits {
+    pub(crate) groups: Vec<(ListedGroup, Vec<Committed>)>,
+    /// Why some groups are missing, one phrase each.
+    pub(crate) unread: Vec<String>,
+    offsets_partitions: Vec<i32>,
+}
+
+/// Returns the commits of the `named` groups, or of all, in `partitions`, or in all.
+pub(crate) async fn all_commits(
+    client: &Client,
+    partitions: Option<&[TopicPartition]>,
+    named: &[String],
+) -> Result<ListedCommits, ClientError> {
     let metadata = client.metadata(Some(&[OFFSETS_TOPIC.to_owned()])).await?;
+    let mut found = ListedCommits {
+        offsets_partitions: metadata.partitions.keys().map(|it| it.partition).collect(),
+        ..ListedCommits::default()
+    };
     let leaderless = metadata.partitions.iter();
     let leaderless = leaderless.filter(|(_, known)| known.leader.is_none());
     found.unread.extend(
@@ -77,33 +113,30 @@ pub(crate) async fn group_commits(
     );
     found.unread.extend(client.groups_may_be_hidden().await);
     for broker in client.brokers() {
-        let groups = match client.groups(broker).await {
+        let mut groups = match client.groups(broker).await {
             Ok(groups) => groups,
             Err(error) => {
                 found.unread.push(error.in_one_line());
                 continue;
             }
         };
+        groups.retain(|it| named.is_empty() || named.contains(&it.id));
         if groups.len() > MAX_GROUPS {
             let more = groups.len() - MAX_GROUPS;
             let text = format!("broker {broker} has {more} more groups that were not checked");
             found.unread.push(text);
         }
         for group in groups.into_iter().take(MAX_GROUPS) {
-            match client.commits(broker, &group.id, Some(partitions)).await {
-                Ok(commits) => {
-                    for commit in commits {
-                        let groups = found.committed.entry(commit.partition).or_default();
-                        groups.insert(group.id.clone(), commit.offset);
-                    }
-                }
+            if group.protocol_type == SHARE_PROTOCOL {
+                let text = format!("the position of share group {} is unknown", group.id);
+                found.unread.push(text);
+                continue;
+            }
+            match client.commits(broker, &group.id, partitions).await {
+                Ok(commits) => found.groups.push((group, commits)),
                 Err(error) => found.unread.push(error.in_one_line()),
             }
         }
-    }
-    if found.unread.is_empty() {
-        found.read = metadata.partitions.keys().map(|it| it.partition).collect();
-        found.partitions = i32::try_from(found.read.len()).ok();
     }
     Ok(found)
 }

@@ -42,17 +42,28 @@ pub(crate) fn find_matching_plan(
         let loss = LiveStore::new(&context.state_dir()?.value).loss_of(&hash, &plan);
         return Ok((hash, AdminPlan { plan, loss }));
     }
-    let message = format!(
-        "plan {} belongs to a different command ({})",
-        short_hash(&hash),
-        plan.description()
-    );
-    Err(OpError::usage(message)
-        .code(ErrorCode::PlanMismatch)
-        .hint(format!(
-            "Nothing was changed. Show this command's own plan and hash: {}",
-            krescue_command(context, arguments)
-        )))
+    Err(other_command(
+        context,
+        (&hash, &plan.description()),
+        arguments,
+    ))
+}
+
+/// Returns the error for a stored plan that does `what`, which is not what the command `arguments` does.
+pub(crate) fn other_command(
+    context: &Context,
+    (hash, what): (&str, &str),
+    arguments: &str,
+) -> OpError {
+    let hash = short_hash(hash);
+    OpError::usage(format!(
+        "plan {hash} belongs to a different command ({what})"
+    ))
+    .code(ErrorCode::PlanMismatch)
+    .hint(format!(
+        "Nothing was changed. Show this command's own plan and hash: {}",
+        krescue_command(context, arguments)
+    ))
 }
 
 /// Returns the command of Kafka's own tools that makes the same change as `plan`.

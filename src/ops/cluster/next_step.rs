@@ -3,14 +3,15 @@
 use crate::client::Client;
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
-use crate::ops::Context;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
+use crate::ops::leaders::route::Route;
+use crate::ops::{Context, leaders};
 use crate::plan::DeletionTimes;
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
-use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact, remedy_of};
+use crate::present::replicas::{HIDDEN_TOPICS_REMEDY, leader_repair, missing_fact};
 
 use super::sampler::ReplicaScope;
 
@@ -23,16 +24,23 @@ const MAX_USED_PERCENT: u64 = 80;
 
 /// Returns the step for the worst problem in `report`. Without one, it is about a temporary change that is in effect.
 pub(crate) async fn after_sample(
-    context: &Context,
-    client: &Client,
+    route: Route<'_>,
     report: &ReplicaReport,
     scope: &ReplicaScope,
 ) -> NextStep {
+    let (context, client) = (route.context, route.client);
+    let is_whole = scope.broker.is_none() && scope.topics.is_empty();
+    if let Some(text) = report.new_id_text().filter(|_| is_whole) {
+        return NextStep::outside(Some("broker_id_changed"), text);
+    }
+    if let Some(step) = leaders::next_step::after_sample(route, report, is_whole).await {
+        return step;
+    }
     if report.has_findings() {
         return for_problems(context, report);
     }
     // A part of the cluster does not show that the emergency is over.
-    if scope.broker.is_some() || !scope.topics.is_empty() {
+    if !is_whole {
         return NextStep::NOTHING;
     }
     let restored = for_temporary_change(context, client, report).await;
@@ -45,8 +53,13 @@ fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
     let stuck = || {
         let mut rows = rows.iter();
         let (leader, [verify, salvage]) = rows.find_map(|it| it.leader.zip(leader_repair(it)))?;
+        let host = if report.node_id == Some(leader) {
+            "this host".to_owned()
+        } else {
+            format!("the host of broker {leader}")
+        };
         let text = format!(
-            "On the host of broker {leader}, verify the leader with `{verify}`, then plan its repair with `{salvage}`."
+            "On {host}, verify the leader with `{verify}`, then plan its repair with `{salvage}`."
         );
         Some(outside("leader_corrupt", text))
     };
@@ -61,7 +74,14 @@ fn for_problems(context: &Context, report: &ReplicaReport) -> NextStep {
     let silent = || {
         let mut brokers = report.sample.brokers.iter();
         let (id, _) = brokers.find(|(_, it)| it.failure.is_some())?;
-        let text = format!("Run krescue status on the host of broker {id}.");
+        let text = if report.node_id == Some(*id) {
+            format!(
+                "Check this host's broker: {}",
+                krescue_command(context, "status")
+            )
+        } else {
+            format!("Run krescue status on the host of broker {id}.")
+        };
         Some(outside("no_answer", text))
     };
     let hidden =
@@ -100,7 +120,10 @@ fn for_cause(context: &Context, report: &ReplicaReport, row: &ReplicaRow) -> Opt
             "Check this host's broker before you start it: {}",
             krescue_command(context, "preflight")
         ),
-        _ => format!("{partition} on broker {broker}: {}", remedy_of(row, cause)),
+        _ => format!(
+            "{partition} on broker {broker}: {}",
+            report.remedy(row, cause)
+        ),
     };
     Some(NextStep::outside(Some(code), text))
 }

@@ -1,5 +1,6 @@
 //! Reports the state of replicas once, or waits until they are in sync.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::connection::BlockingClient;
@@ -7,6 +8,7 @@ use super::sampler::{ClusterSampler, ReplicaScope, SampleMode};
 use crate::client::ClientError;
 use crate::observe::cluster::{CATCH_UP_PAUSE, ReplicaRow};
 use crate::ops::admin::workflow::krescue_command;
+use crate::ops::leaders::reassignments::running;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::replicas::report::ReplicaReport;
 
@@ -27,6 +29,14 @@ pub(crate) async fn inspect_replicas(
         report = sampler.sample(&live.client, live.host.as_ref()).await?;
     }
     check_scope_exists(context, &report, scope)?;
+    // A reassignment ends once its new replicas are in sync. Without a controller, the brokers delay their answer.
+    if report.rows.iter().any(|row| !row.is_in_sync()) {
+        let listed = running(&live.client, &report.sample.metadata);
+        let listed = tokio::time::timeout(RATE_INTERVAL, listed).await;
+        report.reassignments = listed.ok().and_then(Result::ok).unwrap_or_default();
+        let shown: BTreeSet<_> = report.rows.iter().map(|row| &row.partition).collect();
+        (report.reassignments).retain(|it| shown.contains(&it.partition));
+    }
     Ok(report)
 }
 

@@ -162,6 +162,24 @@ impl ClusterEvidence {
         std::thread::scope(|scope| scope.spawn(run).join().ok()?)
     }
 
+    /// Checks whether another broker has reported the log end offset of its replica.
+    pub(crate) fn has_answered(&self, partition: &TopicPartition, broker: i32) -> bool {
+        (self.ends.get(partition)).is_some_and(|it| it.contains_key(&broker))
+    }
+
+    /// Updates the partitions of which `image` shows `broker` as the only in-sync replica, although another leads by now.
+    pub(crate) fn update_leaders(&self, image: &mut Arc<MetadataImage>, broker: i32) {
+        for (partition, known) in &self.metadata.partitions {
+            let stored = image.partition(partition);
+            if let Some(leader) = known.leader.filter(|id| self.has_answered(partition, *id))
+                && !known.isr.contains(&broker)
+                && stored.is_some_and(|it| it.isr.iter().all(|id| *id == broker))
+            {
+                Arc::make_mut(image).set_leader(partition, leader, &known.isr);
+            }
+        }
+    }
+
     /// Returns the replicas of a partition as evidence for `broker`, or `None` if the cluster does not have the
     /// partition.
     pub(crate) fn replicas(

@@ -110,6 +110,7 @@ impl ClusterSampler {
             forecasts: self.forecasts.by_partition.clone(),
             quorum,
             hidden,
+            reassignments: Vec::new(),
         })
     }
 

@@ -6,18 +6,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::client::{
-    Client, ClusterMetadata, ConfigResource, CoordinatedProducer, KafkaError, ProducerTransaction,
-    Recipient,
+    Client, ClusterMetadata, CoordinatedProducer, KafkaError, ProducerTransaction,
 };
 use crate::ops::{ErrorCode, OpError, clock};
-use crate::present::text::duration;
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState};
-use crate::terms::{ProducerId, TopicPartition};
+use crate::terms::{LeaderEpoch, ProducerId, TopicPartition};
 
-/// The broker setting that limits how long a coordinator lets a transaction stay open.
-pub(crate) const MAX_TIMEOUT_KEY: &str = "transaction.max.timeout.ms";
-/// The default of that setting.
-pub(crate) const DEFAULT_MAX_TIMEOUT_MS: i64 = 900_000;
+const HIDDEN_IDS: &str =
+    "ACLs may hide it. The check needs Describe on the cluster and on all transactional ids";
 const STATE_TOPIC: &str = "__transaction_state";
 /// The number of partitions in one request. A busy partition can have thousands of producers.
 const PARTITIONS_PER_REQUEST: usize = 500;
@@ -123,28 +119,29 @@ async fn ask_leaders(
 /// What the coordinators know about some producers.
 struct Coordinators {
     producers: BTreeMap<ProducerId, CoordinatedProducer>,
-    /// Why a coordinator's answer is missing, if one is.
-    failure: Option<String>,
-    max_timeout_ms: i64,
+    /// Why a producer may have a coordinator although none lists it.
+    doubt: Option<String>,
 }
 
 impl Coordinators {
-    async fn ask(client: &Client, producers: &BTreeSet<ProducerId>) -> Self {
-        let mut known = Self {
-            producers: BTreeMap::new(),
-            failure: missing_coordinator(client).await,
-            max_timeout_ms: 0,
-        };
+    async fn ask(client: &Client, wanted: &BTreeSet<ProducerId>) -> Self {
+        let before = coordinators(client).await;
+        let (mut producers, mut doubt) = (BTreeMap::new(), before.clone().err());
         for broker in client.brokers() {
-            match client.coordinated_producers(broker, producers).await {
-                Ok(found) => known.producers.extend(found),
-                Err(error) => known.failure = Some(error.in_one_line()),
+            match client.coordinated_producers(broker, wanted).await {
+                Ok(found) => producers.extend(found),
+                Err(error) => doubt = Some(error.in_one_line()),
             }
-            let timeout = max_timeout_ms(client, broker).await;
-            let timeout = timeout.unwrap_or(DEFAULT_MAX_TIMEOUT_MS);
-            known.max_timeout_ms = known.max_timeout_ms.max(timeout);
         }
-        known
+        if doubt.is_none() && producers.len() < wanted.len() {
+            doubt = match client.transactions_may_be_hidden().await {
+                Ok(true) => Some(HIDDEN_IDS.to_owned()),
+                Ok(false) if coordinators(client).await == before => None,
+                Ok(false) => Some("a coordinator has moved meanwhile".to_owned()),
+                Err(error) => Some(error.in_one_line()),
+            };
+        }
+        Self { producers, doubt }
     }
 
     fn row(&self, found: OnLeader) -> TransactionRow {
@@ -153,8 +150,7 @@ impl Coordinators {
             leader,
             open,
         } = found;
-        let idle_ms = clock::now().0.saturating_sub(open.last_timestamp.0);
-        let (state, reason) = self.state(&partition, open.producer_id, idle_ms);
+        let (state, reason) = self.state(&partition, open.producer_id);
         let known = self.producers.get(&open.producer_id);
         TransactionRow {
             partition,
@@ -169,15 +165,14 @@ impl Coordinators {
         }
     }
 
+    /// A record's timestamp proves nothing here, because its producer chooses it.
     fn state(
         &self,
         partition: &TopicPartition,
         producer: ProducerId,
-        idle_ms: i64,
     ) -> (TransactionState, String) {
         use TransactionState::{Active, Hanging, Unknown};
-        let limit = duration(self.max_timeout_ms.unsigned_abs() / 1000);
-        match (self.producers.get(&producer), &self.failure) {
+        match (self.producers.get(&producer), &self.doubt) {
             (Some(known), _) if known.partitions.contains(partition) => {
                 (Active, "its coordinator will commit or abort it".to_owned())
             }
@@ -185,47 +180,28 @@ impl Coordinators {
                 Hanging,
                 "its coordinator has no transaction with this partition".to_owned(),
             ),
-            (None, Some(failure)) => (
+            (None, Some(doubt)) => (
                 Unknown,
-                format!("not every coordinator could be asked: {failure}"),
+                format!("no coordinator lists its producer, but {doubt}"),
             ),
-            (None, None) if idle_ms > self.max_timeout_ms => (
-                Hanging,
-                format!(
-                    "no coordinator knows its producer, and it is older than {MAX_TIMEOUT_KEY} ({limit})"
-                ),
-            ),
-            // ACLs can hide a transactional id, so only its age shows that no coordinator has it.
-            (None, None) => (
-                Unknown,
-                format!(
-                    "no coordinator lists its producer, but it is younger than {MAX_TIMEOUT_KEY} ({limit})"
-                ),
-            ),
+            (None, None) => (Hanging, "no coordinator knows its producer".to_owned()),
         }
     }
 }
 
-/// Returns why some transactions have no coordinator now, if that is so.
-async fn missing_coordinator(client: &Client) -> Option<String> {
-    let metadata = match client.metadata(Some(&[STATE_TOPIC.to_owned()])).await {
-        Ok(metadata) => metadata,
-        Err(error) => return Some(error.in_one_line()),
-    };
+/// Returns the leader epoch of each partition of the coordinators' topic, or why some transactions have no coordinator.
+async fn coordinators(client: &Client) -> Result<Vec<Option<LeaderEpoch>>, String> {
+    let metadata = client.metadata(Some(&[STATE_TOPIC.to_owned()])).await;
+    let metadata = metadata.map_err(|error| error.in_one_line())?;
     let mut errors = metadata.refused.iter().map(|(_, error)| error);
     if let Some(error) = errors.find(|it| **it != KafkaError::UNKNOWN_TOPIC_OR_PARTITION) {
-        return Some(format!("cannot describe {STATE_TOPIC}: {error}"));
+        return Err(format!("{STATE_TOPIC} cannot be described: {error}"));
     }
-    let mut partitions = metadata.partitions.iter();
-    let (offline, _) = partitions.find(|(_, known)| known.leader.is_none())?;
-    Some(format!("{offline} has no leader"))
-}
-
-async fn max_timeout_ms(client: &Client, broker: i32) -> Option<i64> {
-    let resources = [ConfigResource::Broker(broker)];
-    let found = client.configs(Recipient::Broker(broker), &resources, &[MAX_TIMEOUT_KEY]);
-    let entries = found.await.ok()?.into_values().next()?.ok()?;
-    entries.get(MAX_TIMEOUT_KEY)?.value.as_ref()?.parse().ok()
+    let epochs = metadata.partitions.iter().map(|(partition, known)| {
+        let epoch = known.leader.map(|_| known.leader_epoch);
+        epoch.ok_or_else(|| format!("{partition} has no leader"))
+    });
+    epochs.collect()
 }
 
 #[cfg(test)]
@@ -240,19 +216,17 @@ mod tests {
             transactional_id: "billing".to_owned(),
             partitions: BTreeSet::from([ours.clone()]),
         };
-        for (partition, producer, idle_ms, failure, state) in [
-            (&ours, 1, 5000, None, Active),
-            (&other, 1, 0, None, Hanging),
-            (&ours, 2, 1001, None, Hanging),
-            (&ours, 2, 1000, None, Unknown),
-            (&ours, 2, 5000, Some("timeout"), Unknown),
+        for (partition, producer, doubt, state) in [
+            (&ours, 1, None, Active),
+            (&other, 1, Some(HIDDEN_IDS), Hanging),
+            (&ours, 2, None, Hanging),
+            (&ours, 2, Some(HIDDEN_IDS), Unknown),
         ] {
             let coordinators = Coordinators {
                 producers: BTreeMap::from([(ProducerId(1), known.clone())]),
-                failure: failure.map(str::to_owned),
-                max_timeout_ms: 1000,
+                doubt: doubt.map(str::to_owned),
             };
-            let found = coordinators.state(partition, ProducerId(producer), idle_ms);
+            let found = coordinators.state(partition, ProducerId(producer));
             assert_eq!(found.0, state, "{found:?}");
         }
     }

@@ -1,6 +1,7 @@
 //! Checks, shows and repairs a node's KRaft metadata log.
 
 mod backup;
+mod image;
 mod inputs;
 mod leader;
 mod node;
@@ -8,6 +9,7 @@ mod plans;
 mod silence;
 
 pub(crate) use backup::{read_backup, save_backup};
+pub(crate) use image::committed_image;
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_action};
 

@@ -13,12 +13,13 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
+use crate::ops::leaders::startup::{FIRST_LEADER, LEADER_UNKNOWN, propose_election};
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
-use crate::plan::loss::{Cause, LossAccount, RecordState};
+use crate::plan::loss::{Cause, LossAccount, RecordState, Unchecked};
 use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::present::account::outlook;
 use crate::present::findings::code_name;
@@ -90,6 +91,16 @@ pub(crate) fn drop_covered_advice<'f>(
 impl Advisor<'_> {
     /// Returns the step that brings the broker closest to a safe start, and loses the least.
     pub(crate) fn for_broker(&mut self, found: Situation<'_>) -> Proposal {
+        let proposal = self.for_files(found);
+        let code = code_name(FindingCode::OtherReplicas);
+        // Waiting for a better replica to lead would never end, because Kafka waits for this broker.
+        let waits = proposal.step.is_none() && proposal.shown.code.as_ref() == Some(&code);
+        let election = waits
+            .then(|| propose_election(&self.context, self.inspection, (found.problems, &code)));
+        election.flatten().map_or(proposal, Proposal::from)
+    }
+
+    fn for_files(&mut self, found: Situation<'_>) -> Proposal {
         if let Presence::Running { .. } = self.inspection.presence {
             return self.while_running(found);
         }
@@ -327,6 +338,14 @@ impl Advisor<'_> {
         }
         if found.has_unread_batches() {
             return self.check_batches();
+        }
+        let with_rule = |rule| found.problems.iter().find(|it| it.rule == rule);
+        if let Some(problem) = with_rule(FIRST_LEADER) {
+            return outside(problem);
+        }
+        let has_lost_writes = found.loss.unchecked.contains(&Unchecked::LostWrites);
+        if let Some(problem) = with_rule(LEADER_UNKNOWN).filter(|_| has_lost_writes) {
+            return NextStep::outside(Some(LEADER_UNKNOWN), &problem.finding.next).into();
         }
         let kind = StepKind::Start(self.start_command());
         NextStep { kind, code: None }.into()

@@ -22,6 +22,9 @@ use crate::terms::{Offset, TopicPartition};
 use super::accept::Acceptances;
 use super::cluster_losses::{self, Truncations};
 
+/// The topic in which share groups keep their positions.
+const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
 /// How much an account may read beyond the plan and the facts that it is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effort {
@@ -237,6 +240,10 @@ pub(crate) fn known_commits(
     let is_alone =
         image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
     let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
+    if image.is_some_and(|it| it.topic(SHARE_STATE_TOPIC).is_some()) {
+        let text = "the positions of share groups are unknown";
+        commits.unread.push(text.to_owned());
+    }
     if is_alone && (has_no_groups || commits.gaps().is_none()) {
         (commits, CommitSource::OnlyBroker)
     } else {

@@ -8,6 +8,7 @@ use crate::engine::{PlanSpec, Reading, start_plan};
 use crate::log::Severity;
 use crate::ops::broker::inspection::has_problems;
 use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::leaders::startup::Leadership;
 use crate::ops::next_step::{Advisor, Proposal, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::{Observer, Unobserved};
@@ -138,6 +139,12 @@ impl<'a> StartCheck<'a> {
             &self.inspection.presence,
             findings.map(|it| &mut it.finding),
         );
+        let leadership = match self.reading {
+            Reading::Structure => Leadership::default(),
+            _ => Leadership::assess(context, (self.inspection, &self.facts), plan),
+        };
+        leadership.settle(&mut problems);
+        problems.extend(leadership.problems);
         let is_added = |it: &&Problem| it.rule == LOG_RULE || !self.by_rules.contains(it);
         let by_partitions = problems.iter().filter(is_added).cloned().collect();
         let has_findings = exit_of(&problems) == Exit::Findings;
@@ -161,7 +168,8 @@ impl<'a> StartCheck<'a> {
             Reading::Structure => Effort::Given,
             Reading::AsBoot | Reading::Everything => Effort::Full,
         };
-        let loss = books.account(plan, Outlook::StartNow, effort);
+        let mut loss = books.account(plan, Outlook::StartNow, effort);
+        loss.merge(leadership.losses);
         StartResult {
             assessment: Assessment::of(&problems).with_account(&loss),
             loss,

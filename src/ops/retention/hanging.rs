@@ -7,13 +7,17 @@ use crate::client::{Client, ClusterMetadata};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::admin::workflow::{kafka_options, krescue_command};
 use crate::ops::cluster::ReportedLogs;
-use crate::ops::cluster::transactions::{DEFAULT_MAX_TIMEOUT_MS, MAX_TIMEOUT_KEY, transactions_of};
+use crate::ops::cluster::transactions::transactions_of;
 use crate::ops::{Context, clock};
 use crate::plan::retention::{HostRetention, LogRole, OpenTransaction};
 use crate::plan::{abort_arguments, kafka_abort_command};
 use crate::present::transactions::{TransactionState, hanging_text};
 use crate::terms::{Offset, Timestamp, TopicPartition, shell};
 
+/// The broker setting that limits how long a coordinator lets a transaction stay open.
+const MAX_TIMEOUT_KEY: &str = "transaction.max.timeout.ms";
+/// The default of that setting.
+const DEFAULT_MAX_TIMEOUT_MS: i64 = 900_000;
 /// The coordinators are asked about a transaction whose last record is older than this.
 const IDLE_MS: i64 = 60_000;
 

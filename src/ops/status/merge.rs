@@ -7,6 +7,7 @@ use std::path::Path;
 
 use crate::format::text::host_output;
 use crate::ops::{ErrorCode, Exit, OpError};
+use crate::plan::refill::StartSteps;
 use crate::plan::{ColdStartPlan, DownHost, plan_cold_start};
 use crate::present::status::cold_start::differing;
 use crate::present::status::fleet::{self, Host};
@@ -29,7 +30,7 @@ pub(crate) struct Fleet {
 /// The comparison of a stopped cluster's replicas.
 #[derive(Debug)]
 pub(crate) enum ColdStart {
-    Compared(ColdStartPlan),
+    Compared(ColdStartPlan, StartSteps),
     /// Two hosts report the same broker id, so nothing was compared.
     DuplicateId {
         cluster_id: Option<String>,
@@ -40,7 +41,7 @@ pub(crate) enum ColdStart {
 impl ColdStart {
     /// Checks whether the replicas differ or were not compared, or the quorum cannot form.
     pub(crate) fn needs_attention(&self) -> bool {
-        let Self::Compared(cluster) = self else {
+        let Self::Compared(cluster, _) = self else {
             return true;
         };
         let quorum = cluster.quorum.as_ref();
@@ -120,10 +121,15 @@ fn cold_starts(hosts: &mut [Host]) -> Vec<ColdStart> {
         if !hosts.iter().all(|host| host.is_down()) {
             return None;
         }
+        let release = hosts.iter().filter_map(|host| host.release()).max();
         let stopped: Vec<DownHost> = hosts.into_iter().filter_map(Host::take_ends).collect();
         (stopped.len() >= 2).then(|| match duplicate_id(&stopped) {
             Some(broker) => ColdStart::DuplicateId { cluster_id, broker },
-            None => ColdStart::Compared(plan_cold_start(&stopped)),
+            None => {
+                let plan = plan_cold_start(&stopped);
+                let steps = StartSteps::of(&stopped, &plan, release);
+                ColdStart::Compared(plan, steps)
+            }
         })
     };
     clusters.into_iter().filter_map(compare).collect()

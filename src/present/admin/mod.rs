@@ -22,6 +22,8 @@ use crate::terms::{Timestamp, shell};
 /// What a restore of topic settings cannot do.
 pub(crate) const NOT_RESTORED: &str = "Records that Kafka has deleted do not come back.";
 
+pub(crate) const LOSES_RECORDS: &str = "Class C: valid records are lost.";
+
 /// The command line lists this many groups or mirrored partitions and counts the rest.
 const MAX_RISKS: usize = 8;
 /// The command line lists this many offset changes and counts the rest.
@@ -190,7 +192,7 @@ pub fn class_text(plan: &LivePlan) -> &'static str {
         (Class::B, LiveAction::ProducerQuota { .. }) => "Class B: a cluster-wide default changes.",
         (Class::B, LiveAction::GroupPositions(_)) => "Class B: committed offsets are overwritten.",
         (Class::B, _) => "Class B: the brokers delete what the new config no longer retains.",
-        (Class::C, _) => "Class C: valid records are lost.",
+        (Class::C, _) => LOSES_RECORDS,
     }
 }
 

@@ -240,7 +240,7 @@ pub fn remedy(cause: &Cause) -> &'static str {
         }
         Cause::LeaderSilent => "Check the leader. Followers wait until it answers or is replaced.",
         Cause::NoLeader => {
-            "Start a broker of the last ISR or of the ELR first. An unclean election loses records."
+            "Start a broker of the last ISR or of the ELR, after krescue preflight. If none can return, krescue elect elects the best running replica."
         }
         Cause::UncleanElection => {
             "To prevent it, run krescue retention TOPIC --set unclean.leader.election.enable=false"
@@ -262,6 +262,19 @@ pub fn remedy(cause: &Cause) -> &'static str {
             "Check whether the broker is fenced. After a log dir change, run kafka-leader-election.sh --election-type preferred."
         }
         Cause::Refused { .. } => "Such errors are often temporary. If it stays, read server.log.",
+    }
+}
+
+/// Returns the remedy on the host of the affected broker, if it differs.
+pub(crate) fn remedy_here(cause: &Cause) -> Option<&'static str> {
+    match cause {
+        Cause::BrokerGone => {
+            Some("This is this host's broker. Run krescue preflight before you start it.")
+        }
+        Cause::DirOffline { .. } => Some(
+            "Run krescue status on this host. The dir stays offline until the broker restarts.",
+        ),
+        _ => None,
     }
 }
 

@@ -1,15 +1,17 @@
 //! One sample of replicas as the `replicas` command reports it: the totals, the verdict and the progress of a wait.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
 use super::cluster::hidden_cause;
 use super::facts::{ClusterFacts, ReplicaForecast};
-use super::{cause, missing_fact, partition_notes, remedy_of, truncation_note};
+use super::{cause, missing_fact, partition_notes, remedy_here, remedy_of, truncation_note};
 use crate::observe::cluster::{
-    BrokerVolume, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow,
+    BrokerVolume, Cause, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow,
 };
+use crate::plan::Reassignment;
+use crate::present::leaders::{brokers, reassignment_text};
 use crate::present::text::{count, duration, plural, sentence};
 use crate::present::urgency::Urgency;
 use crate::terms::TopicPartition;
@@ -27,6 +29,8 @@ pub(crate) struct ReplicaReport {
     pub(crate) quorum: Option<Quorum>,
     /// The topics that are missing from `rows` because ACLs hide them.
     pub(crate) hidden: HiddenTopics,
+    /// The running reassignments, ordered by partition. Only a single report asks for them.
+    pub(crate) reassignments: Vec<Reassignment>,
 }
 
 /// The totals of a report. The fields are part of the JSON summary of `replicas`.
@@ -66,6 +70,33 @@ impl ReplicaReport {
     pub(crate) fn forecast(&self, row: &ReplicaRow) -> Option<&ReplicaForecast> {
         let is_local = Some(row.broker) == self.node_id;
         self.forecasts.get(&row.partition).filter(|_| is_local)
+    }
+
+    pub(crate) fn reassignment(&self, row: &ReplicaRow) -> Option<&Reassignment> {
+        let found = (self.reassignments).binary_search_by(|it| it.partition.cmp(&row.partition));
+        self.reassignments.get(found.ok()?)
+    }
+
+    /// Returns the remedy for a cause of `row`, which differs on the host of its broker.
+    pub(crate) fn remedy(&self, row: &ReplicaRow, cause: &Cause) -> &'static str {
+        let here = remedy_here(cause).filter(|_| self.node_id == Some(row.broker));
+        here.unwrap_or_else(|| remedy_of(row, cause))
+    }
+
+    /// Describes a cluster whose only running broker has no replicas, as after a change of its id.
+    pub(crate) fn new_id_text(&self) -> Option<String> {
+        let [only] = self.sample.metadata.brokers.as_slice() else {
+            return None;
+        };
+        let owners: BTreeSet<i32> = self.rows.iter().map(|it| it.broker).collect();
+        (!owners.is_empty() && !owners.contains(&only.id)).then(|| {
+            format!(
+                "Broker {} is the only running broker, and has no replicas: all belong to {}. If it is the same broker with a \
+                 new id, stop it, and give it its old node.id or broker.id and its old log dirs. Otherwise start the others.",
+                only.id,
+                brokers(owners)
+            )
+        })
     }
 
     pub(crate) fn totals(&self) -> ReplicaTotals {
@@ -117,6 +148,22 @@ impl ReplicaReport {
             let all = plural(totals.replicas, "replica", "replicas");
             let text = format!("{} of {all} {verb} not in sync.", count(totals.out_of_sync));
             add(Urgency::Work, "UNDER-REPLICATED", text);
+        }
+        if !self.reassignments.is_empty() {
+            let subject = plural(
+                self.reassignments.len() as u64,
+                "partition is",
+                "partitions are",
+            );
+            let down = self
+                .reassignments
+                .iter()
+                .flat_map(|it| it.down.iter().copied());
+            let down: BTreeSet<i32> = down.collect();
+            let stuck =
+                (!down.is_empty()).then(|| format!(" That cannot end without {}.", brokers(down)));
+            let text = format!("{subject} being reassigned.{}", stuck.unwrap_or_default());
+            add(Urgency::Work, "REASSIGNING", text);
         }
         if totals.offline > 0 {
             let subject = plural(totals.offline, "replica is", "replicas are");
@@ -172,13 +219,20 @@ impl ReplicaReport {
         let causes = row
             .causes
             .iter()
-            .map(|it| (cause(it), Some(remedy_of(row, it))));
+            .map(|it| (cause(it), Some(self.remedy(row, it))));
         let unexplained = missing_fact(row).map(|text| (text.to_owned(), None));
         let truncation = self.forecast(row).and_then(truncation_note);
         let truncation =
             truncation.map(|text| (format!("at startup Kafka {text}"), Some(super::COPY_FIRST)));
         let facts = partition_notes(row).into_iter().map(|text| (text, None));
-        let all = causes.chain(unexplained).chain(truncation).chain(facts);
+        let moved = self
+            .reassignment(row)
+            .map(|it| (reassignment_text(it), None));
+        let all = causes
+            .chain(moved)
+            .chain(unexplained)
+            .chain(truncation)
+            .chain(facts);
         all.map(|(text, remedy)| ReplicaNote { text, remedy })
             .collect()
     }

@@ -1,7 +1,9 @@
 //! Describes how to start a cluster whose brokers are all stopped: the newest replicas, the quorum and the startup order.
 
+use crate::plan::refill::{Refill, StartMethod};
 use crate::plan::{ColdStartPlan, NewestLog, QuorumOutlook, StartupSlot};
 use crate::present::text::{count, offset, plural};
+use crate::terms::shell;
 
 /// How many of the partitions that a broker endangers are named.
 const MAX_NAMED: usize = 3;
@@ -19,7 +21,7 @@ pub(crate) fn headline(cluster: &ColdStartPlan) -> String {
         0 => format!("All {brokers} brokers are stopped. Their replicas are equal in {all}."),
         some => format!(
             "All {brokers} brokers are stopped. Their replicas differ in {} of {all}: some lack records \
-             that others have, so the order in which you start the brokers matters.",
+             that others have, so it matters which broker becomes leader.",
             count(some)
         ),
     }
@@ -93,6 +95,38 @@ pub(crate) fn quorum_lines(quorum: &QuorumOutlook) -> Vec<String> {
     lines
 }
 
+/// What comes before the copies of a cold start.
+pub(crate) const REFILL_FIRST: &str = "No start order protects all records, so refill the short replicas before you start any \
+    broker. Run krescue recover on the hosts that you copy from, and merge again if it truncates anything. Then run each \
+    command on the named host, as root or as the broker's user. It replaces that host's replica:";
+
+/// Returns the command that refills a replica, for its own host.
+pub(crate) fn refill_command(refill: &Refill) -> String {
+    let source = format!("{}:{}/", refill.from_host, refill.from_dir);
+    shell::join([
+        "rsync",
+        "-as",
+        "--delete",
+        "--",
+        &source,
+        &format!("{}/", refill.dir),
+    ])
+}
+
+/// Returns the instruction that comes before the list of brokers.
+pub(crate) fn start_text(method: StartMethod) -> &'static str {
+    match method {
+        StartMethod::Order => "Start the brokers in this order, and wait until each is up:",
+        StartMethod::Refill => "Run krescue preflight on each host, and start the brokers:",
+        StartMethod::HoldBack => {
+            "Kafka 4 elects the broker that its controller fences last, whatever the start order. Start the controllers \
+             alone, and wait for broker.session.timeout.ms. Then run krescue preflight on each host before you start its \
+             broker. It holds back the broker that would lead, and offers an election where another replica is better. \
+             The brokers:"
+        }
+    }
+}
+
 /// Names a broker in the startup order.
 pub(crate) fn broker_text(place: &StartupSlot) -> String {
     let voter = if place.is_voter { ", voter" } else { "" };
@@ -110,7 +144,7 @@ pub(crate) fn risk_text(place: &StartupSlot) -> Option<String> {
     };
     (total > 0).then(|| {
         format!(
-            "This broker could become the leader of {named}{more}. Other replicas may have more \
+            "Without a refill, this broker could become the leader of {named}{more}. Other replicas may have more \
              records there, and would truncate them."
         )
     })

@@ -2,9 +2,11 @@
 
 use serde::Deserialize;
 
+use crate::plan::version_source::is_guessed;
 use crate::plan::{DownHost, HostVote, ReplicaEnd};
 use crate::present::findings::printable;
 use crate::present::text::{bytes, count, plural};
+use crate::terms::KafkaVersion;
 
 const UNKNOWN: &str = "unknown";
 
@@ -15,6 +17,8 @@ pub(crate) struct Host {
     pub(crate) name: Option<String>,
     pub(crate) cluster_id: Option<String>,
     node_id: Option<i64>,
+    kafka_version: Option<String>,
+    version_source: Option<String>,
     /// `running`, `down` or `unknown`.
     broker: Option<String>,
     scan_bytes: Option<u64>,
@@ -57,6 +61,16 @@ impl Host {
     /// Checks whether the host reported its broker as stopped.
     pub(crate) fn is_down(&self) -> bool {
         self.broker.as_deref() == Some("down")
+    }
+
+    /// Returns the host's Kafka release, unless krescue has only guessed it.
+    pub(crate) fn release(&self) -> Option<KafkaVersion> {
+        let is_known = !self.version_source.as_deref().is_some_and(is_guessed);
+        self.kafka_version
+            .as_ref()
+            .filter(|_| is_known)?
+            .parse()
+            .ok()
     }
 
     /// Returns a sort key that is greater for a worse host. A startup that deletes valid records is worse than one that

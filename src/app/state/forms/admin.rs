@@ -3,7 +3,7 @@
 use super::DialogsView;
 use crate::app::state::{LiveDialog, State};
 use crate::plan::loss::LossAccount;
-use crate::plan::{BrokerResult, LivePlan};
+use crate::plan::{BrokerResult, ClusterPlan, ClusterRequest, LivePlan};
 use crate::present::admin::freeing::Freeing;
 use crate::present::admin::{OutcomeKind, freed, result_lines};
 
@@ -13,6 +13,22 @@ pub struct AdminCheck {
     /// The hash of the plan.
     pub(crate) hash: String,
     pub(crate) loss: LossAccount,
+    /// Why the gate refuses the plan.
+    pub(crate) refusal: Option<String>,
+}
+
+/// A requested election.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClusterChange(pub(crate) ClusterRequest);
+
+/// The plan of a [`ClusterChange`], with its loss account and the gate's answer.
+#[derive(Debug, Clone)]
+pub struct ClusterReview {
+    pub(crate) hash: String,
+    pub(crate) plan: ClusterPlan,
+    pub(crate) loss: LossAccount,
+    /// The shell command that makes the same plan.
+    pub(crate) command: String,
     /// Why the gate refuses the plan.
     pub(crate) refusal: Option<String>,
 }

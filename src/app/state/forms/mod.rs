@@ -15,7 +15,7 @@ use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget
 use crate::present::cleanup::request::CleanupRequest;
 use crate::terms::KafkaVersion;
 
-pub use self::admin::{AdminCheck, BrokerResults};
+pub use self::admin::{AdminCheck, BrokerResults, ClusterChange, ClusterReview};
 use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
@@ -55,6 +55,8 @@ pub struct DialogsView {
     pub(crate) applied_titles: HashMap<String, String>,
     /// What is known about the plans for the running cluster that this session has made, by hash.
     pub(crate) admin_checks: HashMap<String, AdminCheck>,
+    /// The newest plan of an election.
+    pub(crate) cluster_plan: Option<Arc<ClusterReview>>,
     /// What those plans have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
 }
@@ -136,6 +138,10 @@ pub enum FormRequest {
         /// The throttle in bytes per second, if any.
         throttle: Option<u64>,
     },
+    /// Plans an election.
+    Cluster(ClusterChange),
+    /// Applies the confirmed election with this hash. The result arrives like any other for the running cluster.
+    ApplyCluster(String),
     /// Makes all later checks and plans for this Kafka version. It has no answer.
     UseVersion(KafkaVersion),
 }
@@ -161,6 +167,8 @@ pub enum FormReply {
     Refused(Refused),
     /// A plan for the running cluster was checked. The plan itself follows.
     Admin(AdminCheck),
+    /// The plan of an election was made.
+    Cluster(Arc<ClusterReview>),
     /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.
     Freed(BrokerResults),
 }

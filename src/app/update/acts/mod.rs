@@ -135,6 +135,9 @@ pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
 
 /// Opens the form for the values of a command, or else the command line with the start of the command.
 fn ask_for_values(state: &mut State, line: String, effects: &mut Vec<Effect>) {
+    if line == "elect" {
+        return keys::dispatch(state, Action::OpenForm(FormKind::Elect), effects);
+    }
     // The retention form works on this host's segments. The Replicas pane also lists topics that are not on this host.
     if line.starts_with("retention ") && state.view.pane == PaneId::Segments {
         return keys::dispatch(state, Action::OpenForm(FormKind::Retention), effects);

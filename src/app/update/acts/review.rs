@@ -11,7 +11,7 @@ use crate::app::state::advice::{Offer, Refused};
 use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
-use crate::app::update::{forms, keys, live, notify};
+use crate::app::update::{forms, keys, leaders, live, notify};
 use crate::app::{lines, operation};
 use crate::plan::{HandOver, PlanKind};
 use crate::present::confirm::{Confirmation, Phrase};
@@ -104,7 +104,7 @@ pub(in crate::app::update) fn on_action(
         Action::Choose('d') => toggle(state, Unfolded::Details),
         Action::Choose('c' | 'y') => toggle(state, Unfolded::Command),
         Action::Choose('t') => live::next_throttle(state, effects),
-        Action::Choose('h') => next_hand_over(state, effects),
+        Action::Choose('h') if leaders::shown(state).is_none() => next_hand_over(state, effects),
         Action::OpenCommand => keys::open_command(state),
         Action::SaveScreen => effects.push(Effect::SaveScreen),
         _ => scroll(state, action),
@@ -210,6 +210,9 @@ fn check(state: &mut State) -> Option<String> {
 
 /// Returns why the plan in the dialog cannot be applied even in write mode.
 fn obstacle(state: &State) -> Option<String> {
+    if let Some(made) = leaders::shown(state) {
+        return leaders::obstacle(state, &made);
+    }
     match (state.view.top(), &state.world.plan) {
         (Some(Overlay::Live(dialog)), _) => live::obstacle(state, dialog),
         (Some(Overlay::Plan(dialog)), Some(shown)) if shown.hash == dialog.hash => {
@@ -325,6 +328,9 @@ fn apply(state: &mut State, effects: &mut Vec<Effect>) {
     state.session.disarm();
     if matches!(state.view.top(), Some(Overlay::Live(_))) {
         return live::apply(state, effects);
+    }
+    if let Some(made) = leaders::shown(state) {
+        return leaders::apply(state, &made, effects);
     }
     let Some(shown) = &mut state.world.plan else {
         return;

@@ -6,7 +6,7 @@ use crate::app::state::forms::recover::{RecoverForm, Step};
 use crate::app::state::forms::version::{Resume, VersionForm};
 use crate::app::state::forms::{FormRequest, OpenForm};
 use crate::app::state::{Field, Overlay, Pending};
-use crate::app::update::acts;
+use crate::app::update::{acts, leaders};
 use crate::app::{Action, Effect, PaneId, State, operation};
 
 use super::{current, explain, push, recover, replace};
@@ -79,6 +79,7 @@ pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects:
         Offer::Plan { arguments, .. } => {
             recover::plan(state, FormRequest::Step(arguments), effects);
         }
+        Offer::Cluster { request, .. } => leaders::plan(state, request, effects),
         Offer::Version => {
             let form = VersionForm {
                 version: Field::default(),

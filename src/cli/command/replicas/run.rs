@@ -4,7 +4,8 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use super::text::write_report;
-use crate::cli::args::ReplicasArgs;
+use crate::cli::args::{ReassignmentArgs, ReplicasArgs};
+use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::output;
 use crate::cli::report::{
     BrokerLine, CatchUpLine, JsonReport, Line, LiveRunLine, QuorumLine, ReplicaLine,
@@ -15,6 +16,7 @@ use crate::ops::cluster::next_step::after_sample;
 use crate::ops::cluster::replicas::{inspect_replicas, wait_until_in_sync};
 use crate::ops::cluster::sampler::ReplicaScope;
 use crate::ops::{Context, Exit, OpError, clock};
+use crate::plan::ClusterRequest;
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::{CatchUpProgress, ReplicaReport};
 use crate::present::text::duration;
@@ -28,9 +30,13 @@ const BAR_CELLS: usize = 10;
 
 pub(in crate::cli) fn replicas(
     context: &Context,
-    args: &ReplicasArgs,
+    (args, more): (&ReplicasArgs, &ReassignmentArgs),
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    if !more.cancel_reassignment.is_empty() {
+        let request = ClusterRequest::CancelReassignments(more.cancel_reassignment.clone());
+        return run_cluster_request(context, &request, (&more.answers, args.json), out);
+    }
     let live = BlockingClient::new(context)?;
     let mut scope = ReplicaScope {
         topics: args.topic.clone(),
@@ -47,7 +53,7 @@ pub(in crate::cli) fn replicas(
     } else {
         Exit::Ok
     };
-    let next = live.run(after_sample(context, &live.client, &report, &scope));
+    let next = live.run(after_sample(live.route(context), &report, &scope));
     if args.json {
         write_json(context, &live, &report, (exit, &next), out)?;
     } else {
@@ -123,6 +129,9 @@ fn write_json(
     }
     if let Some(quorum) = &report.quorum {
         json.line(&Line::Quorum(QuorumLine::of(quorum)))?;
+    }
+    for reassignment in &report.reassignments {
+        json.line(&Line::Reassignment(reassignment))?;
     }
     for row in &report.rows {
         let replica = ReplicaLine::of(row, report.forecast(row), now);

@@ -9,7 +9,7 @@ use crate::ops::cluster::next_step::HIDDEN_TOPICS;
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
 use crate::present::replicas::{self, UNKNOWN};
-use crate::present::text::{count, plural, sentence};
+use crate::present::text::{count, offset, plural, sentence};
 use crate::present::urgency::Urgency;
 
 /// The number of replicas in the table without `--all` or `--verbose`.
@@ -22,13 +22,20 @@ const MAX_NAMES: usize = 3;
 type Cell = fn(&ReplicaRow) -> String;
 
 /// The columns of the table. A column with no known value is left out.
-const COLUMNS: [(&str, Align, Cell); 9] = [
+const COLUMNS: [(&str, Align, Cell); 10] = [
     ("PARTITION", Align::Left, |row| row.partition.to_string()),
     ("BROKER", Align::Right, |row| row.broker.to_string()),
     ("LEADER", Align::Right, |row| {
         replicas::ids(row.leader.as_slice())
     }),
     ("ISR", Align::Left, |row| replicas::ids(&row.isr)),
+    // Without a leader there is no lag, and only the ends compare the replicas.
+    ("LOG END", Align::Right, |row| {
+        match (row.leader, row.log_end) {
+            (Some(_), _) => "-".to_owned(),
+            (None, end) => end.map_or_else(|| UNKNOWN.to_owned(), offset),
+        }
+    }),
     ("LAG", Align::Right, replicas::lag_records),
     ("LAG BYTES", Align::Right, replicas::lag_bytes),
     ("LAG TIME", Align::Right, replicas::lag_time),

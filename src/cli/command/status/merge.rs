@@ -10,6 +10,7 @@ use crate::cli::command::findings::write_answer;
 use crate::cli::output::{self, Align, Style, Table};
 use crate::ops::status::merge::{ColdStart, Fleet};
 use crate::ops::{Exit, OpError};
+use crate::plan::refill::{StartMethod, StartSteps};
 use crate::plan::{ColdStartPlan, NewestLog, QuorumOutlook, StartupSlot};
 use crate::present::findings::printable;
 use crate::present::status::{cold_start, fleet};
@@ -25,6 +26,7 @@ enum ColdStartLine<'a> {
     NewestLog(&'a NewestLog),
     QuorumOutlook(&'a QuorumOutlook),
     BootPlace(&'a StartupSlot),
+    ColdStart(&'a StartSteps),
 }
 
 /// Runs `status --merge`. The path `-` means standard input.
@@ -46,11 +48,15 @@ fn write_json(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "{}", host.line)?;
     }
     for compared in &merged.cold_starts {
-        if let ColdStart::Compared(cluster) = compared {
+        if let ColdStart::Compared(cluster, steps) = compared {
             let partitions = cluster.partitions.iter().map(ColdStartLine::NewestLog);
             let quorum = cluster.quorum.iter().map(ColdStartLine::QuorumOutlook);
             let order = cluster.order.iter().map(ColdStartLine::BootPlace);
-            for line in partitions.chain(quorum).chain(order) {
+            for line in partitions
+                .chain(quorum)
+                .chain([ColdStartLine::ColdStart(steps)])
+                .chain(order)
+            {
                 write_json_line(out, &line)?;
             }
         }
@@ -69,7 +75,7 @@ fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
     }
     for compared in &merged.cold_starts {
         let text = match compared {
-            ColdStart::Compared(cluster) => cold_start::headline(cluster),
+            ColdStart::Compared(cluster, _) => cold_start::headline(cluster),
             ColdStart::DuplicateId { cluster_id, broker } => {
                 cold_start::duplicate_id_text(cluster_id.as_deref(), *broker)
             }
@@ -92,9 +98,9 @@ fn write_text(merged: &Fleet, out: &mut dyn Write) -> io::Result<()> {
     writeln!(out)?;
     table.write(out)?;
     for compared in &merged.cold_starts {
-        if let ColdStart::Compared(cluster) = compared {
+        if let ColdStart::Compared(cluster, steps) = compared {
             write_replicas(cluster, out)?;
-            write_order(cluster, out)?;
+            write_order(cluster, steps, out)?;
         }
     }
     Ok(())
@@ -127,19 +133,35 @@ fn write_replicas(cluster: &ColdStartPlan, out: &mut dyn Write) -> io::Result<()
     Ok(())
 }
 
-fn write_order(cluster: &ColdStartPlan, out: &mut dyn Write) -> io::Result<()> {
+fn write_order(cluster: &ColdStartPlan, steps: &StartSteps, out: &mut dyn Write) -> io::Result<()> {
     if let Some(quorum) = &cluster.quorum {
         writeln!(out, "\n{}", output::heading("Controller quorum"))?;
         for line in cold_start::quorum_lines(quorum) {
             output::paragraph(out, 2, printable(&line))?;
         }
     }
+    if !steps.refills.is_empty() {
+        writeln!(out)?;
+        output::next(out, cold_start::REFILL_FIRST)?;
+    }
+    for (host, refills) in output::group_by(&steps.refills, |it| it.host.clone()) {
+        writeln!(out, "  On {}:", printable(&host))?;
+        for refill in refills {
+            writeln!(
+                out,
+                "    {}",
+                output::command(cold_start::refill_command(refill))
+            )?;
+        }
+    }
     writeln!(out)?;
-    output::next(out, "Start the brokers in this order:")?;
+    output::next(out, cold_start::start_text(steps.method))?;
     for (index, place) in cluster.order.iter().enumerate() {
         let broker = printable(&cold_start::broker_text(place));
         writeln!(out, "{:>3}. {broker}", index + 1)?;
-        if let Some(risk) = cold_start::risk_text(place) {
+        if let Some(risk) =
+            cold_start::risk_text(place).filter(|_| steps.method == StartMethod::Order)
+        {
             output::paragraph(out, 5, output::warning(printable(&risk)))?;
         }
     }

@@ -19,6 +19,7 @@ use crate::ops::broker::old_listeners::derive_listeners;
 use crate::ops::broker::{
     Candidate, Identity, choose_version, cluster_topic_settings, find_candidates, only_candidate,
 };
+use crate::ops::leaders::route::Route;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::settings::{BrokerListener, jvm_properties, read_client_properties};
 use crate::terms::shell;
@@ -173,6 +174,15 @@ impl BlockingClient {
             host,
             runtime: runtime()?,
         })
+    }
+
+    /// Returns the route for elections, reassignments and resets of groups.
+    pub(crate) fn route<'a>(&'a self, context: &'a Context) -> Route<'a> {
+        Route {
+            context,
+            client: &self.client,
+            host: self.host.as_ref(),
+        }
     }
 
     /// Blocks until `future` has finished.

@@ -88,6 +88,12 @@ pub fn startup_facts_with_progress(
         (None, None) => Heap::of_session(),
         (unit, pid) => heap_of(root, unit, pid),
     };
+    let mut image = inspection.topics.image.clone();
+    if let (Some(image), Some(cluster), Some(id)) =
+        (&mut image, inspection.cluster(), inspection.node_id())
+    {
+        cluster.update_leaders(image, id);
+    }
     StartupFacts {
         version: inspection.version.version,
         now: context.now,
@@ -112,7 +118,7 @@ pub fn startup_facts_with_progress(
                 .then_some(context.now),
         },
         dirs,
-        image: inspection.topics.image.clone(),
+        image,
     }
 }
 

@@ -1,0 +1,63 @@
+//! Arguments of `elect` and `groups`, and those that `replicas` has gained.
+
+use clap::{Args as ClapArgs, Command};
+
+use super::Answers;
+use crate::cli::value::parse_partition;
+use crate::terms::TopicPartition;
+
+/// Arguments of `elect`.
+#[derive(Debug, ClapArgs)]
+pub(in crate::cli) struct ElectArgs {
+    /// The partitions, such as orders-7 [default: all that have no leader]
+    #[arg(value_name = "PARTITION", value_delimiter = ',', value_parser = parse_partition)]
+    pub(in crate::cli) partitions: Vec<TopicPartition>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(in crate::cli) json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub(in crate::cli) answers: Answers,
+}
+
+/// Arguments of `groups`.
+#[derive(Debug, ClapArgs)]
+#[command(mut_arg("apply", |apply| apply.requires("reset")))]
+pub(in crate::cli) struct GroupsArgs {
+    /// Only this group; can be repeated
+    #[arg(long, value_name = "GROUP")]
+    pub(in crate::cli) group: Vec<String>,
+    /// Plan to move each commit that is beyond a cut back to that cut
+    #[arg(long)]
+    pub(in crate::cli) reset: bool,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(in crate::cli) json: bool,
+    /// Whether to apply the plan.
+    #[command(flatten)]
+    pub(in crate::cli) answers: Answers,
+}
+
+// These options are added to `replicas` beside `ReplicasArgs`, whose fields are public API.
+#[derive(Debug, Default, ClapArgs)]
+pub(in crate::cli) struct ReassignmentArgs {
+    /// Plan to cancel the running reassignment of these partitions
+    #[arg(
+        long,
+        value_name = "PARTITION",
+        value_delimiter = ',',
+        value_parser = parse_partition,
+        conflicts_with_all = ["topic", "broker", "wait_in_sync", "all"]
+    )]
+    pub(in crate::cli) cancel_reassignment: Vec<TopicPartition>,
+    #[command(flatten)]
+    pub(in crate::cli) answers: Answers,
+}
+
+impl ReassignmentArgs {
+    pub(in crate::cli) fn add_to(command: Command) -> Command {
+        let about = command.get_about().cloned().unwrap_or_default();
+        let command = Self::augment_args(command).about(about);
+        command.mut_arg("apply", |apply| apply.requires("cancel_reassignment"))
+    }
+}

@@ -1,0 +1,156 @@
+//! `groups`: shows each consumer group's position against the logs, and resets the commits that are beyond a cut.
+
+use std::io::{self, Write};
+
+use super::findings::{write_answer, write_next_step};
+use crate::cli::args::GroupsArgs;
+use crate::cli::cluster_run::run_cluster_request;
+use crate::cli::output::{self, Align, Style, Table};
+use crate::cli::report::{Advice, GroupLine, JsonReport, Line, Report as _, Summary};
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::admin::workflow::krescue_command;
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::leaders::groups::{on_cluster, on_disk};
+use crate::ops::leaders::next_step::after_groups;
+use crate::ops::{Context, ErrorCode, Exit, OpError};
+use crate::plan::ClusterRequest;
+use crate::present::groups::GroupReport;
+use crate::present::next_step::NextStep;
+use crate::present::text::{count, offset, sentence};
+
+/// The number of commits in the table without `--verbose`.
+const MAX_ROWS: usize = 40;
+
+pub(in crate::cli) fn groups(
+    context: &Context,
+    args: &GroupsArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let named = args.group.as_slice();
+    if args.reset {
+        let request = ClusterRequest::ResetGroups(named.to_vec());
+        return run_cluster_request(context, &request, (&args.answers, args.json), out);
+    }
+    let (report, next) = match ask_cluster(context, named) {
+        Ok(answer) => answer,
+        Err(error) => read_disk(context, named, error)?,
+    };
+    report.check_named(named).map_err(OpError::failed)?;
+    let exit = if report.has_findings() {
+        Exit::Findings
+    } else {
+        Exit::Ok
+    };
+    let unknown = report.unknown.iter();
+    let unknown = unknown.map(|why| sentence(&format!("not checked: {why}")));
+    if args.json {
+        let mut json = JsonReport::new(out);
+        for row in &report.rows {
+            json.line(&Line::Group(Box::new(GroupLine::of(
+                row,
+                report.is_from_disk,
+            ))))?;
+        }
+        for text in unknown {
+            let finding = Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text);
+            json.finding(None, None, &finding)?;
+        }
+        json.end(&Summary {
+            exit,
+            advice: Advice::of(&next, None),
+            ..Summary::empty()
+        })?;
+    } else {
+        write_table(&report, out)?;
+        for text in unknown {
+            output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+        }
+        write_next_step(out, &next)?;
+    }
+    Ok(exit)
+}
+
+fn ask_cluster(context: &Context, named: &[String]) -> Result<(GroupReport, NextStep), OpError> {
+    let live = BlockingClient::new(context)?;
+    let report = live.run(on_cluster(context, &live.client, named))?;
+    let next = live.run(after_groups(live.route(context), &report, named));
+    Ok((report, next.unwrap_or(NextStep::NOTHING)))
+}
+
+/// Reads this host's broker if it is stopped and no cluster was named. Otherwise returns the cluster's `error`.
+fn read_disk(
+    context: &Context,
+    named: &[String],
+    error: OpError,
+) -> Result<(GroupReport, NextStep), OpError> {
+    let is_away = matches!(
+        error.code,
+        ErrorCode::ClusterUnreachable | ErrorCode::BrokerNotFound
+    );
+    if context.bootstrap.is_some() || !is_away {
+        return Err(error);
+    }
+    let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly);
+    let Some(inspection) = inspection.ok().filter(|it| it.presence.is_down()) else {
+        return Err(error);
+    };
+    let report = on_disk(context, &inspection, named)?;
+    let next = report.rows.iter().any(|it| it.cut.is_some()).then(|| {
+        let command = krescue_command(context, "groups --reset");
+        let text = format!("Keep these groups' consumers stopped. Once the broker is running, plan their reset: {command}");
+        NextStep::outside(Some("commit_beyond_cut"), text)
+    });
+    Ok((report, next.unwrap_or(NextStep::NOTHING)))
+}
+
+fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
+    let style = if report.has_findings() {
+        Style::Warning
+    } else {
+        Style::Good
+    };
+    write_answer(out, style, &report.headline())?;
+    let mut rows: Vec<_> = report.rows.iter().collect();
+    rows.sort_by_key(|it| it.state());
+    let shown = if output::verbose() {
+        rows.len()
+    } else {
+        MAX_ROWS
+    };
+    let mut table = Table::new(&[
+        ("GROUP", Align::Left),
+        ("PARTITION", Align::Left),
+        ("COMMITTED", Align::Right),
+        ("LOG END", Align::Right),
+        ("LAG", Align::Right),
+        ("STATE", Align::Left),
+    ]);
+    for row in rows.iter().take(shown) {
+        table.row(vec![
+            row.group.clone(),
+            row.partition.to_string(),
+            offset(row.commit.offset),
+            row.log
+                .map_or_else(|| "unknown".to_owned(), |it| offset(it.1)),
+            row.lag().map_or_else(|| "-".to_owned(), count),
+            row.state().label().to_owned(),
+        ]);
+        if let Some(reason) = row.reason() {
+            table.under(format!("  {reason}"));
+        }
+    }
+    if !rows.is_empty() {
+        writeln!(out)?;
+        table.write(out)?;
+    }
+    if rows.len() > shown {
+        let more = count((rows.len() - shown) as u64);
+        writeln!(
+            out,
+            "{}",
+            output::dim(format!("{more} more. Show them with --verbose."))
+        )?;
+    }
+    Ok(())
+}

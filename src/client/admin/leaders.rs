@@ -1,0 +1,124 @@
+//! Reassigns partitions and elects leaders (`ListPartitionReassignments`, `AlterPartitionReassignments`,
+//! `ElectLeaders`).
+
+use std::collections::BTreeMap;
+
+use kafka_protocol::messages::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
+use kafka_protocol::messages::elect_leaders_request::TopicPartitions;
+use kafka_protocol::messages::{
+    AlterPartitionReassignmentsRequest, BrokerId, DescribeQuorumRequest, ElectLeadersRequest,
+    ListPartitionReassignmentsRequest, TopicName,
+};
+use kafka_protocol::protocol::StrBytes;
+
+use super::by_topic;
+use super::metadata::ids;
+use crate::client::cluster::{Client, Recipient, check_error_code};
+use crate::client::error::{ClientError, KafkaError};
+use crate::terms::TopicPartition;
+
+const UNCLEAN: i8 = 1;
+
+/// The partitions that the controller refused, each with its error.
+type Refusals = BTreeMap<TopicPartition, KafkaError>;
+
+impl Client {
+    /// Checks whether broker `id` is in KRaft mode. Only such a broker offers `DescribeQuorum`.
+    pub(crate) async fn is_kraft(&self, id: i32) -> Result<bool, ClientError> {
+        let versions = self.versions(id).await?;
+        Ok(versions.of_api::<DescribeQuorumRequest>().is_some())
+    }
+
+    /// Returns the brokers that each running reassignment adds, and those that it removes.
+    pub(crate) async fn reassignments(
+        &self,
+    ) -> Result<BTreeMap<TopicPartition, (Vec<i32>, Vec<i32>)>, ClientError> {
+        let build = |_| ListPartitionReassignmentsRequest::default().with_topics(None);
+        let (response, _) = self.ask(Recipient::Controller, build).await?;
+        let message = response.error_message.as_deref();
+        check_error_code(response.error_code, message, || {
+            "listing the reassignments".to_owned()
+        })?;
+        let running = response.topics.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|it| {
+                let partition = TopicPartition::new(topic.name.to_string(), it.partition_index);
+                let brokers = (ids(&it.adding_replicas), ids(&it.removing_replicas));
+                (partition, brokers)
+            })
+        });
+        Ok(running.collect())
+    }
+
+    /// Assigns each partition to its brokers, in their order. `None` cancels the running reassignment.
+    pub(crate) async fn reassign(
+        &self,
+        targets: &BTreeMap<TopicPartition, Option<Vec<i32>>>,
+    ) -> Result<Refusals, ClientError> {
+        if targets.is_empty() {
+            return Ok(Refusals::new());
+        }
+        let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
+        for (partition, brokers) in targets {
+            let replicas = (brokers.as_ref()).map(|it| it.iter().copied().map(BrokerId).collect());
+            let target = ReassignablePartition::default()
+                .with_partition_index(partition.partition)
+                .with_replicas(replicas);
+            topics.entry(&partition.topic).or_default().push(target);
+        }
+        let build = |_| {
+            let topics = topics.iter().map(|(name, partitions)| {
+                ReassignableTopic::default()
+                    .with_name(topic_name(name))
+                    .with_partitions(partitions.clone())
+            });
+            AlterPartitionReassignmentsRequest::default().with_topics(topics.collect())
+        };
+        let (response, _) = self.ask(Recipient::Controller, build).await?;
+        let message = response.error_message.as_deref();
+        check_error_code(response.error_code, message, || {
+            "reassigning partitions".to_owned()
+        })?;
+        let refusals = response.responses.iter().flat_map(|topic| {
+            let answers = topic.partitions.iter();
+            answers.filter_map(|it| refusal(&topic.name, it.partition_index, it.error_code))
+        });
+        Ok(refusals.collect())
+    }
+
+    /// Makes the first running replica of each partition its leader, whether or not that replica is in sync.
+    pub(crate) async fn elect_unclean(
+        &self,
+        partitions: &[TopicPartition],
+    ) -> Result<Refusals, ClientError> {
+        if partitions.is_empty() {
+            return Ok(Refusals::new());
+        }
+        let build = |_| {
+            let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
+                TopicPartitions::default()
+                    .with_topic(topic_name(name))
+                    .with_partitions(numbers)
+            });
+            ElectLeadersRequest::default()
+                .with_election_type(UNCLEAN)
+                .with_topic_partitions(Some(topics.collect()))
+        };
+        let (response, _) = self.ask(Recipient::Controller, build).await?;
+        check_error_code(response.error_code, None, || "electing leaders".to_owned())?;
+        let refusals = response.replica_election_results.iter().flat_map(|topic| {
+            let answers = topic.partition_result.iter();
+            answers.filter_map(|it| refusal(&topic.topic, it.partition_id, it.error_code))
+        });
+        Ok(refusals.collect())
+    }
+}
+
+fn topic_name(name: &str) -> TopicName {
+    TopicName(StrBytes::from_string(name.to_owned()))
+}
+
+fn refusal(topic: &str, partition: i32, code: i16) -> Option<(TopicPartition, KafkaError)> {
+    Some((TopicPartition::new(topic, partition), KafkaError::of(code)?))
+}

@@ -1,0 +1,87 @@
+//! Plans and applies an election, in a thread.
+
+use std::sync::Arc;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::inspect::{Message, spawn_event};
+use super::live::{one_line, with_cluster};
+use crate::app::Event;
+use crate::app::state::forms::{ClusterReview, FormReply};
+use crate::engine::Confirmed;
+use crate::ops::admin::workflow::krescue_command;
+use crate::ops::broker::Candidate;
+use crate::ops::cluster::LiveClient;
+use crate::ops::leaders::route::{Route, find_plan, store_plan};
+use crate::ops::{Context, OpError};
+use crate::plan::ClusterRequest;
+use crate::present::{account, leaders};
+use crate::terms::shell;
+
+fn route<'a>(context: &'a Context, live: &'a LiveClient) -> Route<'a> {
+    Route {
+        context,
+        client: &live.client,
+        host: live.host.as_ref(),
+    }
+}
+
+/// Makes and stores the plan of a request, and reports it with the gate's answer.
+pub(super) fn plan_cluster(
+    context: &Arc<Context>,
+    candidate: Option<Candidate>,
+    request: ClusterRequest,
+    messages: &UnboundedSender<Message>,
+) {
+    let context = Arc::clone(context);
+    spawn_event(messages, move || {
+        let made = with_cluster(&context, candidate, async |live| {
+            let route = route(&context, live);
+            let made = route.plan(&request).await?;
+            if made.plan.changes_nothing() {
+                return Err(OpError::refused(leaders::nothing_text(&made.plan)));
+            }
+            let hash = store_plan(&context, &made)?;
+            let refusal = route.gate(&made.plan, None).check(Confirmed::Typed).await;
+            let review = ClusterReview {
+                hash,
+                plan: made.plan,
+                loss: made.loss,
+                command: krescue_command(&context, &shell::join(request.arguments())),
+                refusal: (refusal.err())
+                    .map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
+            };
+            Ok(Event::FormRead(Box::new(FormReply::Cluster(Arc::new(
+                review,
+            )))))
+        });
+        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+    });
+}
+
+/// Applies the plan with this hash.
+pub(super) fn apply_cluster(
+    context: &Arc<Context>,
+    candidate: Option<Candidate>,
+    hash: String,
+    messages: &UnboundedSender<Message>,
+) {
+    let context = Arc::clone(context);
+    spawn_event(messages, move || {
+        let result = with_cluster(&context, candidate, async |live| {
+            let made = find_plan(&context, &hash)?;
+            let applying = route(&context, live).apply(&made, (Confirmed::Typed, None));
+            let (done, loss) = applying.await?;
+            if !done.left.is_empty() {
+                return Err(OpError::failed(format!(
+                    "Not finished: {}",
+                    done.left.join("; ")
+                )));
+            }
+            let next = account::reset_step(&loss).text();
+            Ok(done.lines.into_iter().chain(next).collect())
+        });
+        let result = result.map_err(|error| one_line(&error));
+        Event::LiveEnded { hash, result }
+    });
+}

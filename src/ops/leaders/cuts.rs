@@ -1,0 +1,106 @@
+//! Reads from this host's audit log where applied plans have cut logs, and which commits were beyond those cuts.
+//!
+//! Once a log has grown again, nothing in the cluster shows that a commit without a leader epoch is from before its cut.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::engine::{AuditAction, ClusterStore, CommitReset, read_audit_records};
+use crate::format::file_name::DirName;
+use crate::ops::{Context, OpError};
+use crate::plan::loss::{Cause, Copies, GroupEffect, LossEntry};
+use crate::terms::{Offset, TopicPartition};
+
+/// The losses of applied plans, by partition and oldest first, each with its time.
+#[derive(Debug, Default)]
+pub(super) struct SavedCuts {
+    losses: BTreeMap<TopicPartition, Vec<(String, LossEntry)>>,
+    resets: Vec<CommitReset>,
+}
+
+/// What the audit log says about one commit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum SavedCut {
+    /// The commit is from before the log was cut at this offset.
+    Before(Offset),
+    /// The commit is among the lost offsets, but the plan could not read it.
+    Unknown,
+}
+
+impl SavedCuts {
+    pub(super) fn read(context: &Context, cluster: Option<&str>) -> Result<Self, OpError> {
+        let Some(dir) = &context.settings.state_dir else {
+            return Ok(Self::default());
+        };
+        let mut records = read_audit_records(&dir.value)?.0;
+        let undone = records.iter().filter_map(|it| it.entry.undoes.clone());
+        let undone: BTreeSet<String> = undone.collect();
+        records.retain(|record| {
+            let entry = &record.entry;
+            let is_foreign = matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
+            let is_undone = entry.plan.as_ref().is_some_and(|it| undone.contains(it));
+            !is_foreign && !is_undone && entry.undoes.is_none()
+        });
+        let mut losses: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for record in records {
+            let is_election = matches!(record.entry.act, AuditAction::Live { .. });
+            // What a startup would delete is a forecast, and deleting the oldest records moves no log end.
+            let entries = record.loss_account.into_iter().flat_map(|it| it.entries);
+            for mut entry in entries.filter(|it| {
+                matches!(it.cause, Cause::Plan | Cause::AlreadyLost)
+                    && it.is_data_loss()
+                    && !it.on_all_replicas
+            }) {
+                // An election is recorded before it happens, and may have failed.
+                if is_election {
+                    entry.other_copies = Copies::Unknown;
+                }
+                if let Some(partition) = DirName::parse(&entry.partition).partition() {
+                    let at = record.entry.at.clone();
+                    losses
+                        .entry(partition.clone())
+                        .or_default()
+                        .push((at, entry));
+                }
+            }
+        }
+        let resets = ClusterStore::new(&dir.value).resets(cluster)?;
+        Ok(Self { losses, resets })
+    }
+
+    pub(super) fn has(&self, partition: &TopicPartition) -> bool {
+        self.losses.contains_key(partition)
+    }
+
+    /// Judges the commit of `group` in a log that now ends at `end`.
+    ///
+    /// One replica's loss cuts nothing if another replica had the records, so it counts only if the cluster's log
+    /// `was_cut_at` that offset.
+    pub(super) fn judge(
+        &self,
+        (group, partition): (&str, &TopicPartition),
+        (committed, end): (Offset, Offset),
+        was_cut_at: impl Fn(Offset) -> bool,
+    ) -> Option<SavedCut> {
+        let mut resets = self.resets.iter();
+        let reset = resets.find(|it| it.group == group && it.partition == *partition);
+        let mut newest_first = self.losses.get(partition)?.iter().rev();
+        newest_first.find_map(|(at, entry)| {
+            let cut = entry
+                .first_offset
+                .filter(|cut| *cut < committed && *cut <= end)?;
+            let is_settled = reset.is_some_and(|it| it.at >= *at);
+            if is_settled || entry.other_copies != Copies::None && !was_cut_at(cut) {
+                return None;
+            }
+            let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
+            match entry.groups.iter().find(|it| it.group == group) {
+                Some(seen) => (seen.effect == GroupEffect::BeyondEnd
+                    && seen.committed == committed)
+                    .then_some(SavedCut::Before(cut)),
+                None if entry.groups_complete || is_inside == Some(false) => None,
+                None if committed > end => Some(SavedCut::Before(cut)),
+                None => is_inside.map(|_| SavedCut::Unknown),
+            }
+        })
+    }
+}

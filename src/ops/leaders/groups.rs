@@ -1,0 +1,218 @@
+//! Compares each consumer group's commits with the logs, on the running cluster or on a stopped broker's disk.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::cuts::{SavedCut, SavedCuts};
+use super::logs::{offsets_on, with_epochs};
+use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
+use crate::disk::RealStorage;
+use crate::engine::read_follower_logs;
+use crate::ops::admin::groups_below::all_commits;
+use crate::ops::broker::Inspection;
+use crate::ops::offline::account::{CommitSource, known_commits};
+use crate::ops::{Context, OpError};
+use crate::plan::{FollowerLog, SavedCommit};
+use crate::present::groups::{Cut, CutSource, GroupReport, GroupRow};
+use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+
+/// Returns the commits of the `named` groups, or of all.
+pub(crate) async fn on_cluster(
+    context: &Context,
+    client: &Client,
+    named: &[String],
+) -> Result<GroupReport, OpError> {
+    // The commits are read before the log ends, so that a consumer at the end never seems to be beyond it.
+    let listed = all_commits(client, None, named).await?;
+    let mut rows = Vec::new();
+    for (group, commits) in listed.groups {
+        rows.extend(commits.into_iter().map(|it| GroupRow {
+            has_members: (group.state.as_deref()).map(|it| !matches!(it, "Empty" | "Dead" | "")),
+            ..GroupRow::new(
+                &group.id,
+                it.partition,
+                SavedCommit {
+                    offset: it.offset,
+                    leader_epoch: it.leader_epoch,
+                    metadata: it.metadata,
+                },
+            )
+        }));
+    }
+    rows.sort_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+    if !rows.is_empty() {
+        let metadata = client.metadata(None).await?;
+        let saved = SavedCuts::read(context, metadata.cluster_id.as_deref())?;
+        let mut by_leader: BTreeMap<i32, Vec<&mut GroupRow>> = BTreeMap::new();
+        for row in &mut rows {
+            let known = metadata.partitions.get(&row.partition);
+            if let Some(leader) = known.and_then(|it| it.leader) {
+                by_leader.entry(leader).or_default().push(row);
+            }
+        }
+        for (leader, led) in by_leader {
+            ask_leader(client, (&metadata, &saved), leader, led).await;
+        }
+    }
+    Ok(GroupReport {
+        rows,
+        unknown: listed.unread,
+        is_from_disk: false,
+    })
+}
+
+/// Completes the rows of the partitions that `leader` leads.
+async fn ask_leader(
+    client: &Client,
+    (metadata, saved): (&ClusterMetadata, &SavedCuts),
+    leader: i32,
+    rows: Vec<&mut GroupRow>,
+) {
+    let partitions: BTreeSet<_> = rows.iter().map(|it| it.partition.clone()).collect();
+    let partitions = Vec::from_iter(partitions);
+    let mut logs = offsets_on(client, (leader, OffsetSpec::LogStart), &partitions).await;
+    let epochs =
+        (rows.iter()).filter_map(|it| Some((it.partition.clone(), it.commit.leader_epoch?)));
+    let epoch_ends = epoch_ends(client, leader, epochs.collect()).await;
+    let epoch_end = |row: &GroupRow| {
+        let key = (row.partition.clone(), row.commit.leader_epoch?);
+        epoch_ends.get(&key).copied()
+    };
+    // Finding all epochs of a log takes many requests, so only logs that may be cut get them.
+    let suspects = rows.iter().filter(|row| {
+        let ends = [
+            logs.get(&row.partition).map(|it| it.log_end),
+            epoch_end(row),
+        ];
+        saved.has(&row.partition)
+            || ends
+                .into_iter()
+                .flatten()
+                .any(|end| end < row.commit.offset)
+    });
+    let suspects: BTreeSet<_> = suspects.map(|it| it.partition.clone()).collect();
+    for (partition, log, _) in
+        with_epochs(client, metadata, leader, &Vec::from_iter(suspects)).await
+    {
+        logs.entry(partition)
+            .and_modify(|it| it.epochs = log.epochs);
+    }
+    for row in rows {
+        if let Some(log) = logs.get(&row.partition) {
+            let known = metadata.partitions.get(&row.partition);
+            let is_sole = known.is_some_and(|it| it.replicas.len() == 1);
+            let end = epoch_end(row);
+            judge(row, (log, is_sole), end, saved);
+        }
+    }
+}
+
+/// Returns where each epoch ends on `leader`. A request takes one epoch of each partition.
+async fn epoch_ends(
+    client: &Client,
+    leader: i32,
+    mut open: BTreeSet<(TopicPartition, LeaderEpoch)>,
+) -> BTreeMap<(TopicPartition, LeaderEpoch), Offset> {
+    let mut ends = BTreeMap::new();
+    while !open.is_empty() {
+        let round: BTreeMap<_, _> = open.iter().cloned().collect();
+        let questions =
+            (round.clone().into_iter()).map(|(partition, epoch)| EpochRequest { partition, epoch });
+        let Ok(answers) = client
+            .epoch_ends(leader, &questions.collect::<Vec<_>>())
+            .await
+        else {
+            break;
+        };
+        for key in round {
+            open.remove(&key);
+            let end = answers.get(&key.0).and_then(|it| it.ok()?.end);
+            ends.extend(end.map(|end| (key, end)));
+        }
+    }
+    ends
+}
+
+/// Compares a commit with its partition's log. `epoch_end` is where the commit's epoch ends in that log.
+fn judge(
+    row: &mut GroupRow,
+    (log, is_sole): (&FollowerLog, bool),
+    epoch_end: Option<Offset>,
+    saved: &SavedCuts,
+) {
+    let (committed, epochs) = (row.commit.offset, log.epochs.entries());
+    // A replica that loses records takes over in a new epoch. Only a sole one can keep its epoch.
+    let was_cut_at =
+        |cut| is_sole || cut == log.log_end || epochs.iter().any(|it| it.start_offset == cut);
+    let key = (row.group.as_str(), &row.partition);
+    let of_plan = saved.judge(key, (committed, log.log_end), was_cut_at);
+    let planned = match of_plan {
+        Some(SavedCut::Before(cut)) => Some(cut),
+        _ => None,
+    };
+    let cuts = [
+        (planned, CutSource::Plan),
+        (
+            epoch_end.filter(|it| *it < log.log_end),
+            CutSource::LeaderEpoch,
+        ),
+        (Some(log.log_end), CutSource::LogEnd),
+    ];
+    let cuts = cuts
+        .into_iter()
+        .filter_map(|(at, source)| Some((at?, source)));
+    let lowest = cuts.filter(|(at, _)| *at < committed).min_by_key(|it| it.0);
+    row.log = Some((log.log_start, log.log_end));
+    row.is_unproved = of_plan == Some(SavedCut::Unknown) && row.commit.leader_epoch.is_none();
+    row.cut = lowest.map(|(at, source)| {
+        let offset = at.max(log.log_start);
+        let before = epochs.iter().rfind(|it| it.start_offset < offset);
+        Cut {
+            offset,
+            leader_epoch: before.map(|it| it.epoch),
+            source,
+        }
+    });
+    // Retention has deleted every record that the group would skip.
+    row.cut.take_if(|it| it.offset >= committed);
+}
+
+/// Returns the commits in a stopped broker's `__consumer_offsets`, against that broker's own logs.
+pub(crate) fn on_disk(
+    context: &Context,
+    inspection: &Inspection,
+    named: &[String],
+) -> Result<GroupReport, OpError> {
+    let (commits, source) = known_commits(context, inspection, &[]);
+    let saved = SavedCuts::read(context, inspection.identity.cluster_id.as_deref())?;
+    let logs = read_follower_logs(&RealStorage, &inspection.log_dirs);
+    let holders = inspection.holders();
+    let mut rows = Vec::new();
+    for (partition, groups) in &commits.committed {
+        let is_sole = holders(partition).is_sole_replica();
+        let groups = groups.iter();
+        for (group, offset) in groups.filter(|(it, _)| named.is_empty() || named.contains(it)) {
+            let commit = SavedCommit {
+                offset: *offset,
+                leader_epoch: None,
+                metadata: String::new(),
+            };
+            let mut row = GroupRow::new(group, partition.clone(), commit);
+            if let Some(local) = logs.get(partition) {
+                judge(&mut row, (&local.log, is_sole), None, &saved);
+                // Another replica may have the records that this one lacks.
+                row.is_unproved |= row.cut.take_if(|_| !is_sole).is_some();
+            }
+            rows.push(row);
+        }
+    }
+    rows.sort_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+    let mut unknown = commits.unread;
+    if source == CommitSource::Partial {
+        unknown.push("this broker's disk may lack some groups, or their newest commits".to_owned());
+    }
+    Ok(GroupReport {
+        rows,
+        unknown,
+        is_from_disk: true,
+    })
+}

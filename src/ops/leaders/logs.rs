@@ -1,0 +1,115 @@
+//! Asks running replicas for their offsets and leader epochs. This works without a leader.
+
+use std::collections::BTreeMap;
+
+use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
+use crate::plan::FollowerLog;
+use crate::plan::election::EpochSearch;
+use crate::terms::{LeaderEpoch, TopicPartition};
+
+/// Each epoch of a log takes one round of requests. Older ones stay unknown.
+const MAX_ROUNDS: usize = 1000;
+
+/// The answers of one partition's replicas.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Replicas {
+    /// The logs by broker, in the order of the assignment.
+    pub(super) logs: Vec<(i32, FollowerLog)>,
+    /// Why the epochs of a log are missing, if they are.
+    pub(super) epoch_error: Option<String>,
+}
+
+/// Asks every running replica of `partitions`. One that does not answer is left out.
+pub(super) async fn replica_logs(
+    client: &Client,
+    metadata: &ClusterMetadata,
+    partitions: &[TopicPartition],
+) -> BTreeMap<TopicPartition, Replicas> {
+    let assigned = |partition: &TopicPartition, broker: i32| {
+        let known = metadata.partitions.get(partition)?;
+        let place = known.replicas.iter().position(|id| *id == broker);
+        place.filter(|_| !known.offline.contains(&broker))
+    };
+    let mut found: BTreeMap<TopicPartition, Replicas> = BTreeMap::new();
+    for broker in metadata.brokers.iter().map(|it| it.id) {
+        let held = partitions
+            .iter()
+            .filter(|it| assigned(it, broker).is_some());
+        let held: Vec<_> = held.cloned().collect();
+        for (partition, log, error) in with_epochs(client, metadata, broker, &held).await {
+            let replicas = found.entry(partition).or_default();
+            replicas.logs.push((broker, log));
+            replicas.epoch_error = replicas.epoch_error.take().or(error);
+        }
+    }
+    for (partition, replicas) in &mut found {
+        (replicas.logs).sort_by_key(|(broker, _)| assigned(partition, *broker));
+    }
+    found
+}
+
+/// Returns the start and the end of a broker's replicas. `start` selects the local or the tiered start.
+pub(super) async fn offsets_on(
+    client: &Client,
+    (broker, start): (i32, OffsetSpec),
+    partitions: &[TopicPartition],
+) -> BTreeMap<TopicPartition, FollowerLog> {
+    let Ok(starts) = client.offsets(broker, start, partitions).await else {
+        return BTreeMap::new();
+    };
+    let ends = client.offsets(broker, OffsetSpec::LogEnd, partitions).await;
+    let logs = ends.unwrap_or_default().into_iter();
+    logs.filter_map(|(partition, end)| {
+        let log = FollowerLog::between(starts.get(&partition)?.ok()??, end.ok()??);
+        Some((partition, log))
+    })
+    .collect()
+}
+
+/// Returns a broker's logs, each with the reason if its epochs are missing. A round asks about all of them at once.
+pub(super) async fn with_epochs(
+    client: &Client,
+    metadata: &ClusterMetadata,
+    broker: i32,
+    partitions: &[TopicPartition],
+) -> Vec<(TopicPartition, FollowerLog, Option<String>)> {
+    let logs = offsets_on(client, (broker, OffsetSpec::LocalLogStart), partitions).await;
+    let searches = logs.into_iter().map(|(partition, log)| {
+        let known = metadata.partitions.get(&partition);
+        let current = known.and_then(|it| it.leader_epoch);
+        let search = EpochSearch::new(log, current.unwrap_or(LeaderEpoch(-1)));
+        (partition, search, None)
+    });
+    let mut searches: Vec<(TopicPartition, EpochSearch, Option<String>)> = searches.collect();
+    for _ in 0..MAX_ROUNDS {
+        let questions = searches.iter().filter_map(|(partition, search, error)| {
+            Some(EpochRequest {
+                epoch: search.question().filter(|_| error.is_none())?,
+                partition: partition.clone(),
+            })
+        });
+        let questions: Vec<_> = questions.collect();
+        if questions.is_empty() {
+            break;
+        }
+        let answers = client.replica_epoch_ends(broker, &questions).await;
+        for (partition, search, error) in &mut searches {
+            if error.is_some() || search.question().is_none() {
+                continue;
+            }
+            match answers.as_ref().map(|it| it.get(partition)) {
+                Ok(Some(Ok(answer))) => search.answer(answer.epoch.zip(answer.end)),
+                Ok(Some(Err(code))) => {
+                    *error = Some(format!("broker {broker} answers with {code}"))
+                }
+                Ok(None) => {
+                    *error = Some(format!("a quota throttles this client on broker {broker}"))
+                }
+                Err(cause) => *error = Some(cause.in_one_line()),
+            }
+        }
+    }
+    let done = searches.into_iter();
+    done.map(|(partition, search, error)| (partition, search.finish(), error))
+        .collect()
+}

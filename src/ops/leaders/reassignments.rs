@@ -1,0 +1,91 @@
+//! Lists the running reassignments, and cancels them.
+
+use super::elect::wait_until;
+use super::route::Planned;
+use crate::client::{Client, ClientError, ClusterMetadata};
+use crate::ops::OpError;
+use crate::ops::admin::apply::ApplyResult;
+use crate::ops::admin::facts::unknown_partition;
+use crate::plan::loss::LossAccount;
+use crate::plan::{Class, ClusterAction, Reassignment};
+use crate::present::loss::partitions;
+use crate::terms::TopicPartition;
+
+/// Returns the running reassignments of the partitions in `metadata`.
+pub(crate) async fn running(
+    client: &Client,
+    metadata: &ClusterMetadata,
+) -> Result<Vec<Reassignment>, ClientError> {
+    let is_down = |id: &i32| metadata.brokers.iter().all(|it| it.id != *id);
+    let listed = client.reassignments().await?.into_iter();
+    let listed = listed.filter(|(partition, _)| metadata.partitions.contains_key(partition));
+    let running = listed.map(|(partition, (adding, removing))| Reassignment {
+        partition,
+        down: adding.iter().copied().filter(is_down).collect(),
+        adding,
+        removing,
+    });
+    Ok(running.collect())
+}
+
+pub(super) async fn plan(
+    client: &Client,
+    metadata: &ClusterMetadata,
+    named: &[TopicPartition],
+) -> Result<Planned, OpError> {
+    let mut reassignments = running(client, metadata).await?;
+    reassignments.retain(|it| named.contains(&it.partition));
+    for partition in named {
+        let known = metadata.partitions.get(partition);
+        let known = known.ok_or_else(|| unknown_partition(partition))?;
+        let Some(it) = reassignments.iter().find(|it| it.partition == *partition) else {
+            continue;
+        };
+        // With unclean elections enabled, Kafka would cancel it anyway, and delete the only complete replica.
+        let mut staying = known.isr.iter().filter(|id| !it.adding.contains(id));
+        if staying.next().is_none() {
+            let text = format!(
+                "no original replica of {partition} is in sync, so a cancel could lose records"
+            );
+            return Err(OpError::refused(text)
+                .hint("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync."));
+        }
+    }
+    let note =
+        "The new brokers delete what they have copied. A replication throttle stays in effect.";
+    Ok(Planned {
+        notes: Vec::from_iter(reassignments.first().map(|_| note.to_owned())),
+        action: ClusterAction::CancelReassignments { reassignments },
+        class: Class::A,
+        loss: LossAccount::default(),
+    })
+}
+
+pub(super) async fn cancel(
+    client: &Client,
+    reassignments: &[Reassignment],
+) -> Result<ApplyResult, OpError> {
+    let targets = reassignments.iter().map(|it| (it.partition.clone(), None));
+    let refused = client.reassign(&targets.collect()).await?;
+    let has_ended = |metadata: &ClusterMetadata, it: &Reassignment| {
+        let known = metadata.partitions.get(&it.partition);
+        known.is_some_and(|known| it.adding.iter().all(|id| !known.replicas.contains(id)))
+    };
+    let sent = (reassignments.iter()).filter(|it| !refused.contains_key(&it.partition));
+    let metadata = wait_until(client, |now| sent.clone().all(|it| has_ended(now, it))).await?;
+    let left = reassignments.iter().filter_map(|it| {
+        let why = match refused.get(&it.partition) {
+            Some(code) => format!("the controller answers with {code}"),
+            None if has_ended(&metadata, it) => return None,
+            None => "the brokers do not report the change".to_owned(),
+        };
+        Some(format!(
+            "the reassignment of {} goes on: {why}",
+            it.partition
+        ))
+    });
+    let left: Vec<String> = left.collect();
+    let canceled = partitions(reassignments.len() - left.len());
+    let line = format!("canceled the reassignment of {canceled}");
+    Ok(ApplyResult::new(vec![line], left))
+}

@@ -1,0 +1,72 @@
+//! Plans and applies the reset of commits that are beyond a cut.
+
+use std::collections::BTreeSet;
+
+use super::groups::on_cluster;
+use super::route::{Planned, Route};
+use crate::client::Client;
+use crate::engine::{ClusterStore, CommitReset};
+use crate::ops::admin::apply::ApplyResult;
+use crate::ops::admin::groups::set_each;
+use crate::ops::{OpError, clock};
+use crate::plan::loss::LossAccount;
+use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
+use crate::present::groups::{CutSource, LOG_END_NOTE, members_text};
+use crate::present::text::sentence;
+
+/// Plans the reset for the `named` groups, or for all.
+pub(super) async fn plan(route: Route<'_>, named: &[String]) -> Result<Planned, OpError> {
+    let report = on_cluster(route.context, route.client, named).await?;
+    report.check_named(named).map_err(OpError::failed)?;
+    let (mut changes, mut busy, mut notes) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+    for row in &report.rows {
+        let Some(cut) = row.cut else { continue };
+        if row.has_members == Some(true) {
+            busy.insert(row.group.as_str());
+            continue;
+        }
+        notes.extend((cut.source == CutSource::LogEnd).then(|| LOG_END_NOTE.to_owned()));
+        changes.push(GroupPosition {
+            group: row.group.clone(),
+            partition: row.partition.clone(),
+            to: SavedCommit {
+                offset: cut.offset,
+                leader_epoch: cut.leader_epoch,
+                metadata: row.commit.metadata.clone(),
+            },
+            before: Some(row.commit.clone()),
+        });
+    }
+    let busy = members_text(&busy);
+    if let Some(text) = busy.as_ref().filter(|_| changes.is_empty()) {
+        return Err(OpError::refused("Kafka resets only a group without members").hint(text));
+    }
+    let unknown = report.unknown.iter();
+    let unknown = unknown.map(|why| sentence(&format!("not checked: {why}")));
+    Ok(Planned {
+        action: ClusterAction::ResetGroups { changes },
+        class: Class::B,
+        loss: LossAccount::default(),
+        notes: busy.into_iter().chain(notes).chain(unknown).collect(),
+    })
+}
+
+/// Sets the commits, and records them so that the same cut never resets a group twice.
+pub(super) async fn apply(
+    client: &Client,
+    (store, cluster): (&ClusterStore, Option<&str>),
+    changes: &[GroupPosition],
+) -> ApplyResult {
+    let (mut done, set) = set_each(client, changes).await;
+    let at = clock::now().rfc3339();
+    let resets = set.into_iter().map(|it| CommitReset {
+        group: it.group.clone(),
+        partition: it.partition.clone(),
+        at: at.clone(),
+    });
+    if let Err(error) = store.add_resets(cluster, resets.collect()) {
+        let error = OpError::from(error).in_one_line();
+        (done.left).push(format!("the reset could not be recorded: {error}"));
+    }
+    done
+}

@@ -1,0 +1,392 @@
+//! Finds out whether a stopped broker would become the leader of partitions in which another replica is better.
+//!
+//! The controller elects without comparing logs, and the other replicas then truncate to the leader.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use super::logs::{Replicas, replica_logs};
+use super::route::Route;
+use crate::client::ClusterMetadata;
+use crate::cluster::MetadataImage;
+use crate::disk::RealStorage;
+use crate::engine::{ReplicaOnDisk, read_follower_logs};
+use crate::format::argument::parse_partition;
+use crate::format::file_name::META_PROPERTIES;
+use crate::log::{FindingCode, Severity};
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::ops::cluster::forecast::is_stray;
+use crate::ops::cluster::running::ClusterEvidence;
+use crate::ops::metadata::committed_image;
+use crate::ops::preflight::config::lost_partitions;
+use crate::plan::election::rank;
+use crate::plan::loss::{Cause, Copies, LossEntry, RecordState, has_lost_tail};
+use crate::plan::preflight::{DirState, Problem, StartupEffect, StartupFacts};
+use crate::plan::{ClusterRequest, FollowerLog, RecoveryPlan, Verdict};
+use crate::present::leaders;
+use crate::present::next_step::NextStep;
+use crate::terms::{Offset, TopicPartition};
+
+/// The rule that reports a running replica which is better than this broker's.
+const OUTRANKED: &str = "better_replica";
+/// The rule that reports that this broker becomes leader before the other replicas can be compared.
+pub(crate) const FIRST_LEADER: &str = "first_leader";
+/// The rule that reports that it is unknown who becomes leader.
+pub(crate) const LEADER_UNKNOWN: &str = "leader_unknown";
+
+/// The replicas on a stopped broker's disk.
+pub(super) struct StoppedReplicas<'a> {
+    pub(super) broker: i32,
+    log_dirs: &'a [PathBuf],
+    logs: BTreeMap<TopicPartition, ReplicaOnDisk>,
+}
+
+impl<'a> StoppedReplicas<'a> {
+    pub(super) fn read(broker: i32, log_dirs: &'a [PathBuf]) -> Self {
+        let logs = read_follower_logs(&RealStorage, log_dirs);
+        Self {
+            broker,
+            log_dirs,
+            logs,
+        }
+    }
+
+    /// Returns the log with which the broker would start, or `None` if its files do not show that.
+    pub(super) fn log_of(
+        &self,
+        metadata: &ClusterMetadata,
+        partition: &TopicPartition,
+    ) -> Option<FollowerLog> {
+        let lacks = |dir: &PathBuf| {
+            let own = dir.join(partition.to_string()).try_exists();
+            dir.join(META_PROPERTIES).is_file() && matches!(own, Ok(false))
+        };
+        let empty = FollowerLog::between(Offset::ZERO, Offset::ZERO);
+        match self.logs.get(partition) {
+            Some(it) if is_stray(metadata, self.broker, partition, it) => Some(empty),
+            Some(it) => Some(it.log.clone()),
+            None => self.log_dirs.iter().all(lacks).then_some(empty),
+        }
+    }
+}
+
+/// A partition that has other replicas, but no leader that is known to be running.
+struct Leaderless {
+    partition: TopicPartition,
+    others: Vec<i32>,
+    role: Role,
+}
+
+/// What becomes of this broker's replica when it starts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Role {
+    Follower,
+    Leader,
+    /// It depends on which member of the ISR the controller fences last, or the metadata is out of date.
+    Unknown,
+}
+
+/// What the start of a stopped broker means for the other replicas.
+#[derive(Debug, Default)]
+pub(crate) struct Leadership {
+    pub(crate) problems: Vec<Problem>,
+    /// What the other replicas would truncate.
+    pub(crate) losses: Vec<LossEntry>,
+    /// The partitions without a leader that this broker cannot lead.
+    followed: BTreeSet<String>,
+}
+
+/// A stopped broker.
+struct Broker<'a> {
+    id: i32,
+    context: &'a Context,
+    inspection: &'a Inspection,
+    facts: &'a StartupFacts,
+    /// Whether the log dir of each partition was shut down cleanly.
+    on_disk: BTreeMap<&'a str, bool>,
+}
+
+impl Leadership {
+    /// `plan` predicts the broker's startup.
+    pub(crate) fn assess(
+        context: &Context,
+        (inspection, facts): (&Inspection, &StartupFacts),
+        plan: Option<&RecoveryPlan>,
+    ) -> Self {
+        let mut this = Self::default();
+        let Some(id) = inspection.node_id() else {
+            return this;
+        };
+        let logs = (facts.dirs.iter()).flat_map(|dir| {
+            dir.logs()
+                .map(|log| (log.dir_name.as_str(), dir.is_clean()))
+        });
+        let broker = Broker {
+            id,
+            context,
+            inspection,
+            facts,
+            on_disk: logs.collect(),
+        };
+        let (leaderless, answers) = match inspection.cluster() {
+            Some(cluster) => broker.ask_brokers(cluster),
+            None => (broker.without_brokers(), BTreeMap::new()),
+        };
+        let (followed, mut open): (Vec<_>, Vec<_>) =
+            (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
+        this.followed = followed.iter().map(|it| it.partition.to_string()).collect();
+        if let Some(cluster) = inspection.cluster().filter(|_| !answers.is_empty()) {
+            let stopped = StoppedReplicas::read(id, &inspection.candidate.broker.log_dirs.value);
+            let ends = recovered_ends(plan);
+            open.retain_mut(|it| {
+                let local = stopped.log_of(&cluster.metadata, &it.partition);
+                let Some((mut local, live)) = local.zip(answers.get(&it.partition)) else {
+                    return true;
+                };
+                if let Some(end) = ends.get(it.partition.to_string().as_str()) {
+                    local.log_end = *end;
+                    local.epochs.truncate_from_end(*end);
+                }
+                (it.others).retain(|id| live.logs.iter().all(|(of, _)| of != id));
+                !this.compare(&it.partition, (id, local), live) && !it.others.is_empty()
+            });
+        }
+        this.problems.extend(broker.uncompared(&open));
+        this
+    }
+
+    /// Reports a running replica that is better than the `local` one. Returns whether there is one.
+    fn compare(
+        &mut self,
+        partition: &TopicPartition,
+        local: (i32, FollowerLog),
+        live: &Replicas,
+    ) -> bool {
+        let ranking = rank(&[std::slice::from_ref(&local), &live.logs].concat());
+        let best = ranking.first().filter(|it| it.broker != local.0);
+        let Some(best) = best.and_then(|it| live.logs.iter().find(|(id, _)| *id == it.broker))
+        else {
+            return false;
+        };
+        let name = partition.to_string();
+        let first = best.1.truncation_under(&local.1);
+        self.losses.extend(first.map(|first| {
+            let range = (Some(first), Some(best.1.log_end));
+            LossEntry {
+                other_copies: Copies::None,
+                ..LossEntry::new(&name, range, Cause::StartupTruncation, RecordState::Valid)
+            }
+        }));
+        let (text, next) = leaders::outranked(partition, local.1.log_end, (best.0, best.1.log_end));
+        let problem = problem(OUTRANKED, Severity::Loss, (text, next));
+        self.problems.push(problem.partition(&name));
+        true
+    }
+
+    /// A replica that cannot lead spreads no loss, so its lost tail must not keep it from starting. After a power cut,
+    /// all brokers would otherwise wait for each other.
+    pub(crate) fn settle(&self, problems: &mut [Problem]) {
+        for problem in problems.iter_mut().filter(|it| has_lost_tail(&it.finding)) {
+            if (problem.partition.as_ref()).is_some_and(|it| self.followed.contains(it)) {
+                problem.finding.severity = problem.finding.severity.min(Severity::Warning);
+                leaders::CANNOT_LEAD.clone_into(&mut problem.finding.next);
+            }
+        }
+    }
+}
+
+/// Returns the end of each log after recovery. A log with an open decision may still keep all of its records.
+fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
+    let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
+    logs.filter(|it| !matches!(it.verdict, Verdict::Ask(_)))
+        .filter_map(|it| Some((it.dir_name.as_str(), it.log_end_offset?)))
+        .collect()
+}
+
+fn problem(rule: &'static str, severity: Severity, (text, next): (String, String)) -> Problem {
+    let code = match rule {
+        LEADER_UNKNOWN => FindingCode::NotLookedAt,
+        _ => FindingCode::OtherReplicas,
+    };
+    let problem = Problem::new(code, StartupEffect::Nothing, text);
+    Problem {
+        rule,
+        ..problem.severity(severity).next(next)
+    }
+}
+
+impl Broker<'_> {
+    fn has_crashed(&self) -> bool {
+        self.on_disk.values().any(|is_clean| !is_clean)
+    }
+
+    fn leaderless(&self, partition: TopicPartition, replicas: &[i32], role: Role) -> Leaderless {
+        let mut others = replicas.to_vec();
+        others.retain(|id| *id != self.id);
+        Leaderless {
+            partition,
+            others,
+            role,
+        }
+    }
+
+    fn is_shared(&self, replicas: &[i32]) -> bool {
+        replicas.len() > 1 && replicas.contains(&self.id)
+    }
+
+    /// After an unclean shutdown, the controller drops a broker from the ELR, but still waits for the last leader.
+    fn role(&self, isr: &[i32], elr: &[i32], last_known: &[i32]) -> Role {
+        let is_eligible = elr.contains(&self.id) && !self.has_crashed();
+        match isr {
+            [] if is_eligible || last_known.contains(&self.id) => Role::Leader,
+            [only] if *only == self.id => Role::Leader,
+            _ if isr.contains(&self.id) => Role::Unknown,
+            _ => Role::Follower,
+        }
+    }
+
+    /// Returns the partitions without a running member of the ISR, and the running replicas of those it may lead.
+    fn ask_brokers(
+        &self,
+        cluster: &ClusterEvidence,
+    ) -> (Vec<Leaderless>, BTreeMap<TopicPartition, Replicas>) {
+        let metadata = &cluster.metadata;
+        let mut partitions: Vec<_> = metadata.partitions.iter().collect();
+        partitions.retain(|(partition, known)| {
+            self.is_shared(&known.replicas)
+                && !known
+                    .isr
+                    .iter()
+                    .any(|id| cluster.has_answered(partition, *id))
+        });
+        if partitions.is_empty() {
+            return Default::default();
+        }
+        let lists = cluster.ask_again(self.context, |client| async move {
+            client.elr_lists(None).await
+        });
+        let lists = lists.and_then(Result::ok).unwrap_or_default();
+        let found = partitions.into_iter().map(|(partition, known)| {
+            let role = match lists.get(partition) {
+                Some((elr, last_known)) => self.role(&known.isr, elr, last_known),
+                None if known.isr.is_empty() => Role::Unknown,
+                None => self.role(&known.isr, &[], &[]),
+            };
+            self.leaderless(partition.clone(), &known.replicas, role)
+        });
+        let found: Vec<_> = found.collect();
+        let led = found.iter().filter(|it| it.role != Role::Follower);
+        let led: Vec<_> = led.map(|it| it.partition.clone()).collect();
+        let answers = cluster.ask_again(self.context, |client| async move {
+            replica_logs(&client, metadata, &led).await
+        });
+        (found, answers.unwrap_or_default())
+    }
+
+    /// Asks the controllers. Without them, this host's metadata shows only which partitions have other replicas.
+    fn without_brokers(&self) -> Vec<Leaderless> {
+        let shared = |image: &MetadataImage, is_current: bool| {
+            let mut found = Vec::new();
+            for (topic, of_topic) in image.topics() {
+                let partitions = of_topic.partitions.numbered().iter();
+                for (number, it) in partitions.filter(|(_, it)| self.is_shared(&it.replicas)) {
+                    let role = match self.role(&it.isr, &it.elr, &it.last_known_elr) {
+                        _ if !is_current => Role::Unknown,
+                        Role::Follower if it.leader.is_some() => continue,
+                        role => role,
+                    };
+                    let partition = TopicPartition::new(topic, *number);
+                    found.push(self.leaderless(partition, &it.replicas, role));
+                }
+            }
+            found
+        };
+        let stored = self.facts.image.as_ref().map(|it| shared(it, false));
+        let is_at_risk = stored.as_ref().map_or(self.on_disk.is_empty(), |all| {
+            all.iter()
+                .any(|it| self.state_of(&it.partition) != Some(true))
+        });
+        let mut controllers = self.facts.config.controllers.iter();
+        let can_ask = is_at_risk && controllers.any(|it| !it.is_self && it.refused.is_none());
+        let current = can_ask.then(|| committed_image(self.context, self.inspection));
+        let current = current.flatten().map(|it| shared(&it, true));
+        current.or(stored).unwrap_or_default()
+    }
+
+    /// Returns whether a partition was shut down cleanly, or `None` if it is not on disk.
+    fn state_of(&self, partition: &TopicPartition) -> Option<bool> {
+        self.on_disk.get(partition.to_string().as_str()).copied()
+    }
+
+    /// Reports the partitions that this broker may lead, and that may lack records, while other replicas are down.
+    fn uncompared(&self, open: &[Leaderless]) -> Vec<Problem> {
+        let is_listed = self
+            .facts
+            .dirs
+            .iter()
+            .all(|it| it.state == DirState::Listed);
+        // The loss of these partitions has a finding of its own, which an operator can accept.
+        let reported: BTreeSet<_> = lost_partitions(self.facts).into_iter().collect();
+        let (mut empty, mut first, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+        for it in open.iter().filter(|it| !reported.contains(&it.partition)) {
+            match (self.state_of(&it.partition), it.role) {
+                (Some(true), _) => {}
+                (None, Role::Leader) if is_listed => empty.push(it),
+                (_, Role::Leader) => first.push(it),
+                _ => unknown.push(it),
+            }
+        }
+        let report =
+            |all: &[&Leaderless], rule, severity, words: fn(&str, &str) -> (String, String)| {
+                let names: Vec<_> = all.iter().map(|it| it.partition.to_string()).collect();
+                let others = all.iter().flat_map(|it| it.others.iter().copied());
+                let others = leaders::brokers(others.collect::<BTreeSet<_>>());
+                (!all.is_empty())
+                    .then(|| problem(rule, severity, words(&leaders::names(&names), &others)))
+            };
+        let problems = [
+            report(&empty, FIRST_LEADER, Severity::Loss, leaders::empty_leader),
+            report(
+                &first,
+                FIRST_LEADER,
+                Severity::Warning,
+                leaders::first_leader,
+            ),
+            report(
+                &unknown,
+                LEADER_UNKNOWN,
+                Severity::Routine,
+                leaders::unknown_leader,
+            ),
+        ];
+        problems.into_iter().flatten().collect()
+    }
+}
+
+/// Returns the election for the partitions in which a running replica is better than this broker's, if there are any.
+pub(crate) fn election_for(problems: &[Problem]) -> Option<ClusterRequest> {
+    let outranked = problems.iter().filter(|it| it.rule == OUTRANKED);
+    let partitions = outranked.filter_map(|it| parse_partition(it.partition.as_ref()?).ok());
+    let partitions: Vec<_> = partitions.collect();
+    (!partitions.is_empty()).then_some(ClusterRequest::Elect(partitions))
+}
+
+/// Returns the step of that election, if it passes the gate.
+pub(crate) fn propose_election(
+    context: &Context,
+    inspection: &Inspection,
+    (problems, code): (&[Problem], &str),
+) -> Option<NextStep> {
+    let request = election_for(problems)?;
+    inspection
+        .cluster()?
+        .ask_again(context, |client| async move {
+            let route = Route {
+                context,
+                client: &client,
+                host: None,
+            };
+            route.propose(&request, code).await
+        })?
+}

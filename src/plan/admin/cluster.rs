@@ -1,0 +1,109 @@
+//! The requests and plans for leaders, reassignments and consumer groups.
+//!
+//! They succeed [`AdminRequest`](super::AdminRequest) and [`LivePlan`](super::LivePlan), which are public and cannot grow.
+
+use serde::{Deserialize, Serialize};
+
+use super::GroupPosition;
+use crate::plan::election::RankedReplica;
+use crate::plan::{Class, sha256};
+use crate::terms::{TopicPartition, shell};
+
+/// A requested change. An empty list selects everything that needs the change.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum ClusterRequest {
+    Elect(Vec<TopicPartition>),
+    ResetGroups(Vec<String>),
+    CancelReassignments(Vec<TopicPartition>),
+}
+
+impl ClusterRequest {
+    /// Returns the subcommand and the arguments of this request, unquoted.
+    pub(crate) fn arguments(&self) -> Vec<String> {
+        let named = |it: &TopicPartition| shell::name_argument(&it.to_string());
+        let (command, words): (&str, Vec<String>) = match self {
+            Self::Elect(partitions) => ("elect", partitions.iter().map(named).collect()),
+            Self::ResetGroups(groups) => {
+                let groups = groups.iter().flat_map(|it| shell::option("--group", it));
+                ("groups", groups.chain(["--reset".to_owned()]).collect())
+            }
+            Self::CancelReassignments(partitions) => {
+                let option = |it| shell::option("--cancel-reassignment", it);
+                ("replicas", partitions.iter().flat_map(option).collect())
+            }
+        };
+        [vec![command.to_owned()], words].concat()
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ClusterPlan {
+    pub(crate) cluster_id: Option<String>,
+    pub(crate) request: ClusterRequest,
+    pub(crate) action: ClusterAction,
+    pub(crate) class: Class,
+    /// What else the operator should know, in full sentences.
+    pub(crate) notes: Vec<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "act", rename_all = "snake_case")]
+pub(crate) enum ClusterAction {
+    Elect {
+        elections: Vec<Election>,
+        /// The replica orders to restore afterwards, with those that an interrupted election has left.
+        orders: Vec<ReplicaOrder>,
+    },
+    ResetGroups {
+        changes: Vec<GroupPosition>,
+    },
+    CancelReassignments {
+        reassignments: Vec<Reassignment>,
+    },
+}
+
+/// The election of one partition's leader.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Election {
+    pub(crate) partition: TopicPartition,
+    pub(crate) topic_id: Option<String>,
+    pub(crate) leader: i32,
+    /// The replicas that have answered, best first.
+    pub(crate) ranking: Vec<RankedReplica>,
+    /// The brokers of the other replicas.
+    pub(crate) unavailable: Vec<i32>,
+}
+
+/// Kafka elects the first running replica, so krescue puts the best one first until it leads.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct ReplicaOrder {
+    pub(crate) partition: TopicPartition,
+    pub(crate) original: Vec<i32>,
+    pub(crate) temporary: Vec<i32>,
+}
+
+/// A running reassignment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Reassignment {
+    pub(crate) partition: TopicPartition,
+    pub(crate) adding: Vec<i32>,
+    pub(crate) removing: Vec<i32>,
+    /// The brokers in `adding` that are down. The reassignment cannot end without them.
+    pub(crate) down: Vec<i32>,
+}
+
+impl ClusterPlan {
+    pub(crate) fn hash(&self) -> String {
+        // The plan holds only strings and numbers, so serialization cannot fail.
+        sha256(&serde_json::to_vec(self).unwrap_or_default())
+    }
+
+    pub(crate) fn changes_nothing(&self) -> bool {
+        match &self.action {
+            ClusterAction::Elect { elections, orders } => elections.is_empty() && orders.is_empty(),
+            ClusterAction::ResetGroups { changes } => changes.is_empty(),
+            ClusterAction::CancelReassignments { reassignments } => reassignments.is_empty(),
+        }
+    }
+}

@@ -1,0 +1,183 @@
+//! The positions of consumer groups against the logs, and the text about them.
+
+use std::collections::BTreeSet;
+
+use serde::Serialize;
+
+use super::text::{offset, plural};
+use crate::plan::SavedCommit;
+use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+
+pub(crate) const LOG_END_NOTE: &str = "Where no plan and no leader epoch shows the cut, the reset goes to the log end. \
+    The group then skips any records that were written since the loss.";
+
+/// What shows where a log was cut.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CutSource {
+    /// The audit log of this host.
+    Plan,
+    /// The end of the commit's epoch in the leader's log.
+    LeaderEpoch,
+    /// The log end offset. The cut may be lower, if the log has grown since.
+    LogEnd,
+}
+
+/// The first offset whose record a group has read, but which the log has lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Cut {
+    pub(crate) offset: Offset,
+    /// The epoch of the last record before it.
+    pub(crate) leader_epoch: Option<LeaderEpoch>,
+    pub(crate) source: CutSource,
+}
+
+/// One commit of one group.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct GroupRow {
+    pub(crate) group: String,
+    pub(crate) partition: TopicPartition,
+    pub(crate) commit: SavedCommit,
+    pub(crate) has_members: Option<bool>,
+    /// The log start offset and the log end offset, if they are known.
+    pub(crate) log: Option<(Offset, Offset)>,
+    /// Set if the commit is beyond a cut.
+    pub(crate) cut: Option<Cut>,
+    /// Whether the commit may be beyond a cut.
+    pub(crate) is_unproved: bool,
+}
+
+/// The state of a commit, worst first. The JSON names are stable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum CommitState {
+    BeyondCut,
+    Unknown,
+    BeforeStart,
+    Ok,
+}
+
+impl CommitState {
+    pub(crate) fn label(self) -> &'static str {
+        match self {
+            Self::BeyondCut => "BEYOND CUT",
+            Self::Unknown => "unknown",
+            Self::BeforeStart => "before the log start",
+            Self::Ok => "ok",
+        }
+    }
+}
+
+impl GroupRow {
+    pub(crate) fn new(group: &str, partition: TopicPartition, commit: SavedCommit) -> Self {
+        Self {
+            group: group.to_owned(),
+            partition,
+            commit,
+            has_members: None,
+            log: None,
+            cut: None,
+            is_unproved: false,
+        }
+    }
+
+    pub(crate) fn state(&self) -> CommitState {
+        match self.log {
+            _ if self.cut.is_some() => CommitState::BeyondCut,
+            None => CommitState::Unknown,
+            Some(_) if self.is_unproved => CommitState::Unknown,
+            Some((start, _)) if self.commit.offset < start => CommitState::BeforeStart,
+            Some(_) => CommitState::Ok,
+        }
+    }
+
+    /// Returns the number of offsets that the group has yet to read.
+    pub(crate) fn lag(&self) -> Option<u64> {
+        let (start, end) = self.log.filter(|_| self.cut.is_none())?;
+        u64::try_from(end.0.saturating_sub(self.commit.offset.max(start).0)).ok()
+    }
+
+    /// Explains a state that needs attention.
+    pub(crate) fn reason(&self) -> Option<String> {
+        Some(match (self.cut, self.state()) {
+            (Some(cut), _) if cut.source == CutSource::LogEnd => {
+                "The commit is after the log end. Once the log has grown, the group skips new records.".to_owned()
+            }
+            (Some(cut), _) => format!(
+                "The log was cut at offset {} after this commit, so the group can skip the new records from there.",
+                offset(cut.offset)
+            ),
+            (None, CommitState::Unknown) if self.log.is_none() => {
+                "The partition's log is not available.".to_owned()
+            }
+            (None, CommitState::Unknown) => {
+                "The log may have been cut below this commit, but nothing proves it.".to_owned()
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// The commits of some groups.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct GroupReport {
+    /// The commits, ordered by group and partition.
+    pub(crate) rows: Vec<GroupRow>,
+    /// Why some groups are missing, one phrase each.
+    pub(crate) unknown: Vec<String>,
+    pub(crate) is_from_disk: bool,
+}
+
+impl GroupReport {
+    /// Checks whether a commit is beyond a cut, or may be.
+    pub(crate) fn has_findings(&self) -> bool {
+        !self.unknown.is_empty()
+            || self
+                .rows
+                .iter()
+                .any(|it| it.state() <= CommitState::Unknown)
+    }
+
+    /// Fails for a named group that is known to have no commit.
+    pub(crate) fn check_named(&self, named: &[String]) -> Result<(), String> {
+        let is_missing = |name: &&String| self.rows.iter().all(|it| it.group != **name);
+        match named.iter().find(is_missing) {
+            Some(name) if self.unknown.is_empty() => Err(format!(
+                "group {name} has no commits. List the groups with krescue groups"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn headline(&self) -> String {
+        let count = |is_wanted: fn(&&GroupRow) -> bool| {
+            let groups = self.rows.iter().filter(is_wanted).map(|it| &it.group);
+            groups.collect::<BTreeSet<_>>().len() as u64
+        };
+        let all = plural(count(|_| true), "group", "groups");
+        let place = if self.is_from_disk {
+            " The broker is stopped, so this comes from its disk."
+        } else {
+            ""
+        };
+        match count(|it| it.cut.is_some()) {
+            0 if self.has_findings() => format!(
+                "UNKNOWN: no commit of {all} is known to be beyond a cut, but not everything could be checked.{place}"
+            ),
+            0 => format!("No commit of {all} is known to be beyond a cut.{place}"),
+            some => format!(
+                "BEYOND CUT: {} committed beyond the point where a log was cut, and can skip new records.{place}",
+                plural(some, "group has", "groups have")
+            ),
+        }
+    }
+}
+
+/// Says that groups must be empty for a reset. Returns `None` if there is no such group.
+pub(crate) fn members_text(groups: &BTreeSet<&str>) -> Option<String> {
+    let names = groups.iter().copied().collect::<Vec<_>>().join(", ");
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
+    (!groups.is_empty()).then(|| {
+        format!("Stop the consumers of {noun} {names}, which cannot be reset while they run.")
+    })
+}

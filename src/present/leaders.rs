@@ -1,0 +1,299 @@
+//! The text about elections, reassignments and resets of consumer groups, for both front ends.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::confirm::{Phrase, class_word};
+use super::loss::names_text;
+use super::plan_line::{PlanLine, Tone, line};
+use super::replicas::ids;
+use super::text::{offset, plural, sentence};
+use crate::plan::election::RankedReplica;
+use crate::plan::{Class, ClusterAction, ClusterPlan, Election, Reassignment};
+use crate::terms::{Offset, TopicPartition, shell};
+
+pub(crate) const REASSIGNING: &str =
+    "a reassignment is running. Cancel it with krescue replicas --cancel-reassignment PARTITION";
+pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
+    Remove that broker from the assignment with kafka-reassign-partitions.sh, then elect again";
+pub(crate) const CANNOT_LEAD: &str = "This replica cannot become leader, so starting the broker makes no other replica lose records.";
+
+/// Returns `broker 3` or `brokers 1, 2`.
+pub(crate) fn brokers(all: impl IntoIterator<Item = i32>) -> String {
+    let all: Vec<_> = all.into_iter().map(|id| id.to_string()).collect();
+    let noun = if all.len() == 1 { "broker" } else { "brokers" };
+    format!("{noun} {}", all.join(", "))
+}
+
+/// Returns a few partitions by name, or the number of many.
+pub(crate) fn names(partitions: &[String]) -> String {
+    names_text(&partitions.iter().map(String::as_str).collect::<Vec<_>>())
+}
+
+fn names_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String {
+    names(&partitions.map(ToString::to_string).collect::<Vec<_>>())
+}
+
+/// Returns what a plan changes: its partitions or its groups.
+fn object(plan: &ClusterPlan) -> String {
+    match &plan.action {
+        ClusterAction::Elect { elections, orders } if elections.is_empty() => {
+            names_of(orders.iter().map(|it| &it.partition))
+        }
+        ClusterAction::Elect { elections, .. } => {
+            names_of(elections.iter().map(|it| &it.partition))
+        }
+        ClusterAction::CancelReassignments { reassignments } => {
+            names_of(reassignments.iter().map(|it| &it.partition))
+        }
+        ClusterAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
+    }
+}
+
+/// Returns what a plan does, as a command in lower case.
+pub(crate) fn action_text(plan: &ClusterPlan) -> String {
+    let object = object(plan);
+    match &plan.action {
+        ClusterAction::Elect { elections, .. } if elections.is_empty() => {
+            format!(
+                "restore the replica order of {object}, which an interrupted election has changed"
+            )
+        }
+        ClusterAction::Elect { .. } => format!("elect the best running replica of {object}"),
+        ClusterAction::CancelReassignments { .. } => format!("cancel the reassignment of {object}"),
+        ClusterAction::ResetGroups { .. } => {
+            format!("reset {object} of consumer groups that would skip new records")
+        }
+    }
+}
+
+/// Says that a plan has nothing to do.
+pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
+    match plan.action {
+        ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
+        ClusterAction::ResetGroups { .. } => {
+            "There is nothing to reset: no commit is known to be beyond a cut."
+        }
+        ClusterAction::CancelReassignments { .. } => {
+            "There is nothing to cancel: the partitions are not being reassigned."
+        }
+    }
+}
+
+pub(crate) fn risk(plan: &ClusterPlan) -> (&'static str, Tone) {
+    match plan.class {
+        Class::A => (class_word(Some(Class::A)), Tone::Good),
+        Class::B => ("Overwrites offsets", Tone::Warn),
+        Class::C => (class_word(Some(Class::C)), Tone::Danger),
+    }
+}
+
+/// Returns the input that confirms a plan.
+pub(crate) fn phrase(plan: &ClusterPlan) -> Phrase {
+    match (&plan.action, plan.class) {
+        (_, Class::A) => Phrase::Yes,
+        (ClusterAction::Elect { elections, .. }, _) => {
+            Phrase::Exactly(match elections.as_slice() {
+                [only] => format!("elect {}", only.partition),
+                all => format!("elect {} partitions", all.len()),
+            })
+        }
+        _ => Phrase::Exactly(format!("reset {}", object(plan).replace(',', ""))),
+    }
+}
+
+/// Returns one line for each change of a plan.
+pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
+    let plain = |label, text: String| line(label, Tone::Plain, text);
+    match &plan.action {
+        ClusterAction::Elect { elections, orders } => {
+            let elected = elections
+                .iter()
+                .map(|it| plain("Elects", election_text(it)));
+            let orders = orders.iter().map(|it| {
+                let (temporary, original) = (ids(&it.temporary), ids(&it.original));
+                let text = format!(
+                    "{}: {temporary} for the election, then {original} again.",
+                    it.partition
+                );
+                plain("Order", text)
+            });
+            elected.chain(orders).collect()
+        }
+        ClusterAction::ResetGroups { changes } => {
+            let changes = changes.iter().map(|it| {
+                let before = it.before.as_ref().map(|it| offset(it.offset));
+                let (before, after) = (before.unwrap_or_default(), offset(it.to.offset));
+                let text = format!("group {} in {}: {before} → {after}", it.group, it.partition);
+                plain("Offset", text)
+            });
+            changes.collect()
+        }
+        ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
+            .map(|it| {
+                plain(
+                    "Cancels",
+                    format!("{}: {}.", it.partition, reassignment_text(it)),
+                )
+            })
+            .collect(),
+    }
+}
+
+fn election_text(election: &Election) -> String {
+    let log = |it: &RankedReplica| {
+        let epoch = it.leader_epoch.map(|epoch| format!(", epoch {epoch}"));
+        let (end, epoch) = (offset(it.log_end_offset), epoch.unwrap_or_default());
+        format!("{} (log end {end}{epoch})", it.broker)
+    };
+    let replicas = election.ranking.iter().map(|it| match it.truncates_to {
+        _ if it.broker == election.leader => format!("{}: broker {}.", election.partition, log(it)),
+        Some(cut) => format!("Broker {} truncates to {}.", log(it), offset(cut)),
+        None => format!("Broker {} truncates nothing.", log(it)),
+    });
+    let away = (!election.unavailable.is_empty()).then(|| {
+        format!(
+            "Not available: {}.",
+            brokers(election.unavailable.iter().copied())
+        )
+    });
+    replicas.chain(away).collect::<Vec<_>>().join(" ")
+}
+
+/// Describes a running reassignment, as a phrase.
+pub(crate) fn reassignment_text(it: &Reassignment) -> String {
+    let parts = [("adds", &it.adding), ("removes", &it.removing)].into_iter();
+    let parts = parts.filter(|(_, all)| !all.is_empty());
+    let parts = parts.map(|(verb, all)| format!("{verb} {}", brokers(all.iter().copied())));
+    let text = format!("a reassignment {}", parts.collect::<Vec<_>>().join(" and "));
+    if it.down.is_empty() {
+        return text;
+    }
+    format!(
+        "{text}. It cannot end without {}",
+        brokers(it.down.iter().copied())
+    )
+}
+
+/// Returns a plan with all of its old and new values in one line.
+pub(crate) fn audit_text(plan: &ClusterPlan) -> String {
+    let changes = change_lines(plan).into_iter().map(|it| it.text);
+    format!(
+        "{}: {}",
+        action_text(plan),
+        changes.collect::<Vec<_>>().join(" ")
+    )
+}
+
+/// Returns how Kafka's own tools make the same change. `options` are the connection options.
+pub(crate) fn kafka_command(plan: &ClusterPlan, options: &str) -> String {
+    match plan.action {
+        ClusterAction::Elect { .. } => format!(
+            "kafka-leader-election.sh {options} --election-type unclean --path-to-json-file FILE (after \
+             kafka-reassign-partitions.sh has put the best replica first)"
+        ),
+        ClusterAction::ResetGroups { .. } => format!(
+            "kafka-consumer-groups.sh {options} --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset N --execute"
+        ),
+        ClusterAction::CancelReassignments { .. } => format!(
+            "kafka-reassign-partitions.sh {options} --cancel --preserve-throttles --reassignment-json-file FILE"
+        ),
+    }
+}
+
+pub(crate) fn no_replica_text(replicas: &[i32]) -> String {
+    format!(
+        "no replica is available. Bring back {}",
+        brokers(replicas.iter().copied())
+    )
+}
+
+pub(crate) fn no_epochs_text(error: &str) -> String {
+    format!(
+        "the replicas cannot be ranked, because {error}. Reading their epochs needs Read on the topic"
+    )
+}
+
+/// Returns one note for each reason why partitions get no election.
+pub(crate) fn skipped_notes(skipped: Vec<(String, String)>) -> Vec<String> {
+    let mut by_reason: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for (why, partition) in skipped {
+        by_reason.entry(why).or_default().push(partition);
+    }
+    let notes = by_reason.iter();
+    notes
+        .map(|(why, all)| format!("No election for {}: {why}.", names(all)))
+        .collect()
+}
+
+/// Says whether waiting for a stopped broker loses less than an election.
+pub(crate) fn waiting_notes(
+    better: &BTreeMap<i32, Vec<String>>,
+    unseen: &BTreeSet<i32>,
+) -> Vec<String> {
+    let known = better.iter().map(|(id, partitions)| {
+        format!(
+            "Waiting loses less: this host's broker {id} has the best replica of {}. Run krescue preflight, and start it.",
+            names(partitions)
+        )
+    });
+    let unknown = (!unseen.is_empty()).then(|| {
+        format!(
+            "Waiting for {} may lose less. A broker that returns after the election truncates the records that only it \
+             has, so save them with krescue export before you start it.",
+            brokers(unseen.iter().copied())
+        )
+    });
+    known.chain(unknown).collect()
+}
+
+/// Returns the finding and the step for a stopped replica that would lead although a running one is better.
+pub(crate) fn outranked(
+    partition: &TopicPartition,
+    local_end: Offset,
+    (broker, end): (i32, Offset),
+) -> (String, String) {
+    let text = format!(
+        "This broker would become leader with a log that ends at offset {}. Broker {broker} has a better one, which ends \
+         at {}, and would truncate it.",
+        offset(local_end),
+        offset(end)
+    );
+    let next = format!(
+        "Make broker {broker} the leader before you start this one: krescue elect {}",
+        shell::quote(shell::name_argument(&partition.to_string()))
+    );
+    (text, next)
+}
+
+/// Returns the finding and the step for a broker that would lead partitions which it does not have.
+pub(crate) fn empty_leader(partitions: &str, others: &str) -> (String, String) {
+    let text = format!(
+        "This broker would become the leader of {partitions} with an empty log. The other replicas would then delete all records."
+    );
+    let next = format!(
+        "Start {others} first, then check again with --bootstrap HOST:PORT. If no other replica is left, starting this \
+         broker gives up the records."
+    );
+    (text, next)
+}
+
+/// Returns the finding and the step for a crashed broker that becomes leader as soon as it starts.
+pub(crate) fn first_leader(partitions: &str, others: &str) -> (String, String) {
+    let text = format!(
+        "This broker will become the leader of {partitions}. It crashed, and it is unknown whether {others} kept more records."
+    );
+    let next = format!(
+        "Start {others} first, then check again to compare the replicas. If that is not possible, start this broker."
+    );
+    (text, next)
+}
+
+/// Returns the finding and the step for a broker that may lack records, if it is unknown who becomes leader.
+pub(crate) fn unknown_leader(partitions: &str, others: &str) -> (String, String) {
+    let text = sentence(&format!(
+        "it is unknown whether this broker would become the leader of {partitions}, and whether {others} kept more records"
+    ));
+    let next = "If other brokers are running, check again with --bootstrap HOST:PORT. If all are down, compare them with \
+        krescue status --merge and follow its steps.";
+    (text, next.to_owned())
+}
