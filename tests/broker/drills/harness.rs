@@ -52,13 +52,18 @@ impl Drill {
         let operator = match operator {
             "commands" => Operator::Commands,
             "dashboard" => Operator::Dashboard,
+            "runbook" => Operator::Runbook,
             "kafka" => Operator::Kafka,
+            "unclean" => Operator::Unclean,
             _ => panic!("no operator is named {operator}"),
         };
         let name = format!("{}::{run}", self.name());
         self.run(run, operator, &version.replace('_', "."), |report| {
             if operator == Operator::Kafka {
                 self.check_harm(&report.judgement);
+            } else if operator == Operator::Unclean {
+                let failed = report.judgement.failures.checks();
+                assert!(failed.contains(&Check::LossIsLeast) && !failed.contains(&Check::Ends), "{failed:?}");
             } else {
                 known_failures::compare(&name, &report.judgement.failures.checks());
             }

@@ -1,7 +1,10 @@
 //! An operator who knows nothing about the fault, and does what krescue says.
 
 use std::collections::BTreeSet;
+use std::fs;
+use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::Instant;
 
 use serde_json::Value;
 
@@ -9,9 +12,14 @@ use super::account::{Account, Occasion};
 use super::dashboard::Dashboard;
 use super::faults::Scene;
 use super::judge::{Check, Failures};
+use super::node::POLL_INTERVAL;
+use crate::support::admin::Admin;
+use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::krescue::Answer;
+use crate::support::tree;
 
 const MAX_STEPS: usize = 8;
+const RUNBOOK: &str = include_str!("../../../docs/runbooks/no-leader.md");
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Operator {
@@ -19,8 +27,12 @@ pub(super) enum Operator {
     Commands,
     /// Presses the key that the dashboard's `Next:` line names, on each stopped broker.
     Dashboard,
+    /// Starts the brokers like [`Self::Commands`], then runs the runbook for a partition without a leader.
+    Runbook,
     /// Starts Kafka without krescue.
     Kafka,
+    /// Starts Kafka without krescue, and runs its unclean election.
+    Unclean,
     /// Reads the verdict DO NOT START, and starts Kafka.
     Disobedient,
 }
@@ -38,6 +50,8 @@ pub(super) struct Shift<'a> {
     pub(super) failures: Failures,
     /// The nodes that should be running.
     started: BTreeSet<u32>,
+    /// The nodes that were allowed to start, but have once waited for the others.
+    held_back: BTreeSet<u32>,
 }
 
 impl<'a> Shift<'a> {
@@ -49,11 +63,18 @@ impl<'a> Shift<'a> {
             accounts: Vec::new(),
             failures: Failures::default(),
             started: BTreeSet::new(),
+            held_back: BTreeSet::new(),
         }
     }
 
     /// Works until the cluster is healthy and krescue has no further step.
     pub(super) fn work(&mut self) -> Result<(), DeadEnd> {
+        self.start_stopped_nodes()?;
+        match self.operator {
+            Operator::Runbook => self.follow_runbook()?,
+            Operator::Unclean => self.elect_unclean(),
+            _ => {}
+        }
         loop {
             self.start_stopped_nodes()?;
             let health = self.scene.cluster.wait_until_healthy();
@@ -66,7 +87,67 @@ impl<'a> Shift<'a> {
     }
 
     fn follows_advice(&self) -> bool {
-        !matches!(self.operator, Operator::Kafka | Operator::Disobedient)
+        !matches!(self.operator, Operator::Kafka | Operator::Unclean | Operator::Disobedient)
+    }
+
+    fn follow_runbook(&mut self) -> Result<(), DeadEnd> {
+        self.scene.cluster.wait_until_fenced();
+        for line in RUNBOOK.lines().filter_map(|it| it.strip_prefix("krescue ")) {
+            let words = line.split('#').next().unwrap().split_whitespace();
+            let mut command = self.options(1);
+            command.extend(words.map(str::to_owned));
+            match command.pop_if(|it| it == "--apply") {
+                Some(_) => self.apply(1, &command)?,
+                None => drop(self.run(&command, &["--json"])?),
+            }
+        }
+        Ok(())
+    }
+
+    fn elect_unclean(&mut self) {
+        let cluster = &mut self.scene.cluster;
+        cluster.wait_until_fenced();
+        let address = cluster.node(1).address();
+        let mut admin = Admin::start(&cluster.kafka, &address);
+        let reading = cluster.read(false);
+        for partition in reading.leaderless.iter().map(String::as_str).chain(["__consumer_offsets-0", "__transaction_state-0"]) {
+            let (topic, number) = partition.rsplit_once('-').unwrap();
+            // A partition without a running replica cannot be elected.
+            let _ = admin.try_run(&format!("elect-unclean {topic} {number}"));
+        }
+    }
+
+    /// Takes the steps of `status --merge`. Returns whether node `id` starts now, or `None` to check it again.
+    fn cold_start(&mut self, id: u32) -> Result<Option<bool>, DeadEnd> {
+        let mut lines = Vec::new();
+        if self.scene.cluster.running_brokers().is_empty() {
+            let brokers: Vec<u32> = self.scene.cluster.brokers().map(|it| it.id).collect();
+            let mut statuses = String::new();
+            for broker in brokers {
+                statuses = format!("{statuses}{}\n", self.inspect(broker, "status")?);
+            }
+            let file = self.scene.cluster.folder.join("statuses");
+            fs::write(&file, statuses).unwrap();
+            let mut merge = Command::new(binary());
+            merge.args(["status", "--json", "--merge"]).arg(file);
+            lines = Answer::new(&merge.output().unwrap()).lines;
+        }
+        let line = |kind: &str| lines.iter().find(|it| it["kind"] == kind);
+        let Some(steps) = line("cold_start").filter(|it| it["method"] != "hold_back") else {
+            let deadline = Instant::now() + STARTUP_TIMEOUT;
+            while self.inspect(id, "preflight")?["next_code"] == "leader_unknown" {
+                assert!(Instant::now() < deadline, "the brokers are never fenced");
+                std::thread::sleep(5 * POLL_INTERVAL);
+            }
+            return Ok(None);
+        };
+        eprintln!("cold start: {steps}");
+        for refill in steps["refills"].as_array().unwrap() {
+            let [from, to] = ["from_dir", "dir"].map(|key| Path::new(refill[key].as_str().unwrap()));
+            let _ = fs::remove_dir_all(to);
+            tree::copy(from, to);
+        }
+        Ok(Some(line("boot_place").unwrap()["broker"] == id))
     }
 
     fn start_stopped_nodes(&mut self) -> Result<(), DeadEnd> {
@@ -101,7 +182,7 @@ impl<'a> Shift<'a> {
 
     /// Takes the steps for a stopped node and starts it. Returns false if other nodes must come first.
     fn bring_up(&mut self, id: u32) -> Result<bool, DeadEnd> {
-        if self.operator == Operator::Kafka {
+        if matches!(self.operator, Operator::Kafka | Operator::Unclean) {
             return self.start(id).map(|()| true);
         }
         if std::mem::take(&mut self.scene.has_consumer_errors) {
@@ -125,6 +206,16 @@ impl<'a> Shift<'a> {
                         summary["next_text"]
                     )),
                 };
+            }
+            let has_others = self.scene.cluster.ids(false).len() > 1;
+            match summary["next_code"].as_str() {
+                Some("other_replicas") if has_others && self.held_back.insert(id) => return Ok(false),
+                Some("leader_unknown") => match self.cold_start(id)? {
+                    None => continue,
+                    Some(false) => return Ok(false),
+                    Some(true) => {}
+                },
+                _ => {}
             }
             let is_safe = summary["verdict"] == "safe_to_start";
             self.note_account(&summary, Occasion::Verdict { is_safe });
@@ -181,7 +272,10 @@ impl<'a> Shift<'a> {
 
     /// Takes the step that `summary` names. Returns false if there is none, or if the drill has no remedy for it.
     fn take_step(&mut self, id: u32, summary: &Value) -> Result<bool, DeadEnd> {
-        if let Some(command) = next_command(summary) {
+        // The operator does not wait for a broker that is lost for good.
+        let has_lost_broker = self.scene.cluster.nodes.iter().any(|node| node.is_gone);
+        let election = (has_lost_broker && summary["next_code"] == "no_leader").then(|| command_in_text(summary));
+        if let Some(command) = next_command(summary).or(election.flatten()) {
             self.apply(id, &command)?;
             return Ok(true);
         }
@@ -293,14 +387,14 @@ impl<'a> Shift<'a> {
 fn next_command(summary: &Value) -> Option<Vec<String>> {
     // krescue asks whether a file that is not Kafka's may go. The operator agrees, and runs the command in the question.
     if summary["next_code"] == "other_files" {
-        return shlex::split(
-            summary["next_text"]
-                .as_str()?
-                .split_once("run: krescue ")?
-                .1,
-        );
+        return command_in_text(summary);
     }
     serde_json::from_value(summary["next_command"].clone()).unwrap()
+}
+
+fn command_in_text(summary: &Value) -> Option<Vec<String>> {
+    let (_, command) = summary["next_text"].as_str()?.split_once("run: krescue ")?;
+    shlex::split(command)
 }
 
 fn jobs(options: &[String]) -> Vec<Value> {

@@ -41,7 +41,7 @@ impl Reader {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Reading {
     pub(super) readers: BTreeMap<String, Reader>,
-    leaderless: BTreeSet<String>,
+    pub(super) leaderless: BTreeSet<String>,
 }
 
 impl Reading {

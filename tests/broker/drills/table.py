@@ -31,7 +31,7 @@ def main(folder: str) -> None:
     print("|---|---|---|---|---|---|")
     total = 0
     for drill, results in drills.items():
-        followed = [result for result in results if not result["run"].startswith("kafka")]
+        followed = [result for result in results if not result["run"].startswith(("kafka", "unclean"))]
         # The dashboard operator meets the same faults again.
         faults = sum(result["faults"] for result in followed if result["run"].startswith("commands"))
         total += faults

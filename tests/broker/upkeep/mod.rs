@@ -1,4 +1,5 @@
-//! Routine problems on real brokers: hanging transactions, tiered storage, uneven log dirs and a stuck follower.
+//! Routine problems on real brokers: hanging transactions, tiered storage, uneven log dirs, a stuck follower and
+//! commits beyond a cut.
 
 /// Turns `scenario(Arc<Kafka>, &Path)` into one test for each Kafka release.
 macro_rules! on_each_release {
@@ -16,6 +17,7 @@ macro_rules! on_each_release {
 }
 
 mod balance;
+mod groups;
 mod stuck_follower;
 mod tiered;
 mod transactions;

@@ -140,3 +140,41 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     // The newest snapshot still lists the transactions, and the markers follow it.
     assert!(reported(&krescue(kafka, &broker, "segments --json")).is_empty());
 }
+
+/// An ACL hides the id of a transaction that is seconds old, but whose records are dated two hours back.
+mod hidden {
+    use super::*;
+
+    on_each_release!(hidden_id);
+
+    fn hidden_id(kafka: &Arc<Kafka>, folder: &Path) {
+        let settings = [
+            "transaction.state.log.num.partitions=1",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "allow.everyone.if.no.acl.found=true",
+        ];
+        let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
+        broker.start();
+        let mut admin = Admin::start(kafka, &broker.bootstrap());
+        for topic in TOPICS {
+            admin.run(&format!("create {topic} 1"));
+        }
+        drop(admin);
+        client(kafka, &broker, "open");
+        let class = if kafka.version.starts_with('3') {
+            "kafka.admin.AclCommand"
+        } else {
+            "org.apache.kafka.tools.AclCommand"
+        };
+        let mut acls = kafka.java("256m", class);
+        acls.args(["--bootstrap-server", &broker.bootstrap(), "--add", "--allow-principal", "User:app"]);
+        acls.args(["--operation", "All", "--transactional-id", "writer-of-ledger"]);
+        crate::support::kafka::run(&mut acls, "adding an ACL");
+        eventually(
+            || krescue(kafka, &broker, "transactions --json"),
+            |ran| states(ran) == ["unknown", "active"],
+        );
+        let abort = "transactions --abort ledger-0 --start-offset 6 --apply --yes-to-all";
+        krescue(kafka, &broker, abort).exits(4);
+    }
+}

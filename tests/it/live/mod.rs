@@ -1,6 +1,14 @@
 //! Commands against mock brokers, for failures that real brokers show too rarely.
 
+/// Encodes a structure with no tagged fields.
+macro_rules! fields {
+    ($($field:expr),*) => { [$(&$field[..],)* &[0_u8][..]].concat() };
+}
+
 mod acts;
+mod controller;
+mod groups;
+mod leaders;
 mod loss;
 mod next_step;
 mod replicas;

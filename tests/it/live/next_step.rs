@@ -11,7 +11,7 @@ const REPLICAS: &str = "--state-dir kept replicas";
 
 /// Runs the `next_command` of a summary as a script would.
 #[track_caller]
-fn follow(cluster: &Scripted, summary: &Value) -> RunOutput {
+pub(super) fn follow(cluster: &Scripted, summary: &Value) -> RunOutput {
     let words = summary["next_command"].as_array();
     let words = words.unwrap_or_else(|| panic!("{summary}")).iter();
     let words = words.map(|it| it.as_str().unwrap());

@@ -7,6 +7,7 @@ use std::thread;
 
 use krescue::terms::Uuid;
 
+use super::controller::{self, Controller};
 use crate::support::fixture::{BatchSpec, TOPIC_ID, Tree};
 use crate::support::program::{RunOutput, run};
 
@@ -53,11 +54,6 @@ const STORAGE_ERROR: i16 = 56;
 pub(crate) const NOT_LEADER: i16 = 6;
 pub(crate) const TIMED_OUT: i16 = 7;
 
-/// Encodes a structure with no tagged fields.
-macro_rules! fields {
-    ($($field:expr),*) => { [$(&$field[..],)* &[0_u8][..]].concat() };
-}
-
 /// The state and the behavior of the mock brokers.
 #[expect(
     clippy::struct_excessive_bools,
@@ -75,6 +71,12 @@ pub(crate) struct Script {
     pub(crate) space: Option<[i64; 2]>,
     /// The groups that broker 2 coordinates, with their commits in `t-0`.
     pub(crate) commits: Vec<(&'static str, i64)>,
+    /// The leader epoch of every commit.
+    pub(crate) commit_epoch: i32,
+    /// The protocol type and the state of every group.
+    pub(crate) group_kind: (&'static str, &'static str),
+    /// With it, the brokers offer more APIs.
+    pub(super) controller: Option<Controller>,
     /// The offset at which the leader ends epoch 0; `None` for an error.
     pub(crate) epoch_end: Option<i64>,
     /// The number of requests for the end of an epoch.
@@ -130,6 +132,9 @@ impl Scripted {
             dir_offline: None,
             space: None,
             commits: Vec::new(),
+            commit_epoch: -1,
+            group_kind: ("consumer", "Empty"),
+            controller: None,
             epoch_end: Some(3900),
             epoch_requests: 0,
             ends: [5000; 2],
@@ -254,7 +259,11 @@ fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<(
                 let spoken = SPOKEN
                     .iter()
                     .filter(|(key, _)| *key != PARTITIONS || script.describes_partitions);
-                let apis = spoken.map(|&(key, it)| {
+                let more = controller::SPOKEN.iter().filter(|(key, _)| {
+                    let offers = |it: &Controller| *key != controller::QUORUM || !it.uses_zookeeper;
+                    script.controller.as_ref().is_some_and(offers)
+                });
+                let apis = spoken.chain(more).map(|&(key, it)| {
                     let has_space = key == LOG_DIRS && script.space.is_some();
                     let version = short(if has_space { 4 } else { it });
                     fields![short(key), version, version]
@@ -288,15 +297,20 @@ impl Script {
             METADATA => self.metadata(named),
             LIST_GROUPS => {
                 let groups = self.commits.iter().filter(|_| id == 2);
-                let groups = groups.map(|it| fields![text(it.0), text("consumer"), text("Empty")]);
+                let (kind, state) = self.group_kind;
+                let groups = groups.map(|it| fields![text(it.0), text(kind), text(state)]);
                 [short(0), list(groups)].concat()
             }
             OFFSET_FETCH => {
                 let mut commits = self.commits.iter();
                 let commit = commits.find(|it| body(request).starts_with(&text(it.0)));
                 let offset = long(commit.unwrap().1);
-                let partition = fields![int(0), offset, int(-1), text(""), short(0)];
+                let partition = fields![int(0), offset, int(self.commit_epoch), text(""), short(0)];
                 [of_t(partition), short(0)].concat()
+            }
+            ACLS if let Some((name, _)) = self.controller.as_ref().and_then(|it| it.acl) => {
+                let literal = fields![[5], text(name), [3], list([])];
+                [short(0), vec![0], list([literal])].concat()
             }
             ACLS if self.may_describe_cluster => {
                 [short(SECURITY_DISABLED), vec![0], list([])].concat()
@@ -358,11 +372,11 @@ impl Script {
             }
             MOVE => of_t(fields![int(0), short(self.change(id))]),
             LOG_DIRS => self.log_dirs(id),
-            _ => panic!("API {key} was not offered"),
+            _ => controller::answer(self, id, key, request),
         }
     }
 
-    fn change(&mut self, id: i32) -> i16 {
+    pub(super) fn change(&mut self, id: i32) -> i16 {
         self.changes.push(id);
         (self.on_change)()
     }
@@ -438,7 +452,7 @@ fn all_clients() -> Vec<u8> {
 }
 
 /// Returns a request without its header.
-fn body(request: &[u8]) -> &[u8] {
+pub(super) fn body(request: &[u8]) -> &[u8] {
     let client_id_len = usize::from(u16::from_be_bytes([request[8], request[9]]));
     &request[10 + client_id_len + 1..]
 }
@@ -458,27 +472,27 @@ fn named_topics(request: &[u8]) -> Option<Vec<String>> {
 }
 
 /// Returns a list of topics with one partition of `t`.
-fn of_t(partition: Vec<u8>) -> Vec<u8> {
+pub(super) fn of_t(partition: Vec<u8>) -> Vec<u8> {
     list([fields![text("t"), list([partition])]])
 }
 
-fn list(items: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
+pub(super) fn list(items: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
     let items: Vec<_> = items.into_iter().collect();
     [vec![u8::try_from(items.len() + 1).unwrap()], items.concat()].concat()
 }
 
-fn text(text: &str) -> Vec<u8> {
+pub(super) fn text(text: &str) -> Vec<u8> {
     list(text.bytes().map(|byte| vec![byte]))
 }
 
-fn short(number: i16) -> Vec<u8> {
+pub(super) fn short(number: i16) -> Vec<u8> {
     number.to_be_bytes().to_vec()
 }
 
-fn int(number: i32) -> Vec<u8> {
+pub(super) fn int(number: i32) -> Vec<u8> {
     number.to_be_bytes().to_vec()
 }
 
-fn long(number: i64) -> Vec<u8> {
+pub(super) fn long(number: i64) -> Vec<u8> {
     number.to_be_bytes().to_vec()
 }

@@ -1,0 +1,65 @@
+//! After a truncation and new writes, Java and librdkafka consumers read every new record once their groups are reset.
+
+use std::path::Path;
+use std::process::Command;
+use std::sync::Arc;
+
+use super::{eventually, krescue, lines};
+use crate::support::admin::Admin;
+use crate::support::broker::Broker;
+use crate::support::kafka::{Kafka, run};
+use crate::support::trio::RunOutput;
+
+/// Prints the offset of the first record that librdkafka gets for the group `rdkafka`.
+const LIBRDKAFKA: &str = "
+import sys
+from confluent_kafka import Consumer, TopicPartition
+consumer = Consumer({'bootstrap.servers': sys.argv[1], 'group.id': 'rdkafka', 'enable.auto.commit': False})
+consumer.assign([TopicPartition('orders', 0)])
+print(consumer.poll(300).offset())
+";
+
+on_each_release!(reset);
+
+fn librdkafka(broker: &Broker) -> String {
+    let mut python = Command::new("/usr/bin/python3");
+    python.args(["-c", LIBRDKAFKA, &broker.bootstrap()]);
+    let output = run(&mut python, "consuming with python3-confluent-kafka");
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+}
+
+fn cuts(ran: &RunOutput) -> Vec<Option<i64>> {
+    let commits = lines(ran, "commit").into_iter();
+    commits.map(|it| it["cut_offset"].as_i64()).collect()
+}
+
+fn reset(kafka: &Arc<Kafka>, folder: &Path) {
+    let settings = ["offsets.topic.num.partitions=1"];
+    let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
+    broker.start();
+    let mut admin = Admin::start(kafka, &broker.bootstrap());
+    admin.run("create orders 1");
+    admin.run("produce orders 0 100 100");
+    admin.run("produce orders 0 200 100");
+    assert_eq!(admin.run("consume java orders 250"), "0 249");
+    admin.run("commit rdkafka orders 0 250");
+    admin.run("commit slow orders 0 50");
+    drop(admin);
+    broker.stop();
+
+    let expected = [Some(100), Some(100), None];
+    let truncate = "truncate orders-0 --to-offset 100 --apply --yes-to-all";
+    krescue(kafka, &broker, truncate).exits(0);
+    assert_eq!(cuts(&krescue(kafka, &broker, "groups --json").exits(3)), expected);
+
+    broker.start();
+    let mut admin = Admin::start(kafka, &broker.bootstrap());
+    admin.run("produce orders 0 300 100");
+    assert_eq!(librdkafka(&broker), "250", "the fault is real");
+    let groups = || krescue(kafka, &broker, "groups --json");
+    assert_eq!(cuts(&eventually(groups, |it| cuts(it).len() == 3)), expected);
+    krescue(kafka, &broker, "groups --reset --apply --yes-to-all").exits(0);
+    assert_eq!(librdkafka(&broker), "100");
+    assert_eq!(admin.run("consume java orders 300"), "100 399");
+    groups().exits(0);
+}

@@ -1,0 +1,122 @@
+//! The part of the mock brokers that elects leaders, reassigns `t-0`, and coordinates groups and transactions.
+
+use super::scripted::{Script, body, int, list, long, of_t, short, text};
+
+const FETCH: i16 = 1;
+const OFFSET_COMMIT: i16 = 8;
+const FIND_COORDINATOR: i16 = 10;
+const ELECT: i16 = 43;
+const REASSIGN: i16 = 45;
+const REASSIGNMENTS: i16 = 46;
+pub(super) const QUORUM: i16 = 55;
+const PRODUCERS: i16 = 61;
+const DESCRIBE_TRANSACTIONS: i16 = 65;
+const LIST_TRANSACTIONS: i16 = 66;
+/// The only supported version of each API. Offering `DescribeQuorum` in any version shows KRaft mode.
+pub(super) const SPOKEN: [(i16, i16); 10] = [
+    (FETCH, 12),
+    (OFFSET_COMMIT, 8),
+    (FIND_COORDINATOR, 3),
+    (ELECT, 2),
+    (REASSIGN, 0),
+    (REASSIGNMENTS, 0),
+    (QUORUM, 99),
+    (PRODUCERS, 0),
+    (DESCRIBE_TRANSACTIONS, 0),
+    (LIST_TRANSACTIONS, 0),
+];
+
+const OFFSET_OUT_OF_RANGE: i16 = 1;
+const ID_DENIED: i16 = 53;
+const ID_NOT_FOUND: i16 = 105;
+
+#[derive(Debug, Default)]
+pub(super) struct Controller {
+    pub(super) uses_zookeeper: bool,
+    /// The leader epochs of brokers 2 and 3, each with its first offset.
+    pub(super) epochs: [Vec<(i32, i64)>; 2],
+    pub(super) fetch_error: i16,
+    /// The brokers that a running reassignment adds.
+    pub(super) adding: Vec<i32>,
+    /// The name in the only ACL on transactional ids, and whether it hides that id.
+    pub(super) acl: Option<(&'static str, bool)>,
+}
+
+pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> Vec<u8> {
+    let tail = |len: usize| &request[request.len() - len..];
+    let number = |bytes: &[u8]| i32::from_be_bytes(*bytes.first_chunk().unwrap());
+    let result = |code| of_t(fields![int(0), short(code), [0]]);
+    let controller = script.controller.as_ref().unwrap();
+    match key {
+        FETCH => {
+            let index = usize::from(id == 3);
+            let (epochs, asked) = (&controller.epochs[index], number(tail(21)));
+            let floor = epochs.iter().rfind(|it| it.0 <= asked);
+            let next = epochs.iter().find(|it| it.0 > asked).map(|it| it.1);
+            let end = next.or(floor.filter(|it| it.0 == asked).map(|_| script.ends[index]));
+            let code = match controller.fetch_error {
+                0 if end.is_none() => OFFSET_OUT_OF_RANGE,
+                code => code,
+            };
+            let diverging = end.filter(|_| code == 0).map_or(vec![0], |end| {
+                let epoch = floor.map_or(asked, |it| it.0);
+                fields![[1, 0, 13], int(epoch), long(end)]
+            });
+            let offsets = [long(0), long(0), long(0)].concat();
+            let partition = [int(0), short(code), offsets, vec![0], int(-1), vec![0], diverging];
+            [short(0), int(0), of_t(partition.concat())].concat()
+        }
+        REASSIGNMENTS => {
+            let ids = |all: &[i32]| list(all.iter().copied().map(int));
+            let partition = fields![int(0), ids(&script.replicas), ids(&controller.adding), list([])];
+            let running = (!controller.adding.is_empty()).then(|| of_t(partition));
+            [short(0), vec![0], running.unwrap_or_else(|| list([]))].concat()
+        }
+        REASSIGN => {
+            let (target, code) = (&body(request)[12..], script.change(id));
+            let adding = &mut script.controller.as_mut().unwrap().adding;
+            match target[0].checked_sub(1) {
+                _ if code != 0 => {}
+                Some(count) => {
+                    let ids = target[1..].chunks(4).take(count.into());
+                    script.replicas = ids.map(number).collect();
+                }
+                None => {
+                    script.replicas.retain(|id| !adding.contains(id));
+                    adding.clear();
+                }
+            }
+            [short(0), vec![0], result(code)].concat()
+        }
+        ELECT => {
+            let code = script.change(id);
+            if code == 0 {
+                script.leader = *script.replicas.iter().find(|id| **id != 1).unwrap();
+                script.isr = vec![script.leader];
+            }
+            [short(0), result(code)].concat()
+        }
+        FIND_COORDINATOR => [short(0), vec![0], int(2), text(""), int(0)].concat(),
+        OFFSET_COMMIT => {
+            let mut commits = script.commits.iter_mut();
+            let commit = commits.find(|it| body(request).starts_with(&text(it.0)));
+            commit.unwrap().1 = i64::from_be_bytes(*tail(16).first_chunk().unwrap());
+            script.commit_epoch = number(tail(8));
+            of_t(fields![int(0), short(script.change(id))])
+        }
+        PRODUCERS => {
+            // Producer 7 has a transaction at offset 50, and dates its records 1970.
+            let producer = fields![long(7), int(0), int(0), long(1), int(-1), long(50)];
+            of_t(fields![int(0), short(0), [0], list([producer])])
+        }
+        LIST_TRANSACTIONS => [short(0), list([]), list([])].concat(),
+        DESCRIBE_TRANSACTIONS => {
+            let is_named = |name: &str| request.windows(name.len()).any(|it| it == name.as_bytes());
+            let is_denied = (controller.acl).is_some_and(|(name, hides)| hides && is_named(name));
+            let code = short(if is_denied { ID_DENIED } else { ID_NOT_FOUND });
+            let numbers = [int(0), long(0), long(0), short(0)].concat();
+            list([fields![code, text("any"), text(""), numbers, list([])]])
+        }
+        _ => panic!("API {key} was not offered"),
+    }
+}

@@ -1,0 +1,243 @@
+//! Elections, and what `preflight` and `replicas` say about a partition without a leader.
+//!
+//! The stopped broker 1 has the offsets 0 to 3999 of `t-0` in epoch 0, and was its last in-sync replica.
+
+use std::fs;
+use std::process::Stdio;
+use std::sync::mpsc;
+
+use serde_json::{Value, json};
+
+use super::controller::Controller;
+use super::next_step::follow;
+use super::scripted::Scripted;
+use crate::support::program::{RunOutput, program, run};
+
+const APPLY: &str = "elect --apply --yes-to-all --json";
+
+/// Returns a cluster in which brokers 2 and 3 end at `ends`.
+pub(super) fn leaderless(ends: [i64; 2]) -> Scripted {
+    let cluster = Scripted::start();
+    let mut script = cluster.script();
+    (script.leader, script.isr, script.ends) = (-1, vec![1], ends);
+    script.controller = Some(Controller {
+        epochs: [vec![(0, 0)], vec![(0, 0)]],
+        ..Controller::default()
+    });
+    drop(script);
+    cluster
+}
+
+pub(super) fn control(cluster: &Scripted, change: impl FnOnce(&mut Controller)) {
+    change(cluster.script().controller.as_mut().unwrap());
+}
+
+/// Runs a command on a host without a broker.
+pub(super) fn remote(cluster: &Scripted, line: &str) -> RunOutput {
+    let line = format!("--bootstrap {} --log-dirs none {line}", cluster.address());
+    fs::create_dir_all(cluster.tree.path("none")).unwrap();
+    run(&cluster.tree.path("."), &line.split(' ').collect::<Vec<_>>())
+}
+
+fn losses(summary: &Value) -> Value {
+    let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
+    entries
+        .map(|it| json!([it["cause"], it["first_offset"], it["last_offset"]]))
+        .collect()
+}
+
+fn state(cluster: &Scripted) -> (i32, Vec<i32>) {
+    let script = cluster.script();
+    (script.leader, script.replicas.clone())
+}
+
+#[test]
+fn the_best_replica_leads_and_the_order_is_restored() {
+    let cluster = leaderless([100, 300]);
+    cluster.script().commits = vec![("billing", 350)];
+    let plan = remote(&cluster, "elect --json").exits(3).summary();
+    assert_eq!(losses(&plan), json!([["plan", 300, null]]));
+    let groups = &plan["loss_account"]["entries"][0]["groups"];
+    assert_eq!(groups[0]["effect"], "beyond_end");
+    assert!(cluster.script().changes.is_empty());
+    let by_hash = format!("elect --apply --yes {}", plan["plan"].as_str().unwrap());
+    remote(&cluster, &by_hash).exits(0);
+    assert_eq!(state(&cluster), (3, vec![1, 2, 3]));
+    let audit = remote(&cluster, "audit --json").kind("audit");
+    assert_eq!(audit.last().unwrap()["loss_account"], plan["loss_account"]);
+    remote(&cluster, APPLY).exits(0);
+    assert_eq!(cluster.script().changes.len(), 3);
+}
+
+#[test]
+fn the_plan_reads_well() {
+    let cluster = leaderless([600, 300]);
+    control(&cluster, |it| it.epochs[1] = vec![(0, 0), (1, 100)]);
+    cluster.script().commits = vec![("billing", 350)];
+    insta::assert_snapshot!(cluster.redact(&remote(&cluster, "elect t-0").exits(3).out));
+}
+
+#[test]
+fn a_newer_epoch_counts_only_if_it_has_records() {
+    for (start, leader, truncates_to) in [(100, 3, json!(100)), (300, 2, Value::Null)] {
+        let cluster = leaderless([600, 300]);
+        control(&cluster, |it| it.epochs[1] = vec![(0, 0), (1, start)]);
+        let ran = remote(&cluster, APPLY).exits(0);
+        let ranking = &ran.kind("live_plan")[0]["elections"][0]["ranking"];
+        assert_eq!(ranking[1]["truncates_to"], truncates_to);
+        assert_eq!(state(&cluster), (leader, vec![1, 2, 3]));
+    }
+}
+
+#[test]
+fn on_the_stopped_brokers_host_the_plan_knows_what_waiting_keeps() {
+    let cluster = leaderless([100, 300]);
+    let ran = cluster.run("elect --json").exits(3);
+    assert_eq!(losses(&ran.summary()), json!([["plan", 300, 3999]]));
+    let note = ran.kind("live_plan")[0]["notes"][0].to_string();
+    assert!(note.contains("Waiting loses less"), "{note}");
+}
+
+#[test]
+fn the_next_run_restores_the_order_after_a_kill() {
+    let cluster = leaderless([100, 300]);
+    let ((reached, at_election), (killed, is_killed)) = (mpsc::channel(), mpsc::channel::<()>());
+    let mut changes = 0;
+    cluster.script().on_change = Box::new(move || {
+        changes += 1;
+        if changes == 2 {
+            reached.send(()).unwrap();
+            is_killed.recv().unwrap();
+        }
+        0
+    });
+    let mut command = program(&cluster.tree.path("."));
+    command.args(["--config", "server.properties"]).args(APPLY.split(' '));
+    let mut child = command.stdout(Stdio::null()).spawn().unwrap();
+    at_election.recv().unwrap();
+    child.kill().unwrap();
+    child.wait().unwrap();
+    killed.send(()).unwrap();
+    assert_eq!(state(&cluster), (3, vec![3, 2, 1]));
+    let summary = cluster.run("replicas --json").summary();
+    assert_eq!(summary["next_code"], "replica_order");
+    follow(&cluster, &summary).exits(0);
+    assert_eq!(state(&cluster), (3, vec![1, 2, 3]));
+}
+
+#[test]
+fn a_refused_election_restores_the_order_and_is_not_finished() {
+    let cluster = leaderless([100, 300]);
+    let mut codes = [0, 83, 0].into_iter();
+    cluster.script().on_change = Box::new(move || codes.next().unwrap());
+    remote(&cluster, APPLY).exits(3);
+    assert_eq!(state(&cluster), (-1, vec![1, 2, 3]));
+}
+
+#[test]
+fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
+    let obstacles: [fn(&mut Controller); 3] = [
+        |it| it.fetch_error = 29,
+        |it| it.adding = vec![3],
+        |it| it.uses_zookeeper = true,
+    ];
+    for obstacle in obstacles {
+        let cluster = leaderless([100, 300]);
+        control(&cluster, obstacle);
+        remote(&cluster, APPLY).exits(4);
+        assert!(cluster.script().changes.is_empty());
+    }
+}
+
+#[test]
+fn a_plan_is_stale_once_a_replica_differs_and_a_read_only_session_applies_none() {
+    let cluster = leaderless([100, 300]);
+    let plan = remote(&cluster, "elect --json").summary();
+    remote(&cluster, &format!("--read-only {APPLY}")).exits(4);
+    cluster.script().ends[0] = 400;
+    let by_hash = format!("elect --json --apply --yes {}", plan["plan"].as_str().unwrap());
+    let refused = remote(&cluster, &by_hash).exits(4).summary();
+    assert_eq!(refused["error_code"], "plan_stale");
+    assert!(cluster.script().changes.is_empty());
+}
+
+#[test]
+fn preflight_forbids_the_start_of_a_worse_leader_until_the_election() {
+    for (is_missing, first) in [(false, 4000), (true, 0)] {
+        let cluster = leaderless([100, 5000]);
+        if is_missing {
+            fs::remove_dir_all(cluster.tree.path("d1/t-0")).unwrap();
+        }
+        let summary = cluster.run("preflight --json").exits(3).summary();
+        assert_eq!(summary["verdict"], "do_not_start");
+        assert_eq!(losses(&summary), json!([["startup_truncation", first, 4999]]));
+        follow(&cluster, &summary).exits(0);
+        assert_eq!(state(&cluster), (3, vec![1, 2, 3]));
+        cluster.script().epoch_end = Some(5000);
+        let after = cluster.run("preflight --json").summary();
+        assert_ne!(after["verdict"], "do_not_start", "{after}");
+    }
+}
+
+#[test]
+fn preflight_lets_the_best_replica_lead() {
+    let ran = leaderless([100, 4000]).run("preflight --json");
+    assert!(!ran.codes().contains(&"other_replicas".to_owned()));
+    assert_ne!(ran.summary()["verdict"], "do_not_start");
+}
+
+#[test]
+fn preflight_holds_back_a_leader_while_another_replica_is_down() {
+    for (is_missing, verdict) in [(false, "start_with_care"), (true, "do_not_start")] {
+        let cluster = leaderless([0, 0]);
+        cluster.script().replicas = vec![1, 2, 4];
+        if is_missing {
+            fs::remove_dir_all(cluster.tree.path("d1/t-0")).unwrap();
+        }
+        let summary = cluster.run("preflight --json").summary();
+        assert_eq!(summary["verdict"], verdict);
+        assert_eq!(summary["next_code"], "other_replicas");
+        assert!(summary["next_text"].to_string().contains("broker 4"));
+    }
+}
+
+#[test]
+fn replicas_shows_the_ends_and_prefers_waiting_to_an_election() {
+    let cluster = leaderless([100, 300]);
+    let summary = remote(&cluster, "replicas --json").exits(3).summary();
+    assert_eq!(summary["next_code"], "no_leader");
+    assert!(summary["next_command"].is_null());
+    insta::assert_snapshot!(cluster.redact(&cluster.run("replicas").out));
+}
+
+#[test]
+fn a_reassignment_to_a_dead_broker_is_canceled_unless_only_its_new_replica_is_in_sync() {
+    let cluster = leaderless([300, 300]);
+    control(&cluster, |it| it.adding = vec![1]);
+    remote(&cluster, "replicas --cancel-reassignment t-0 --apply --yes-to-all").exits(4);
+    cluster.script().leader = 2;
+    cluster.script().isr = vec![2, 3];
+    let ran = remote(&cluster, "replicas --json").exits(3);
+    assert_eq!(ran.kind("reassignment")[0]["down"], json!([1]));
+    follow(&cluster, &ran.summary()).exits(0);
+    assert_eq!(state(&cluster), (2, vec![2, 3]));
+}
+
+#[test]
+fn a_transaction_hangs_only_if_no_acl_can_hide_its_id() {
+    for (may_list_acls, acl, state) in [
+        (true, None, "hanging"),
+        (true, Some(("billing", false)), "hanging"),
+        (true, Some(("billing", true)), "unknown"),
+        (false, None, "unknown"),
+    ] {
+        let cluster = leaderless([300, 300]);
+        cluster.script().leader = 2;
+        cluster.script().may_describe_cluster = may_list_acls;
+        control(&cluster, |it| it.acl = acl);
+        let ran = remote(&cluster, "transactions --json").exits(3);
+        assert_eq!(ran.kind("transaction")[0]["state"], state);
+        let abort = remote(&cluster, "transactions --abort t-0 --start-offset 50");
+        abort.exits(if state == "hanging" { 3 } else { 4 });
+    }
+}
