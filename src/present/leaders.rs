@@ -207,6 +207,12 @@ pub(crate) fn no_replica_text(replicas: &[i32]) -> String {
     )
 }
 
+pub(crate) fn awaited_text(worse: i32, best: i32) -> String {
+    format!(
+        "Kafka would elect broker {worse}, which it waits for, although broker {best} has a better replica. Stop broker {worse} first"
+    )
+}
+
 pub(crate) fn no_epochs_text(error: &str) -> String {
     format!(
         "the replicas cannot be ranked, because {error}. Reading their epochs needs Read on the topic"
@@ -225,7 +231,7 @@ pub(crate) fn skipped_notes(skipped: Vec<(String, String)>) -> Vec<String> {
         .collect()
 }
 
-/// Says whether waiting for a stopped broker loses less than an election.
+/// Returns the notes on what waiting for a stopped broker would keep.
 pub(crate) fn waiting_notes(
     better: &BTreeMap<i32, Vec<String>>,
     unseen: &BTreeSet<i32>,

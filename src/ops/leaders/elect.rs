@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::logs::{Replicas, replica_logs};
 use super::route::{Planned, Route};
 use super::startup::StoppedReplicas;
-use crate::client::{Client, ClusterMetadata, KafkaError, PartitionMetadata};
+use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata};
 use crate::engine::ClusterStore;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::admin::apply::ApplyResult;
@@ -46,10 +46,14 @@ pub(super) async fn plan(
     // Consumers need their coordinator before anything else.
     leaderless.sort_by_key(|(it, _)| it.topic != GROUPS_TOPIC);
     let names: Vec<_> = leaderless.iter().map(|(it, _)| (*it).clone()).collect();
-    let mut moving = BTreeMap::new();
+    let (mut moving, mut lists) = (BTreeMap::new(), BTreeMap::new());
     if !names.is_empty() {
         require_kraft(client).await?;
         moving = client.reassignments().await?;
+        lists = match client.elr_lists(None).await {
+            Err(ClientError::Unsupported { .. }) => BTreeMap::new(),
+            other => other?,
+        };
     }
     let mut answers = replica_logs(client, metadata, &names).await;
     let host = route.stopped_host(metadata).filter(|_| !names.is_empty());
@@ -57,11 +61,14 @@ pub(super) async fn plan(
     let mut orders = changed_orders(route.context, metadata)?;
     let (mut elections, mut skipped, mut losses) = (Vec::new(), Vec::new(), Losses::default());
     for (partition, known) in leaderless {
-        let replicas = answers.remove(partition).unwrap_or_default();
+        let mut replicas = answers.remove(partition).unwrap_or_default();
+        let awaited = awaited(metadata, known, lists.get(partition));
+        // Among equal logs, the one that Kafka takes anyway comes first.
+        replicas.logs.sort_by_key(|(id, _)| Some(*id) != awaited);
         let made = if moving.contains_key(partition) {
             Err(leaders::REASSIGNING.to_owned())
         } else {
-            election(metadata, (partition, known), &replicas)
+            election(metadata, (partition, known), (&replicas, awaited))
         };
         match made {
             Ok(election) => {
@@ -113,7 +120,7 @@ async fn require_kraft(client: &Client) -> Result<(), OpError> {
 fn election(
     metadata: &ClusterMetadata,
     (partition, known): (&TopicPartition, &PartitionMetadata),
-    replicas: &Replicas,
+    (replicas, awaited): (&Replicas, Option<i32>),
 ) -> Result<Election, String> {
     let ranking = rank(&replicas.logs);
     let best = ranking.first();
@@ -122,6 +129,9 @@ fn election(
         .broker;
     if let Some(error) = replicas.epoch_error.as_ref().filter(|_| ranking.len() > 1) {
         return Err(leaders::no_epochs_text(error));
+    }
+    if let Some(worse) = awaited.filter(|id| *id != leader) {
+        return Err(leaders::awaited_text(worse, leader));
     }
     let mut unavailable = known.replicas.clone();
     unavailable.retain(|id| ranking.iter().all(|it| it.broker != *id));
@@ -134,11 +144,30 @@ fn election(
     })
 }
 
-/// Returns the replica that an unclean election takes.
-fn first_running(metadata: &ClusterMetadata, known: &PartitionMetadata) -> Option<i32> {
-    let is_running = |id: &i32| metadata.brokers.iter().any(|it| it.id == *id);
-    let mut replicas = known.replicas.iter().copied();
-    replicas.find(|id| is_running(id) && !known.offline.contains(id))
+/// Returns the running replica that Kafka elects whatever the order: a member of the ISR, or else of the ELR, or else
+/// the last leader. A broker with a new disk can be running and still not lead.
+fn awaited(
+    metadata: &ClusterMetadata,
+    known: &PartitionMetadata,
+    lists: Option<&(Vec<i32>, Vec<i32>)>,
+) -> Option<i32> {
+    let lists = [
+        Some(&known.isr),
+        lists.map(|it| &it.0),
+        lists.map(|it| &it.1),
+    ];
+    let candidates = lists.into_iter().flatten().find(|it| !it.is_empty())?;
+    running(metadata, known).find(|id| candidates.contains(id))
+}
+
+/// Returns the running replicas in their order. Without an [`awaited`] one, an unclean election takes the first.
+fn running<'a>(
+    metadata: &'a ClusterMetadata,
+    known: &'a PartitionMetadata,
+) -> impl Iterator<Item = i32> + 'a {
+    let replicas = known.replicas.iter().copied();
+    replicas
+        .filter(|id| metadata.brokers.iter().any(|it| it.id == *id) && !known.offline.contains(id))
 }
 
 /// Adds the order that makes Kafka take the best replica, unless it does so already.
@@ -148,7 +177,7 @@ fn reorder(
     election: &Election,
     orders: &mut Vec<ReplicaOrder>,
 ) {
-    if first_running(metadata, known) == Some(election.leader) {
+    if running(metadata, known).next() == Some(election.leader) {
         return;
     }
     let ranked = election.ranking.iter().map(|it| it.broker);
@@ -304,7 +333,7 @@ async fn elect(
     let unordered = client.reassign(&targets.collect()).await?;
     let is_ready = |metadata: &ClusterMetadata, it: &Election| {
         let known = metadata.partitions.get(&it.partition);
-        known.and_then(|known| first_running(metadata, known)) == Some(it.leader)
+        known.and_then(|known| running(metadata, known).next()) == Some(it.leader)
     };
     let open = (elections.iter()).filter(|it| !unordered.contains_key(&it.partition));
     let metadata = wait_until(client, |now| open.clone().all(|it| is_ready(now, it))).await?;

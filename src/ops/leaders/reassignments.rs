@@ -80,7 +80,7 @@ pub(super) async fn cancel(
             None => "the brokers do not report the change".to_owned(),
         };
         Some(format!(
-            "the reassignment of {} goes on: {why}",
+            "the reassignment of {} is not canceled: {why}",
             it.partition
         ))
     });

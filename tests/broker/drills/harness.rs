@@ -63,7 +63,10 @@ impl Drill {
                 self.check_harm(&report.judgement);
             } else if operator == Operator::Unclean {
                 let failed = report.judgement.failures.checks();
-                assert!(failed.contains(&Check::LossIsLeast) && !failed.contains(&Check::Ends), "{failed:?}");
+                assert!(
+                    failed.contains(&Check::LossIsLeast) && !failed.contains(&Check::Ends),
+                    "{failed:?}"
+                );
             } else {
                 known_failures::compare(&name, &report.judgement.failures.checks());
             }

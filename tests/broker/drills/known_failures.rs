@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::judge::Check::{self, Ends, GroupsGoOn, LossIsAnnounced, LossIsLeast, VerdictIsTrue};
+use super::judge::Check;
 use crate::support::kafka::run;
 
 struct KnownFailure {
@@ -13,53 +13,7 @@ struct KnownFailure {
     reason: &'static str,
 }
 
-/// Kafka 3.9 can keep a sole replica's leader epoch across a crash. Then even a commit with an epoch does not show the cut.
-const COMMIT_BEYOND_END: &str =
-    "no step resets a group whose commit is beyond the new end, so it skips new records";
-
-/// The checks that a drill fails only in some runs, because they depend on a race in Kafka.
-const RACES: [(&str, &[Check]); 2] = [
-    // `preflight` of the complete replica announces the truncation only if the short one has become leader by then.
-    (
-        "outages::all_without_power::",
-        &[VerdictIsTrue, LossIsAnnounced],
-    ),
-    // Kafka 3.9 can leave a sole replica on the new disk without a leader, and krescue names no step for that.
-    ("disks::replaced_replicated::commands_3_9_1", &[Ends]),
-];
-
-const KNOWN_FAILURES: &[KnownFailure] = &[
-    KnownFailure {
-        drill: "combined::each_damage::commands_3_9_1",
-        checks: &[GroupsGoOn],
-        reason: COMMIT_BEYOND_END,
-    },
-    KnownFailure {
-        drill: "damage::deleted_segments::commands_3_9_1",
-        checks: &[GroupsGoOn],
-        reason: COMMIT_BEYOND_END,
-    },
-    KnownFailure {
-        drill: "damage::commit_beyond_lost_tail",
-        checks: &[GroupsGoOn],
-        reason: COMMIT_BEYOND_END,
-    },
-    KnownFailure {
-        drill: "disks::replaced_on_last_in_sync_replica",
-        checks: &[Ends],
-        reason: "krescue advises waiting for another leader, which only an unclean election can bring",
-    },
-    KnownFailure {
-        drill: "outages::all_without_power",
-        checks: &[LossIsLeast],
-        reason: "preflight lets a replica with a lost tail start first and lead, and the complete one truncates to it",
-    },
-    KnownFailure {
-        drill: "outages::no_replica_in_sync",
-        checks: &[Ends],
-        reason: "krescue cannot elect a leader, and names no step for a partition without one",
-    },
-];
+const KNOWN_FAILURES: &[KnownFailure] = &[];
 
 impl KnownFailure {
     fn covers(&self, test: &str) -> bool {
@@ -70,12 +24,6 @@ impl KnownFailure {
 
 /// Fails unless the checks that `failed` in `test` are those on the list.
 pub(super) fn compare(test: &str, failed: &[Check]) {
-    let races = |check: &Check| {
-        RACES
-            .iter()
-            .any(|(drill, checks)| test.starts_with(drill) && checks.contains(check))
-    };
-    let failed: Vec<Check> = failed.iter().copied().filter(|it| !races(it)).collect();
     match KNOWN_FAILURES.iter().find(|known| known.covers(test)) {
         None => assert!(failed.is_empty(), "these checks failed: {failed:?}"),
         Some(known) => assert_eq!(

@@ -87,7 +87,10 @@ impl<'a> Shift<'a> {
     }
 
     fn follows_advice(&self) -> bool {
-        !matches!(self.operator, Operator::Kafka | Operator::Unclean | Operator::Disobedient)
+        !matches!(
+            self.operator,
+            Operator::Kafka | Operator::Unclean | Operator::Disobedient
+        )
     }
 
     fn follow_runbook(&mut self) -> Result<(), DeadEnd> {
@@ -110,7 +113,12 @@ impl<'a> Shift<'a> {
         let address = cluster.node(1).address();
         let mut admin = Admin::start(&cluster.kafka, &address);
         let reading = cluster.read(false);
-        for partition in reading.leaderless.iter().map(String::as_str).chain(["__consumer_offsets-0", "__transaction_state-0"]) {
+        for partition in reading
+            .leaderless
+            .iter()
+            .map(String::as_str)
+            .chain(["__consumer_offsets-0", "__transaction_state-0"])
+        {
             let (topic, number) = partition.rsplit_once('-').unwrap();
             // A partition without a running replica cannot be elected.
             let _ = admin.try_run(&format!("elect-unclean {topic} {number}"));
@@ -143,7 +151,8 @@ impl<'a> Shift<'a> {
         };
         eprintln!("cold start: {steps}");
         for refill in steps["refills"].as_array().unwrap() {
-            let [from, to] = ["from_dir", "dir"].map(|key| Path::new(refill[key].as_str().unwrap()));
+            let [from, to] =
+                ["from_dir", "dir"].map(|key| Path::new(refill[key].as_str().unwrap()));
             let _ = fs::remove_dir_all(to);
             tree::copy(from, to);
         }
@@ -209,7 +218,9 @@ impl<'a> Shift<'a> {
             }
             let has_others = self.scene.cluster.ids(false).len() > 1;
             match summary["next_code"].as_str() {
-                Some("other_replicas") if has_others && self.held_back.insert(id) => return Ok(false),
+                Some("other_replicas") if has_others && self.held_back.insert(id) => {
+                    return Ok(false);
+                }
                 Some("leader_unknown") => match self.cold_start(id)? {
                     None => continue,
                     Some(false) => return Ok(false),
@@ -274,7 +285,8 @@ impl<'a> Shift<'a> {
     fn take_step(&mut self, id: u32, summary: &Value) -> Result<bool, DeadEnd> {
         // The operator does not wait for a broker that is lost for good.
         let has_lost_broker = self.scene.cluster.nodes.iter().any(|node| node.is_gone);
-        let election = (has_lost_broker && summary["next_code"] == "no_leader").then(|| command_in_text(summary));
+        let election = (has_lost_broker && summary["next_code"] == "no_leader")
+            .then(|| command_in_text(summary));
         if let Some(command) = next_command(summary).or(election.flatten()) {
             self.apply(id, &command)?;
             return Ok(true);

@@ -13,10 +13,16 @@ drill!(two_brokers, Three, Nothing, [], |scene| {
     }
 });
 
-drill!(no_replica_in_sync, Three, Outage, [runbook_4_4_0, unclean_4_4_0, unclean_3_9_1], |scene| {
-    scene.shrink_isr_to_broker_3();
-    scene.cluster.node(3).is_gone = true;
-});
+drill!(
+    no_replica_in_sync,
+    Three,
+    Outage,
+    [runbook_4_4_0, unclean_4_4_0, unclean_3_9_1],
+    |scene| {
+        scene.shrink_isr_to_broker_3();
+        scene.cluster.node(3).is_gone = true;
+    }
+);
 
 drill!(all_killed, Three, Nothing, [], |scene| {
     scene.cluster.start();

@@ -50,14 +50,20 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
     let expected = [Some(100), Some(100), None];
     let truncate = "truncate orders-0 --to-offset 100 --apply --yes-to-all";
     krescue(kafka, &broker, truncate).exits(0);
-    assert_eq!(cuts(&krescue(kafka, &broker, "groups --json").exits(3)), expected);
+    assert_eq!(
+        cuts(&krescue(kafka, &broker, "groups --json").exits(3)),
+        expected
+    );
 
     broker.start();
     let mut admin = Admin::start(kafka, &broker.bootstrap());
     admin.run("produce orders 0 300 100");
     assert_eq!(librdkafka(&broker), "250", "the fault is real");
     let groups = || krescue(kafka, &broker, "groups --json");
-    assert_eq!(cuts(&eventually(groups, |it| cuts(it).len() == 3)), expected);
+    assert_eq!(
+        cuts(&eventually(groups, |it| cuts(it).len() == 3)),
+        expected
+    );
     krescue(kafka, &broker, "groups --reset --apply --yes-to-all").exits(0);
     assert_eq!(librdkafka(&broker), "100");
     assert_eq!(admin.run("consume java orders 300"), "100 399");

@@ -167,8 +167,19 @@ mod hidden {
             "org.apache.kafka.tools.AclCommand"
         };
         let mut acls = kafka.java("256m", class);
-        acls.args(["--bootstrap-server", &broker.bootstrap(), "--add", "--allow-principal", "User:app"]);
-        acls.args(["--operation", "All", "--transactional-id", "writer-of-ledger"]);
+        acls.args([
+            "--bootstrap-server",
+            &broker.bootstrap(),
+            "--add",
+            "--allow-principal",
+            "User:app",
+        ]);
+        acls.args([
+            "--operation",
+            "All",
+            "--transactional-id",
+            "writer-of-ledger",
+        ]);
         crate::support::kafka::run(&mut acls, "adding an ACL");
         eventually(
             || krescue(kafka, &broker, "transactions --json"),

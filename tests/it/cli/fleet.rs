@@ -169,6 +169,7 @@ fn down(status: &Value, id: i32, end: i64) -> String {
     status["host"] = format!("k{id}").into();
     status["node_id"] = id.into();
     status["ends"][0]["log_end_offset"] = end.into();
+    status["ends"][0]["dir"] = "/data".into();
     status["ends"][0]["isr"] = serde_json::json!([1, 2, 3]);
     status["vote"] = serde_json::json!({
         "voters": [1, 2, 3], "voters_source": "quorum-state", "quorum_epoch": 6,
@@ -229,6 +230,39 @@ fn a_stopped_cluster_gets_its_newest_replicas_and_a_startup_order() {
     let twice = [down(&status, 3, 4000), down(&status, 3, 3990)].concat();
     let ran = merge(&tree, &twice, &[]).exits(3);
     assert!(ran.out.contains("they are broker 3"), "{}", ran.out);
+}
+
+#[test]
+fn the_steps_of_a_cold_start_depend_on_the_release_and_on_the_controllers() {
+    let tree = Tree::t4();
+    let status: Value = serde_json::from_str(&run(&tree.path("."), &STATUS).out).unwrap();
+    // Each of two brokers has the newest log of one partition.
+    for (release, voters, method, refilled) in [
+        ("3.9.1", [1, 2, 3], "order", 1),
+        ("4.4.0", [1, 2, 3], "refill", 2),
+        ("4.4.0", [7, 8, 9], "hold_back", 0),
+    ] {
+        let host = |id, ends: [i64; 2]| {
+            let mut line: Value = serde_json::from_str(&down(&status, id, ends[0])).unwrap();
+            let mut second = line["ends"][0].clone();
+            (second["partition"], second["log_end_offset"]) = (1.into(), ends[1].into());
+            line["ends"].as_array_mut().unwrap().push(second);
+            (line["kafka_version"], line["version_source"]) = (release.into(), "jar".into());
+            line["vote"]["voters"] = voters.as_slice().into();
+            format!("{line}\n")
+        };
+        let lines = [host(1, [100, 300]), host(2, [300, 200])].concat();
+        let steps = &merge(&tree, &lines, &["--json"])
+            .exits(3)
+            .kind("cold_start")[0];
+        assert_eq!(steps["method"], method);
+        let refills = steps["refills"].as_array().unwrap();
+        assert_eq!(refills.len(), refilled, "{steps}");
+        for refill in refills {
+            let is_first = refill["dir"].as_str().unwrap().ends_with("t-0");
+            assert_eq!(refill["from_broker"], if is_first { 2 } else { 1 });
+        }
+    }
 }
 
 #[test]

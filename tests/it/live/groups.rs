@@ -69,7 +69,10 @@ fn a_group_with_members_or_with_a_newer_commit_is_not_reset() {
     remote(&cluster, RESET).exits(4);
     cluster.script().group_kind = ("consumer", "Empty");
     cluster.script().commits[0].1 = 260;
-    let by_hash = format!("groups --reset --apply --yes {}", plan["plan"].as_str().unwrap());
+    let by_hash = format!(
+        "groups --reset --apply --yes {}",
+        plan["plan"].as_str().unwrap()
+    );
     remote(&cluster, &by_hash).exits(4);
     assert!(cluster.script().changes.is_empty());
 }

@@ -6,17 +6,19 @@ use std::fs;
 use std::process::Stdio;
 use std::sync::mpsc;
 
+use krescue::terms::Uuid;
 use serde_json::{Value, json};
 
 use super::controller::Controller;
 use super::next_step::follow;
-use super::scripted::Scripted;
+use super::scripted::{Scripted, int, list, metadata_batch, text};
+use crate::support::fixture::TOPIC_ID;
 use crate::support::program::{RunOutput, program, run};
 
 const APPLY: &str = "elect --apply --yes-to-all --json";
 
 /// Returns a cluster in which brokers 2 and 3 end at `ends`.
-pub(super) fn leaderless(ends: [i64; 2]) -> Scripted {
+pub(crate) fn leaderless(ends: [i64; 2]) -> Scripted {
     let cluster = Scripted::start();
     let mut script = cluster.script();
     (script.leader, script.isr, script.ends) = (-1, vec![1], ends);
@@ -32,16 +34,53 @@ pub(super) fn control(cluster: &Scripted, change: impl FnOnce(&mut Controller)) 
     change(cluster.script().controller.as_mut().unwrap());
 }
 
-/// Runs a command on a host without a broker.
+/// Runs a command on the host of a broker that has no replica of `t-0`.
 pub(super) fn remote(cluster: &Scripted, line: &str) -> RunOutput {
-    let line = format!("--bootstrap {} --log-dirs none {line}", cluster.address());
-    fs::create_dir_all(cluster.tree.path("none")).unwrap();
-    run(&cluster.tree.path("."), &line.split(' ').collect::<Vec<_>>())
+    let line = format!("--bootstrap {} --log-dirs other {line}", cluster.address());
+    fs::create_dir_all(cluster.tree.path("other")).unwrap();
+    let identity = format!(
+        "version=1\nnode.id=9\ncluster.id={}\n",
+        cluster.script().cluster_id
+    );
+    cluster.tree.write("other/meta.properties", identity);
+    run(
+        &cluster.tree.path("."),
+        &line.split(' ').collect::<Vec<_>>(),
+    )
+}
+
+/// Adds `t-0` to the stopped broker's metadata log, with the ISR that the broker last knew.
+pub(crate) fn assign(cluster: &Scripted, isr: &[i32]) {
+    let id = Uuid::parse(TOPIC_ID).unwrap().0;
+    let ids = |all: &[i32]| list(all.iter().copied().map(int));
+    let (replicas, epochs) = (ids(&cluster.script().replicas), [0; 8]);
+    let version = fields![[1, 12, 0], text("metadata.version"), [0, 21]];
+    let topic = fields![[1, 2, 0], text("t"), id];
+    let partition = fields![
+        [1, 3, 0],
+        int(0),
+        id,
+        replicas,
+        ids(isr),
+        [1, 1],
+        int(1),
+        epochs
+    ];
+    let file = "d1/__cluster_metadata-0/00000000000000000000.log";
+    cluster.tree.edit(&cluster.tree.path(file), |log| {
+        for (offset, value) in (2..).zip([version, topic, partition]) {
+            log.extend(metadata_batch(offset, &value));
+        }
+    });
 }
 
 fn losses(summary: &Value) -> Value {
-    let entries = summary["loss_account"]["entries"].as_array().unwrap().iter();
+    let entries = summary["loss_account"]["entries"]
+        .as_array()
+        .unwrap()
+        .iter();
     entries
+        .filter(|it| it["state"] != "expired")
         .map(|it| json!([it["cause"], it["first_offset"], it["last_offset"]]))
         .collect()
 }
@@ -112,7 +151,9 @@ fn the_next_run_restores_the_order_after_a_kill() {
         0
     });
     let mut command = program(&cluster.tree.path("."));
-    command.args(["--config", "server.properties"]).args(APPLY.split(' '));
+    command
+        .args(["--config", "server.properties"])
+        .args(APPLY.split(' '));
     let mut child = command.stdout(Stdio::null()).spawn().unwrap();
     at_election.recv().unwrap();
     child.kill().unwrap();
@@ -150,12 +191,25 @@ fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
 }
 
 #[test]
+fn a_running_replica_that_kafka_waits_for_is_elected_only_if_none_is_better() {
+    for (ends, isr, exit, leader) in [([0, 300], 2, 4, -1), ([300, 300], 3, 0, 3)] {
+        let cluster = leaderless(ends);
+        cluster.script().isr = vec![isr];
+        remote(&cluster, APPLY).exits(exit);
+        assert_eq!(state(&cluster), (leader, vec![1, 2, 3]));
+    }
+}
+
+#[test]
 fn a_plan_is_stale_once_a_replica_differs_and_a_read_only_session_applies_none() {
     let cluster = leaderless([100, 300]);
     let plan = remote(&cluster, "elect --json").summary();
     remote(&cluster, &format!("--read-only {APPLY}")).exits(4);
     cluster.script().ends[0] = 400;
-    let by_hash = format!("elect --json --apply --yes {}", plan["plan"].as_str().unwrap());
+    let by_hash = format!(
+        "elect --json --apply --yes {}",
+        plan["plan"].as_str().unwrap()
+    );
     let refused = remote(&cluster, &by_hash).exits(4).summary();
     assert_eq!(refused["error_code"], "plan_stale");
     assert!(cluster.script().changes.is_empty());
@@ -163,14 +217,18 @@ fn a_plan_is_stale_once_a_replica_differs_and_a_read_only_session_applies_none()
 
 #[test]
 fn preflight_forbids_the_start_of_a_worse_leader_until_the_election() {
-    for (is_missing, first) in [(false, 4000), (true, 0)] {
+    for (is_missing, loss) in [
+        (false, json!(["startup_truncation", 4000, 4999])),
+        (true, json!(["already_lost", 0, null])),
+    ] {
         let cluster = leaderless([100, 5000]);
+        assign(&cluster, &[1]);
         if is_missing {
             fs::remove_dir_all(cluster.tree.path("d1/t-0")).unwrap();
         }
         let summary = cluster.run("preflight --json").exits(3).summary();
         assert_eq!(summary["verdict"], "do_not_start");
-        assert_eq!(losses(&summary), json!([["startup_truncation", first, 4999]]));
+        assert_eq!(losses(&summary), json!([loss]));
         follow(&cluster, &summary).exits(0);
         assert_eq!(state(&cluster), (3, vec![1, 2, 3]));
         cluster.script().epoch_end = Some(5000);
@@ -180,10 +238,37 @@ fn preflight_forbids_the_start_of_a_worse_leader_until_the_election() {
 }
 
 #[test]
+fn preflight_says_what_is_unknown_if_no_broker_answers() {
+    let cluster = leaderless([100, 5000]);
+    assign(&cluster, &[1]);
+    cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAA77A";
+    let ran = cluster.run("preflight --json");
+    assert!(
+        ran.kind("finding")
+            .iter()
+            .any(|it| it["rule"] == "leader_unknown"),
+        "{}",
+        ran.out
+    );
+    assert_eq!(ran.summary()["verdict"], "start_with_care");
+}
+
+#[test]
+fn replicas_notices_a_broker_with_a_new_id() {
+    let cluster = leaderless([0, 0]);
+    cluster.script().replicas = vec![1];
+    cluster.script().listed = 1;
+    let summary = remote(&cluster, "replicas --json").exits(3).summary();
+    assert_eq!(summary["next_code"], "broker_id_changed");
+}
+
+#[test]
 fn preflight_lets_the_best_replica_lead() {
-    let ran = leaderless([100, 4000]).run("preflight --json");
+    let cluster = leaderless([100, 4000]);
+    assign(&cluster, &[1]);
+    let ran = cluster.run("preflight --json");
     assert!(!ran.codes().contains(&"other_replicas".to_owned()));
-    assert_ne!(ran.summary()["verdict"], "do_not_start");
+    assert_ne!(ran.summary()["verdict"], "do_not_start", "{}", ran.out);
 }
 
 #[test]
@@ -191,6 +276,7 @@ fn preflight_holds_back_a_leader_while_another_replica_is_down() {
     for (is_missing, verdict) in [(false, "start_with_care"), (true, "do_not_start")] {
         let cluster = leaderless([0, 0]);
         cluster.script().replicas = vec![1, 2, 4];
+        assign(&cluster, &[1, 2, 4]);
         if is_missing {
             fs::remove_dir_all(cluster.tree.path("d1/t-0")).unwrap();
         }
@@ -214,7 +300,11 @@ fn replicas_shows_the_ends_and_prefers_waiting_to_an_election() {
 fn a_reassignment_to_a_dead_broker_is_canceled_unless_only_its_new_replica_is_in_sync() {
     let cluster = leaderless([300, 300]);
     control(&cluster, |it| it.adding = vec![1]);
-    remote(&cluster, "replicas --cancel-reassignment t-0 --apply --yes-to-all").exits(4);
+    remote(
+        &cluster,
+        "replicas --cancel-reassignment t-0 --apply --yes-to-all",
+    )
+    .exits(4);
     cluster.script().leader = 2;
     cluster.script().isr = vec![2, 3];
     let ran = remote(&cluster, "replicas --json").exits(3);

@@ -8,7 +8,7 @@ macro_rules! fields {
 mod acts;
 mod controller;
 mod groups;
-mod leaders;
+pub(crate) mod leaders;
 mod loss;
 mod next_step;
 mod replicas;

@@ -75,6 +75,8 @@ pub(crate) struct Script {
     pub(crate) commit_epoch: i32,
     /// The protocol type and the state of every group.
     pub(crate) group_kind: (&'static str, &'static str),
+    /// How many of the two brokers the cluster lists.
+    pub(crate) listed: usize,
     /// With it, the brokers offer more APIs.
     pub(super) controller: Option<Controller>,
     /// The offset at which the leader ends epoch 0; `None` for an error.
@@ -134,6 +136,7 @@ impl Scripted {
             commits: Vec::new(),
             commit_epoch: -1,
             group_kind: ("consumer", "Empty"),
+            listed: 2,
             controller: None,
             epoch_end: Some(3900),
             epoch_requests: 0,
@@ -221,18 +224,7 @@ fn host(ports: [u16; 2]) -> Tree {
             list([]),
             [0, 0]
         ];
-        let spec = BatchSpec {
-            records: 1,
-            value_len: value.len(),
-            ..BatchSpec::new(at.into())
-        };
-        let mut batch = spec.encode();
-        // Only the header count follows a record's value.
-        let end = batch.len() - 1;
-        batch[end - value.len()..end].copy_from_slice(&value);
-        let crc = crc32c::crc32c(&batch[21..]);
-        batch[17..21].copy_from_slice(&crc.to_be_bytes());
-        batch
+        metadata_batch(at.into(), &value)
     });
     std::fs::create_dir(dir.join("__cluster_metadata-0")).unwrap();
     tree.write(
@@ -240,6 +232,22 @@ fn host(ports: [u16; 2]) -> Tree {
         batches.collect::<Vec<_>>(),
     );
     tree
+}
+
+/// Returns a batch with one record.
+pub(super) fn metadata_batch(offset: i64, value: &[u8]) -> Vec<u8> {
+    let spec = BatchSpec {
+        records: 1,
+        value_len: value.len(),
+        ..BatchSpec::new(offset)
+    };
+    let mut batch = spec.encode();
+    // Only the header count follows a record's value.
+    let end = batch.len() - 1;
+    batch[end - value.len()..end].copy_from_slice(value);
+    let crc = crc32c::crc32c(&batch[21..]);
+    batch[17..21].copy_from_slice(&crc.to_be_bytes());
+    batch
 }
 
 fn serve(mut stream: TcpStream, id: i32, script: &Mutex<Script>) -> io::Result<()> {
@@ -398,7 +406,7 @@ impl Script {
             "" => vec![0],
             id => text(id),
         };
-        let brokers = list((2..).zip(self.ports).map(broker));
+        let brokers = list((2..).zip(self.ports).take(self.listed).map(broker));
         [brokers, cluster_id, int(3), list(topics), int(0)].concat()
     }
 

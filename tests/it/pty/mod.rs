@@ -3,6 +3,7 @@
 mod actions;
 mod demos;
 mod front_ends;
+mod leaders;
 mod mirror;
 mod next_step;
 mod startup;

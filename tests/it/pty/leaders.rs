@@ -1,0 +1,49 @@
+//! The election in the dashboard, against mock brokers.
+
+use crate::live::leaders::{assign, leaderless};
+use crate::live::scripted::Scripted;
+use crate::support::terminal::{Terminal, confirm};
+
+fn open(cluster: &Scripted) -> Terminal {
+    assign(cluster, &[1]);
+    let config = cluster.tree.path("server.properties");
+    let words = [
+        "--config",
+        config.to_str().unwrap(),
+        "--kafka-version",
+        "4.4.0",
+    ];
+    Terminal::krescue(&words, &cluster.tree.path("."), (80, 24))
+}
+
+fn elect(terminal: &mut Terminal, cluster: &Scripted) {
+    let screen = terminal.see("w Enable changes");
+    assert!(screen.contains("Elect the best running replica of t-0"));
+    assert!(cluster.script().changes.is_empty());
+    confirm(terminal);
+    terminal.see("Applied: ");
+    let script = cluster.script();
+    assert_eq!((script.leader, &script.replicas[..]), (3, &[1, 2, 3][..]));
+}
+
+#[test]
+fn the_next_step_of_a_worse_leader_is_the_election() {
+    let cluster = leaderless([100, 5000]);
+    let mut terminal = open(&cluster);
+    terminal.see("Next: press R to elect");
+    terminal.type_keys("R");
+    elect(&mut terminal, &cluster);
+}
+
+#[test]
+fn the_replicas_pane_elects_the_selected_partition() {
+    let cluster = leaderless([100, 300]);
+    let mut terminal = open(&cluster);
+    terminal.see("Next: ");
+    terminal.type_keys("5");
+    terminal.see("no leader");
+    terminal.type_keys("\rx");
+    terminal.see("Elect the best replica of t-0");
+    terminal.type_keys("E");
+    elect(&mut terminal, &cluster);
+}
