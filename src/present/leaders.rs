@@ -103,19 +103,17 @@ pub(crate) fn phrase(plan: &ClusterPlan) -> Phrase {
 
 /// Returns one line for each change of a plan.
 pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
-    let plain = |label, text: String| line(label, Tone::Plain, text);
+    let row = |label, text: String| line(label, Tone::Plain, text);
     match &plan.action {
         ClusterAction::Elect { elections, orders } => {
-            let elected = elections
-                .iter()
-                .map(|it| plain("Elects", election_text(it)));
+            let elected = elections.iter().map(|it| row("Elects", election_text(it)));
             let orders = orders.iter().map(|it| {
                 let (temporary, original) = (ids(&it.temporary), ids(&it.original));
                 let text = format!(
                     "{}: {temporary} for the election, then {original} again.",
                     it.partition
                 );
-                plain("Order", text)
+                row("Order", text)
             });
             elected.chain(orders).collect()
         }
@@ -124,7 +122,7 @@ pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
                 let before = it.before.as_ref().map(|it| offset(it.offset));
                 let (before, after) = (before.unwrap_or_default(), offset(it.to.offset));
                 let text = format!("group {} in {}: {before} → {after}", it.group, it.partition);
-                plain("Offset", text)
+                row("Offset", text)
             });
             changes.collect()
         }

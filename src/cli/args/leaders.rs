@@ -22,6 +22,10 @@ pub(in crate::cli) struct ElectArgs {
 
 /// Arguments of `groups`.
 #[derive(Debug, ClapArgs)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "each bool is a command-line flag"
+)]
 #[command(mut_arg("apply", |apply| apply.requires("reset")))]
 pub(in crate::cli) struct GroupsArgs {
     /// Only this group; can be repeated

@@ -26,6 +26,10 @@ const PROBE_ID: &str = "krescue.describe-permission-probe";
 fn acls_of(resource_type: i8) -> DescribeAclsRequest {
     DescribeAclsRequest::default()
         .with_resource_type_filter(resource_type)
+        // The default of these three is the empty name, which matches no ACL.
+        .with_resource_name_filter(None)
+        .with_principal_filter(None)
+        .with_host_filter(None)
         .with_pattern_type_filter(ANY)
         .with_operation(ANY)
         .with_permission_type(ANY)

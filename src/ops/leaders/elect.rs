@@ -45,9 +45,9 @@ pub(super) async fn plan(
         .collect();
     // Consumers need their coordinator before anything else.
     leaderless.sort_by_key(|(it, _)| it.topic != GROUPS_TOPIC);
-    let names: Vec<_> = leaderless.iter().map(|(it, _)| (*it).clone()).collect();
+    let offline: Vec<_> = leaderless.iter().map(|(it, _)| (*it).clone()).collect();
     let (mut moving, mut lists) = (BTreeMap::new(), BTreeMap::new());
-    if !names.is_empty() {
+    if !offline.is_empty() {
         require_kraft(client).await?;
         moving = client.reassignments().await?;
         lists = match client.elr_lists(None).await {
@@ -55,8 +55,8 @@ pub(super) async fn plan(
             other => other?,
         };
     }
-    let mut answers = replica_logs(client, metadata, &names).await;
-    let host = route.stopped_host(metadata).filter(|_| !names.is_empty());
+    let mut answers = replica_logs(client, metadata, &offline).await;
+    let host = route.stopped_host(metadata).filter(|_| !offline.is_empty());
     let stopped = host.map(|it| StoppedReplicas::read(it.node_id, &it.log_dirs));
     let mut orders = changed_orders(route.context, metadata)?;
     let (mut elections, mut skipped, mut losses) = (Vec::new(), Vec::new(), Losses::default());

@@ -100,10 +100,10 @@ pub(super) async fn with_epochs(
             match answers.as_ref().map(|it| it.get(partition)) {
                 Ok(Some(Ok(answer))) => search.answer(answer.epoch.zip(answer.end)),
                 Ok(Some(Err(code))) => {
-                    *error = Some(format!("broker {broker} answers with {code}"))
+                    *error = Some(format!("broker {broker} answers with {code}"));
                 }
                 Ok(None) => {
-                    *error = Some(format!("a quota throttles this client on broker {broker}"))
+                    *error = Some(format!("a quota throttles this client on broker {broker}"));
                 }
                 Err(cause) => *error = Some(cause.in_one_line()),
             }

@@ -149,7 +149,7 @@ impl Leadership {
                     local.epochs.truncate_from_end(*end);
                 }
                 (it.others).retain(|id| live.logs.iter().all(|(of, _)| of != id));
-                !this.compare(&it.partition, (id, local), live) && !it.others.is_empty()
+                !this.compare(&it.partition, &(id, local), live) && !it.others.is_empty()
             });
         }
         this.problems.extend(broker.uncompared(&open));
@@ -160,10 +160,10 @@ impl Leadership {
     fn compare(
         &mut self,
         partition: &TopicPartition,
-        local: (i32, FollowerLog),
+        local: &(i32, FollowerLog),
         live: &Replicas,
     ) -> bool {
-        let ranking = rank(&[std::slice::from_ref(&local), &live.logs].concat());
+        let ranking = rank(&[std::slice::from_ref(local), &live.logs].concat());
         let best = ranking.first().filter(|it| it.broker != local.0);
         let Some(best) = best.and_then(|it| live.logs.iter().find(|(id, _)| *id == it.broker))
         else {

@@ -123,13 +123,13 @@ fn cold_starts(hosts: &mut [Host]) -> Vec<ColdStart> {
         }
         let release = hosts.iter().filter_map(|host| host.release()).max();
         let stopped: Vec<DownHost> = hosts.into_iter().filter_map(Host::take_ends).collect();
-        (stopped.len() >= 2).then(|| match duplicate_id(&stopped) {
-            Some(broker) => ColdStart::DuplicateId { cluster_id, broker },
-            None => {
-                let plan = plan_cold_start(&stopped);
-                let steps = StartSteps::of(&stopped, &plan, release);
-                ColdStart::Compared(plan, steps)
+        (stopped.len() >= 2).then(|| {
+            if let Some(broker) = duplicate_id(&stopped) {
+                return ColdStart::DuplicateId { cluster_id, broker };
             }
+            let plan = plan_cold_start(&stopped);
+            let steps = StartSteps::of(&stopped, &plan, release);
+            ColdStart::Compared(plan, steps)
         })
     };
     clusters.into_iter().filter_map(compare).collect()

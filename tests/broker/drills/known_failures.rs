@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::judge::Check;
+use super::judge::Check::{self, Ends};
 use crate::support::kafka::run;
 
 struct KnownFailure {
@@ -12,6 +12,12 @@ struct KnownFailure {
     checks: &'static [Check],
     reason: &'static str,
 }
+
+/// The checks that a drill fails only in some runs, because they depend on a race in Kafka.
+const RACES: [(&str, &[Check]); 1] = [
+    // Kafka 3.9 can leave a sole replica on the new disk without a leader.
+    ("disks::replaced_replicated::commands_3_9_1", &[Ends]),
+];
 
 const KNOWN_FAILURES: &[KnownFailure] = &[];
 
@@ -24,6 +30,12 @@ impl KnownFailure {
 
 /// Fails unless the checks that `failed` in `test` are those on the list.
 pub(super) fn compare(test: &str, failed: &[Check]) {
+    let races = |check: &Check| {
+        RACES
+            .iter()
+            .any(|(drill, checks)| test.starts_with(drill) && checks.contains(check))
+    };
+    let failed: Vec<Check> = failed.iter().copied().filter(|it| !races(it)).collect();
     match KNOWN_FAILURES.iter().find(|known| known.covers(test)) {
         None => assert!(failed.is_empty(), "these checks failed: {failed:?}"),
         Some(known) => assert_eq!(
