@@ -128,7 +128,7 @@ pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
         }
         ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
             .map(|it| {
-                plain(
+                row(
                     "Cancels",
                     format!("{}: {}.", it.partition, reassignment_text(it)),
                 )

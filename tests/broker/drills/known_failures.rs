@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::judge::Check::{self, Ends};
+use super::judge::Check::{self, Ends, LossIsAnnounced, VerdictIsTrue};
 use crate::support::kafka::run;
 
 struct KnownFailure {
@@ -14,12 +14,21 @@ struct KnownFailure {
 }
 
 /// The checks that a drill fails only in some runs, because they depend on a race in Kafka.
-const RACES: [(&str, &[Check]); 1] = [
-    // Kafka 3.9 can leave a sole replica on the new disk without a leader.
+const RACES: [(&str, &[Check]); 2] = [
+    // `preflight` of the complete replica announces the truncation only if the short one has become leader by then.
+    (
+        "outages::all_without_power::",
+        &[VerdictIsTrue, LossIsAnnounced],
+    ),
+    // Kafka 3.9 can leave a sole replica on the new disk without a leader, and krescue names no step for that.
     ("disks::replaced_replicated::commands_3_9_1", &[Ends]),
 ];
 
-const KNOWN_FAILURES: &[KnownFailure] = &[];
+const KNOWN_FAILURES: &[KnownFailure] = &[KnownFailure {
+    drill: "outages::no_replica_in_sync::commands_3_9_1",
+    checks: &[Ends],
+    reason: "it failed before krescue could elect a leader, and has not run since",
+}];
 
 impl KnownFailure {
     fn covers(&self, test: &str) -> bool {

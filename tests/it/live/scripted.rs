@@ -318,7 +318,9 @@ impl Script {
             }
             ACLS if let Some((name, _)) = self.controller.as_ref().and_then(|it| it.acl) => {
                 let literal = fields![[5], text(name), [3], list([])];
-                [short(0), vec![0], list([literal])].concat()
+                // Only null filters for the name, the principal and the host match every ACL.
+                let matches = [1, 3, 4].iter().all(|at| body(request)[*at] == 0);
+                [short(0), vec![0], list(matches.then_some(literal))].concat()
             }
             ACLS if self.may_describe_cluster => {
                 [short(SECURITY_DISABLED), vec![0], list([])].concat()
