@@ -33,7 +33,7 @@ pub(crate) fn of(partition: &Partition, files: &Files) -> Vec<String> {
     };
     offsets(partition, files, &batches, &mut check);
     indexes(files, &batches, &mut check);
-    producers(files, &batches, &mut check);
+    producers(partition, files, &batches, &mut check);
     traces
 }
 
@@ -129,7 +129,7 @@ fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {
     }
 }
 
-fn producers(files: &Files, batches: &[Batch], check: Check<'_>) {
+fn producers(partition: &Partition, files: &Files, batches: &[Batch], check: Check<'_>) {
     let mut shifts = BTreeMap::new();
     for batch in batches.iter().filter(|it| it.sequence >= 0) {
         let shift = batch.base.saturating_sub(batch.sequence);
@@ -144,12 +144,14 @@ fn producers(files: &Files, batches: &[Batch], check: Check<'_>) {
             let (producer, last) = (number(entry, 0, 8), number(entry, 14, 8));
             let own = || batches.iter().filter(|it| it.producer == producer);
             let state = (number(entry, 8, 2), number(entry, 10, 4));
-            // The group coordinator gives all its batches the sequence number 0.
             let described = own().rfind(|it| {
                 it.base < end && (it.producer_epoch, it.sequence + it.last - it.base) == state
             });
+            // The group coordinator gives all its batches the sequence number 0, and the cleaner can drop the last one.
+            let is_alike =
+                |it: &Batch| partition.name.starts_with("__consumer_offsets") && it.last < last;
             check(
-                last < 0 || described.is_none_or(|it| it.last == last),
+                last < 0 || described.is_none_or(|it| it.last == last || is_alike(it)),
                 "the snapshot",
                 last,
             );

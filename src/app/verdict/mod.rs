@@ -241,6 +241,8 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                     .all(|row| row.dir_name == METADATA_LOG_DIR)
             {
                 ("STOPPED", Urgency::Work)
+            } else if is_unclean && world.logs.last_stop().is_some_and(|it| it.was_asked_for()) {
+                ("STOPPED (unclean)", Urgency::Danger)
             } else if is_unclean {
                 ("STOPPED (crashed)", Urgency::Danger)
             } else if stops().next().is_some() && stops().all(|stop| stop.is_some()) {

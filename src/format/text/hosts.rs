@@ -129,8 +129,9 @@ impl<'a> Collector<'a> {
             ERROR_WORDS.iter().any(|word| lower.contains(word)) || text == "{"
         };
         match (host, is_used) {
-            (Some(_), _) | (None, Some(true)) => {}
+            (Some(_), _) => {}
             (None, _) if is_error => self.output.error_lines.push(part.line),
+            (None, Some(true)) => {}
             // Brackets and commas are left of an array of objects.
             (None, _) if !text.contains(char::is_alphanumeric) => {}
             (None, _) => self.output.other_lines.push(part.line),

@@ -109,8 +109,9 @@ fn a_hang_stops_no_other_partition_and_a_rerun_reads_only_the_rest() {
         !reads.contains(segment_path(0).trim_start_matches('/')),
         "{reads}"
     );
+    // The plan searches the index, but only a copy reads its start.
     assert!(
-        !reads.contains(&format!("u-0/{}", file_name(0, "index"))),
+        !reads.contains(&format!("u-0/{} 0\n", file_name(0, "index"))),
         "{reads}"
     );
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::damage::damage;
 use super::node::{Node, compact, config};
@@ -65,7 +65,11 @@ fn a_new_snapshot_has_no_setting_of_a_deleted_topic() {
 #[test]
 fn a_topic_inherits_nothing_from_one_whose_record_is_lost() {
     let orphan = config(TOPIC, "reborn", "segment.ms", Some("61234"));
-    let (node, _) = repaired_with(&[orphan, removal(7), topic("reborn", 8)]);
+    let node = Node::new();
+    node.append(&[orphan, removal(7), topic("reborn", 8)]);
+    damage("flipped bit above")(&node.log);
+    node.apply(&["repair", "--allow-missing"]);
+    assert!(snapshot_has(&node, "reborn"));
     assert!(!snapshot_has(&node, "61234"));
 }
 
@@ -171,16 +175,15 @@ fn a_topic_that_the_log_creates_twice_is_named() {
     );
 }
 
-fn reminder(node: &Node, command: &str) -> Option<Value> {
-    let out = node.run(&[command]).out;
-    let line = out.lines().find(|it| it.contains("retention_suspended"));
-    line.map(|it| serde_json::from_str(it).unwrap())
+fn reminds(node: &Node, command: &str) -> bool {
+    let out = node.text(&[command]).out;
+    out.contains("Retention or compaction has been off")
 }
 
 #[test]
 fn the_reminder_lasts_until_the_overrides_are_changed() {
     let node = Node::small();
-    assert_eq!(reminder(&node, "preflight"), None);
+    assert!(!reminds(&node, "preflight"));
     node.log.lose();
     node.apply(&["rebuild"]);
     let stopped = node.run(&["preflight"]).exits(3);
@@ -191,14 +194,14 @@ fn the_reminder_lasts_until_the_overrides_are_changed() {
             .unwrap()
             .contains("orders")
     );
-    assert!(reminder(&node, "status").is_some());
+    assert!(reminds(&node, "status"));
     let lock = hold_lock(&node.path("data1"));
-    assert!(reminder(&node, "status").is_some());
+    assert!(reminds(&node, "status"));
     drop(lock);
 
     node.append(&[config(TOPIC, "orders", "retention.ms", Some("86400000"))]);
-    assert_eq!(reminder(&node, "preflight"), None);
-    assert_eq!(reminder(&node, "status"), None);
+    assert!(!reminds(&node, "preflight"));
+    assert!(!reminds(&node, "status"));
 }
 
 #[test]
@@ -207,5 +210,5 @@ fn the_reminder_can_be_dismissed() {
     node.log.lose();
     node.apply(&["rebuild"]);
     node.append(&[config(BROKER, "", "krescue.retention.off", None)]);
-    assert_eq!(reminder(&node, "preflight"), None);
+    assert!(!reminds(&node, "preflight"));
 }
