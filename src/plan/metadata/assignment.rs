@@ -172,16 +172,28 @@ pub(super) fn two_ids(
         } else {
             ""
         };
+        let empty = if replica.is_empty() {
+            " (it has no record)"
+        } else {
+            ""
+        };
         format!(
-            "{} in {kind}{} on node {node}",
+            "{} in {kind}{} on node {node}{empty}",
             replica.topic_id,
             replica.name()
         )
     };
+    let unwanted = match [one.1, other.1].map(|it| (it.is_empty(), it.topic_id)) {
+        [(true, id), (false, _)] | [(false, _), (true, id)] => {
+            format!("the id {id}, unless the other one is of a topic that was deleted,")
+        }
+        _ => "the unwanted id".to_owned(),
+    };
     RefusalKind::Conflict
         .because(format!("topic {topic} has two ids: {}, and {}", place(one), place(other)))
-        .hint("The topic was created twice. If a node started on empty metadata, the stray dirs hold the old records.")
+        .hint("The topic was created twice. If a node started on damaged metadata, the stray dirs hold its records.")
         .hint(format!(
-            "Move all directories of {topic} with the unwanted id out of the log dirs. Each has its id in partition.metadata."
+            "Move all directories of {topic} with {unwanted} out of the log dirs, and run this command again. Each has \
+             its id in partition.metadata."
         ))
 }

@@ -65,6 +65,15 @@ pub(super) fn only_voter(version: &str) {
         cluster.case(role, &format!("{name}, then started"), |cluster| {
             damage(name)(&cluster.log(1));
             make_strays(cluster, 1);
+            if expected == "merge" {
+                // The node has gone back to the deleted topic of this name, and has made an empty directory for it.
+                let refusal = cluster.refuses(1, &["repair"], "metadata_conflict");
+                let empty = "in reborn-0 on node 1 (it has no record)";
+                assert!(refusal.contains(empty), "{refusal}");
+                let dirs = ["data1", "data2"].map(|it| cluster.folder(1).join(it).join("reborn-0"));
+                let dir = dirs.iter().find(|it| it.exists()).unwrap();
+                std::fs::rename(dir, cluster.folder(1).join("reborn-0")).unwrap();
+            }
             repair_only_voter(cluster, expected)
         });
     }

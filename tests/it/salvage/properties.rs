@@ -1,4 +1,4 @@
-//! Whatever the damage, a salvage keeps every valid batch as it is and invents no record.
+//! Whatever the damage, a salvage invents no record, and gives up a valid batch only by a decision.
 
 use krescue::engine::{JobOutcome, PlanStore, plan_here};
 use proptest::prelude::*;
@@ -58,16 +58,27 @@ proptest! {
         });
         let damaged = read(&tree, 1000);
         let storage = FaultyStorage::new(|_| Fault::None);
-        let made = plan_here(&storage, &spec(&tree.path("d1"), &tree.path("quarantine"), true)).unwrap();
+        let mut spec = spec(&tree.path("d1"), &tree.path("quarantine"), true);
+        let mut made = plan_here(&storage, &spec).unwrap();
+        let is_ambiguous = format!("{made:?}").contains("--drop-ambiguous");
+        if is_ambiguous {
+            spec.salvage.drops_ambiguous = true;
+            made = plan_here(&storage, &spec).unwrap();
+        }
+        let is_changed: Vec<bool> = original.chunks(BATCH).zip(damaged.chunks(BATCH)).map(|(old, now)| old != now).collect();
         let plan = PlanStore::new(&tree.path("state")).save(made).unwrap();
         prop_assert_eq!(apply(&storage, &tree.path("state"), &plan), JobOutcome::Done);
         let salvage = plan.plan.log_dirs[0].partitions[0].verdict.salvage();
         let lost = salvage.map(krescue::plan::salvage::Salvage::lost_offsets).unwrap_or_default();
 
         let mut expected = Vec::new();
-        for (base, (old, now)) in (1000..).step_by(10).zip(original.chunks(BATCH).zip(damaged.chunks(BATCH))) {
+        for (at, (base, old)) in (1000..).step_by(10).zip(original.chunks(BATCH)).enumerate() {
             let is_lost = lost.iter().any(|[first, last]| first.0 <= base && base + 9 <= last.0);
-            prop_assert!(!is_lost || old != now, "the valid batch {} is lost", base);
+            // The index has every fourth batch. Nothing ties fewer than that to the log if damage is on both sides.
+            let is_enclosed = [at.saturating_sub(4)..at, at..is_changed.len().min(at + 5)]
+                .into_iter()
+                .all(|side| is_changed[side].contains(&true));
+            prop_assert!(!is_lost || is_changed[at] || is_ambiguous && is_enclosed, "the valid batch {} is lost", base);
             expected.extend((!is_lost).then_some(old));
         }
         let result = read(&tree, 1000);
