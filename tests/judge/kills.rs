@@ -48,7 +48,11 @@ fn a_salvage_that_is_killed_at_any_step_leaves_whole_segments_and_can_be_finishe
         killed
             .env("LD_PRELOAD", &killing)
             .env("KILL_COUNTER", &counter);
+        // The job outlives a killed command. Both inherit this pipe, which ends when both have.
+        let (ended, inherited) = nix::unistd::pipe().unwrap();
         run(killed.env("KILL_AT", number.to_string()));
+        drop(inherited);
+        std::io::read_to_string(fs::File::from(ended)).unwrap();
         let left = node.files();
         let after = finished.get_or_insert_with(|| left.clone());
         assert!(*after != before && node.verify().is_empty() || number > 0);

@@ -7,7 +7,7 @@
 //! | The other files | A seam beside the run is unexplained | Both are explained |
 //! |---|---|---|
 //! | Speak for the run | Kept | Kept |
-//! | Are silent | Ambiguous, unless the run is long, or starts or ends exactly as the segment does | Kept |
+//! | Are silent | Ambiguous, unless the run is long, or ends exactly as the segment does | Kept |
 //! | Speak against it | Foreign | Ambiguous |
 
 use std::ops::Range;
@@ -145,14 +145,10 @@ impl<'a> Survey<'a> {
         let ends_exactly = end == segment.len
             && (!segment.is_dense_at(segment.base_offset)
                 || segment.next_base.is_none_or(|it| it == run.next_offset));
-        // Every log has a segment 0, but hardly another one has a file of this name.
-        let is_named = start == 0
-            && run.first.base_offset == segment.base_offset
-            && segment.base_offset > Offset(0);
         let is_foreign = match run.votes.result() {
             (pro, contra) if pro > contra || pro == contra && !is_suspect => return None,
             (0, 0) if lengths_before(source, start).contains(&(end - start)) => true,
-            (0, 0) if ends_exactly || is_named => return None,
+            (0, 0) if ends_exactly => return None,
             (pro, contra) => is_suspect && pro == 0 && contra > 0,
         };
         Some(Excluded {

@@ -81,6 +81,8 @@ pub(super) struct Protection<'a> {
     /// The topics whose retention or compaction is off.
     protected: Vec<&'a str>,
     changed: Vec<(&'a str, Changes<'a>)>,
+    /// The topics of which no record is left, so that no earlier setting is known.
+    unrecorded: BTreeSet<&'a str>,
     pub(super) suspensions: Suspensions,
 }
 
@@ -110,6 +112,7 @@ impl<'a> Protection<'a> {
             may_be_tiered: Vec::new(),
             protected: Vec::new(),
             changed: Vec::new(),
+            unrecorded: BTreeSet::new(),
             suspensions: Suspensions::of(&records.image),
         }
     }
@@ -141,6 +144,7 @@ impl<'a> Protection<'a> {
         let known = if topic.recorded.is_some() {
             self.known
         } else {
+            self.unrecorded.insert(name);
             Known::Nothing
         };
         if known == Known::All {
@@ -295,19 +299,18 @@ impl<'a> Protection<'a> {
         Err(refusal)
     }
 
-    /// Names the protected topics. Each also gets a note with the command that takes the protection off again.
+    /// Names the protected topics. Each also gets a note on how to take the protection off again.
     pub(super) fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         let code = FindingCode::RetentionSuspended;
         if !self.protected.is_empty() {
             let text = format!(
-                "Retention and compaction are turned off for {}, because their settings or the brokers' defaults may be \
-                 lost: {}.",
+                "Every limit of retention or compaction that may be lost is turned off for {}: {}.",
                 counted(self.protected.len(), "topic"),
                 listed(&self.protected)
             );
             let next = "Give the settings with --topic-config FILE, or restore them after the startup. With --verbose, \
-                        the plan lists every topic with its last known settings.";
+                        the plan lists the overrides of every topic.";
             findings.push(Finding::new(code, Severity::Warning, text).next(next));
         }
         for (name, changes) in &self.changed {
@@ -320,10 +323,17 @@ impl<'a> Protection<'a> {
             }
             let keys: Vec<&str> = changes.iter().map(|(key, _)| *key).collect();
             let text = format!("Topic {name} gets the overrides {}.", keys.join(", "));
-            let next = format!(
-                "To return to its last known settings: {}",
-                restore_command(name, changes)
-            );
+            let next = if self.unrecorded.contains(name) {
+                "Its earlier settings are unknown. Set all these overrides in one command, from your own records. If you \
+                 only delete them, Kafka deletes records by the brokers' defaults."
+                    .to_owned()
+            } else {
+                format!(
+                    "Its last known settings and the brokers' defaults may be outdated, and Kafka deletes records by them \
+                     at once. Check both, and then return to them: {}",
+                    restore_command(name, changes)
+                )
+            };
             findings.push(Finding::new(code, Severity::Routine, text).next(next));
         }
         if self.known == Known::All {

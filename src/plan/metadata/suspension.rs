@@ -107,8 +107,10 @@ pub(crate) fn retention_reminder(image: &MetadataImage) -> Option<Problem> {
         listed(&names)
     );
     let next = format!(
-        "With the cluster running, set or delete these overrides of each topic with kafka-configs.sh: {}. To keep them for \
-         good, delete the brokers' dynamic default {} instead.",
+        "Find out each topic's real settings first, because Kafka deletes records by the new values at once, and the \
+         brokers' defaults may be lost too. A topic whose policy was unknown has cleanup.policy=delete: if it was \
+         compacted, set that first. Then set these overrides with kafka-configs.sh: {}. To keep them for good, delete \
+         the brokers' dynamic default {} instead.",
         listed(keys),
         markers.join(",")
     );

@@ -185,8 +185,12 @@ fn the_reminder_lasts_until_the_overrides_are_changed() {
     let node = Node::small();
     assert!(!reminds(&node, "preflight"));
     node.log.lose();
-    node.apply(&["rebuild"]);
+    let plan = node.apply(&["rebuild"]).out;
+    // No setting of the topic is known, so no command can restore them.
+    assert!(!plan.contains("--delete-config"), "{plan}");
     let stopped = node.run(&["preflight"]).exits(3);
+    let next = stopped.finding("retention_suspended")["next"].to_string();
+    assert!(next.contains("cleanup.policy=delete"), "{next}");
     assert_eq!(stopped.summary()["verdict"], "start_with_care");
     assert!(
         stopped.finding("retention_suspended")["text"]

@@ -40,9 +40,9 @@ fn a_sector_that_no_file_describes_needs_a_donor_or_a_decision() {
     ] {
         let tree = with_foreign_sector();
         tree.add_partition("d2", "t-0", 4);
-        for index in ["index", "timeindex"] {
-            fs::remove_file(tree.t0(1000, index)).unwrap();
-        }
+        // The first entry ties the batches before the sector to this log.
+        tree.edit(&tree.t0(1000, "index"), |bytes| bytes.truncate(8));
+        fs::remove_file(tree.t0(1000, "timeindex")).unwrap();
         let before = contents(&tree.path("d1"));
         let ran = salvage(&tree, &["--no-other-copy"]).exits(4);
         assert!(ran.err.contains("offsets 1080 to 1099"), "{}", ran.err);
