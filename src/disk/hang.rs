@@ -272,7 +272,9 @@ fn start_helper() -> io::Result<Sender<Call>> {
     let (sender, calls) = mpsc::channel::<Call>();
     spawn_without_signals(HELPER_NAME, move || {
         IS_HELPER.set(true);
-        calls.into_iter().for_each(|call| call());
+        for call in calls {
+            call();
+        }
     })?;
     Ok(sender)
 }

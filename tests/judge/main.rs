@@ -6,8 +6,7 @@
     clippy::unwrap_used,
     clippy::panic,
     clippy::indexing_slicing,
-    clippy::print_stdout,
-    reason = "a test fails by panicking, and prints its counts"
+    reason = "a test fails by panicking"
 )]
 
 mod checks;

@@ -51,6 +51,7 @@ pub(crate) enum Salvaged {
 }
 
 #[derive(Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Choices {
     pub(crate) has_donor: bool,
     pub(crate) drops_ambiguous: bool,

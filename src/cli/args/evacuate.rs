@@ -9,6 +9,7 @@ use crate::settings::Quarantine;
 
 /// Arguments of `evacuate`.
 #[derive(Debug, ClapArgs)]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub(in crate::cli) struct EvacuateArgs {
     /// The log dir on the failing disk
     #[arg(value_name = "LOG_DIR")]

@@ -64,6 +64,7 @@ pub enum MetadataCommand {
 /// The options of the commands that change the metadata log.
 #[derive(Debug, ClapArgs)]
 #[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "independent flags")]
 pub struct MetadataPlanArgs {
     /// Use another node's log: a folder with its metadata log and meta.properties
     #[arg(long, value_name = "DIR", conflicts_with = "yes")]

@@ -52,7 +52,7 @@ impl State {
             }
             MetadataRecord::FenceBroker { broker_id, .. } => self.change_broker(*broker_id, value),
             MetadataRecord::BrokerRegistrationChange(change) => {
-                self.change_broker(change.broker_id, value)
+                self.change_broker(change.broker_id, value);
             }
             MetadataRecord::Config(it) if it.resource_type != ResourceType::Topic => {
                 let key = (it.resource_type, it.resource_name.clone(), it.key.clone());

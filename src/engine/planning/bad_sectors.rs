@@ -5,7 +5,7 @@ use super::log_driver::LogDriver;
 use super::log_target::LogTarget;
 use super::salvage::plan_salvage;
 use super::salvage::spec::SalvageSpec;
-use crate::disk::{Storage, WindowBuffer};
+use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
 use crate::engine::read::gaps::{WithGaps, read_through};
 use crate::engine::read::log_reader::LogReader;
@@ -33,7 +33,7 @@ pub(super) fn check_indexes(storage: &dyn Storage, target: &LogTarget, plan: &mu
         let path = target.path().join(name);
         let Some(error) = read_through(storage, &path)
             .err()
-            .filter(|it| it.is_bad_sector())
+            .filter(DiskError::is_bad_sector)
         else {
             continue;
         };

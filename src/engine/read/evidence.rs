@@ -103,7 +103,7 @@ pub(in crate::engine) fn lacks_end(
     walk: &BatchWalk<'_>,
     (base, len): (Offset, u64),
 ) -> bool {
-    walk.lacks_end(|| {
+    let is_next_dense = || {
         let path = dir.join(segment_file_name(base, FileKind::Log));
         let Ok(mut file) = SegmentFile::open(storage, &path, len) else {
             return true;
@@ -122,6 +122,10 @@ pub(in crate::engine) fn lacks_end(
             (position, was_in_sequence) = (position + header.size(), is_in_sequence);
         }
         true
+    };
+    walk.lacks_end(is_next_dense, || {
+        let aborts = read_witnesses(storage, dir, base, None).aborts;
+        aborts.iter().any(|it| it.first_offset < base)
     })
 }
 

@@ -66,7 +66,7 @@ pub(crate) fn read_around_bad_sectors(storage: &dyn Storage, path: &Path, len: u
 /// Reads a file to its end without its holes, and fails at its first bad sector.
 pub(in crate::engine) fn read_through(storage: &dyn Storage, path: &Path) -> Result<(), DiskError> {
     let file = storage.open(path)?;
-    let mut buffer = [0; 16 * PAGE];
+    let mut buffer = vec![0; 16 * PAGE];
     let mut position = 0;
     loop {
         let failed = |error| DiskError::new(DiskAction::Read, path, error).at(position);

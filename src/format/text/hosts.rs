@@ -128,13 +128,12 @@ impl<'a> Collector<'a> {
             let lower = text.to_lowercase();
             ERROR_WORDS.iter().any(|word| lower.contains(word)) || text == "{"
         };
-        match (host, is_used) {
-            (Some(_), _) => {}
-            (None, _) if is_error => self.output.error_lines.push(part.line),
-            (None, Some(true)) => {}
+        match host {
+            Some(_) => {}
+            None if is_error => self.output.error_lines.push(part.line),
             // Brackets and commas are left of an array of objects.
-            (None, _) if !text.contains(char::is_alphanumeric) => {}
-            (None, _) => self.output.other_lines.push(part.line),
+            None if is_used == Some(true) || !text.contains(char::is_alphanumeric) => {}
+            None => self.output.other_lines.push(part.line),
         }
     }
 

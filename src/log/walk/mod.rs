@@ -48,6 +48,7 @@ struct Producer {
 
 /// Walks one segment from its start. The work is linear in the length of the file.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct BatchWalk<'a> {
     segment: &'a SegmentContext,
     search: Search<'a>,
@@ -111,7 +112,12 @@ impl<'a> BatchWalk<'a> {
     ///
     /// A follower also has gaps above its cleaner's checkpoint, if it copied a compacted leader. `is_next_dense` rules
     /// that out: it checks that the next segment shows no compaction.
-    pub(crate) fn lacks_end(&self, is_next_dense: impl FnOnce() -> bool) -> bool {
+    /// `spans_abort` checks whether an aborted transaction reaches into the next segment.
+    pub(crate) fn lacks_end(
+        &self,
+        is_next_dense: impl FnOnce() -> bool,
+        spans_abort: impl FnOnce() -> bool,
+    ) -> bool {
         let (segment, end) = (self.segment, self.next_offset);
         let Some(next) = segment.next_base.filter(|it| end < *it) else {
             return false;
@@ -127,7 +133,9 @@ impl<'a> BatchWalk<'a> {
         });
         let is_dirty = segment.dirty_from.is_some_and(|from| {
             let is_known = from > Offset::ZERO;
-            is_known && ((end..next).contains(&from) || segment.cleaned_end() == Some(next))
+            // A snapshot that a recovery has rebuilt does not know a transaction whose batches the cleaner dropped.
+            let lacks_last = || segment.cleaned_end() == Some(next) && !spans_abort();
+            is_known && ((end..next).contains(&from) || lacks_last())
                 || self.is_dense && (is_known || segment.len > 0)
         });
         segment.names_offset_from(end) || lacks_marker || is_dirty && is_next_dense()

@@ -40,6 +40,7 @@ pub(super) struct Excluded {
 
 /// The invalid bytes from the end of a run to the next one, or to the end of the file.
 #[derive(Debug, Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Seam {
     end: u64,
     next: Option<BatchHeader>,

@@ -73,6 +73,7 @@ impl Doubt {
 
 /// The bytes between two valid batches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct DamagedRange {
     pub(crate) position: u64,
     pub(crate) len: u64,

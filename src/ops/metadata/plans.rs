@@ -26,6 +26,7 @@ use crate::plan::{PlanKind, RecoveryPlan};
 
 /// What the operator brings from other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Sources {
     /// Another node's metadata log.
     pub(crate) from: Option<PathBuf>,

@@ -2,6 +2,7 @@
 //! policy makes a healthy controller time out.
 
 use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::client::{Address, network};
@@ -115,6 +116,13 @@ fn address_text((_, host, port): &(String, String, u16)) -> String {
 }
 
 fn ask(text: &str) -> Answer {
+    // No process listens on port 0. With an unspecified host, it is Kafka's placeholder for an unknown address.
+    if text
+        .parse()
+        .is_ok_and(|it: SocketAddr| it.port() == 0 && !it.ip().is_unspecified())
+    {
+        return Answer::Stopped;
+    }
     let Ok(address) = Address::parse(text) else {
         return Answer::Silent("not an address".to_owned());
     };

@@ -1,7 +1,7 @@
 //! The next steps for a disk that fails: its evacuation, and the repairs of single files.
 
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::host::outside;
 use super::{Advisor, Proposal, Situation};
@@ -39,7 +39,7 @@ impl Advisor<'_> {
                 !matches!(it.finding.code, FailedDisk | NotMounted | ReadOnlyVolume)
             })
         };
-        let dirs = self.inspection.log_dirs.iter().map(|it| it.as_path());
+        let dirs = self.inspection.log_dirs.iter().map(PathBuf::as_path);
         let targets: Vec<_> = dirs.filter(|it| is_healthy(it)).collect();
         targets.first()?;
         self.evacuate(

@@ -87,8 +87,8 @@ impl Advisor<'_> {
                 choices.rows.push(way.name());
             }
         }
-        let moved = plural(choices.rows.len() as u64, "partition", "partitions");
-        let action = format!("free inodes in {} by moving {moved}", dir.display());
+        let count = plural(choices.rows.len() as u64, "partition", "partitions");
+        let action = format!("free inodes in {} by moving {count}", dir.display());
         choices.rows.first()?;
         let step = self.step(self.cleanup_request(dir, CleanupAsk::Free(1), choices));
         self.trial(&step).ok()??;

@@ -454,7 +454,9 @@ mod tests {
         expired.state = RecordState::Expired;
         for order in [[&lost, &expired], [&expired, &lost]] {
             let mut account = LossAccount::default();
-            order.into_iter().for_each(|it| account.merge([it.clone()]));
+            for it in order {
+                account.merge([it.clone()]);
+            }
             assert!(account.entries.contains(&lost));
         }
     }

@@ -54,6 +54,7 @@ pub(super) const EXPORTED_SETTINGS: [&str; 14] = [
 
 /// How a node is installed and configured.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct NodeSetup {
     /// The release, unless it is a guess or another distribution.
     pub(crate) kafka_version: Option<KafkaVersion>,

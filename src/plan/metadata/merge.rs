@@ -25,6 +25,7 @@ use crate::terms::{LeaderEpoch, Offset, ProducerId, Timestamp};
 const OFFSET_MARGIN: i64 = 1_000_000;
 
 /// What a new snapshot is made from, apart from this node's records.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct MergeInputs<'a> {
     pub(crate) own: &'a NodeFacts,
     pub(crate) others: &'a [NodeFacts],

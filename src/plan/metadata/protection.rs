@@ -366,8 +366,8 @@ fn restore_command(topic: &str, changes: &Changes<'_>) -> String {
     .to_vec();
     words.extend(shell::option("--topic", topic));
     for (option, list) in [
-        ("--add-config", Vec::from_iter(set)),
-        ("--delete-config", Vec::from_iter(unset)),
+        ("--add-config", set.collect::<Vec<_>>()),
+        ("--delete-config", unset.collect()),
     ] {
         if !list.is_empty() {
             words.extend(shell::option(option, list.join(",")));

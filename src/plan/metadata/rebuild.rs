@@ -91,8 +91,8 @@ impl Rebuild<'_> {
             findings.extend(reconcile(&mut topics, records, inputs, &brokers));
         }
         findings.extend(self.check_missing(&topics, &brokers)?);
-        let (features, notes) = choose_levels(self.node, inputs, records)?;
-        findings.extend(notes);
+        let (features, about_levels) = choose_levels(self.node, inputs, records)?;
+        findings.extend(about_levels);
         let level = |name: &str| features.get(name).copied().unwrap_or(0);
         let mut values =
             feature_values(features.iter().map(|(name, level)| (name.as_str(), *level)));

@@ -14,6 +14,7 @@ use crate::plan::{LogDirPlan, Repair, StopState};
 use crate::terms::{TopicPartition, Uuid, limits};
 
 /// A target, or another log dir of the broker.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct OtherDir {
     pub(super) facts: DirFacts,
     pub(super) is_target: bool,

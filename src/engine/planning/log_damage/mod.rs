@@ -45,6 +45,7 @@ pub(in crate::engine) enum ReadFor {
 
 /// What the scans of one partition found.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(in crate::engine) struct ScannedDamage {
     read: BTreeMap<Offset, ReadFor>,
     places: Vec<(Offset, DamagedPlace)>,
