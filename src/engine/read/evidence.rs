@@ -124,8 +124,7 @@ pub(in crate::engine) fn lacks_end(
         true
     };
     walk.lacks_end(is_next_dense, || {
-        let aborts = read_witnesses(storage, dir, base, None).aborts;
-        aborts.iter().any(|it| it.first_offset < base)
+        !read_witnesses(storage, dir, base, None).aborts.is_empty()
     })
 }
 

@@ -112,11 +112,11 @@ impl<'a> BatchWalk<'a> {
     ///
     /// A follower also has gaps above its cleaner's checkpoint, if it copied a compacted leader. `is_next_dense` rules
     /// that out: it checks that the next segment shows no compaction.
-    /// `spans_abort` checks whether an aborted transaction reaches into the next segment.
+    /// `next_has_aborts` checks whether the next segment ends an aborted transaction.
     pub(crate) fn lacks_end(
         &self,
         is_next_dense: impl FnOnce() -> bool,
-        spans_abort: impl FnOnce() -> bool,
+        next_has_aborts: impl FnOnce() -> bool,
     ) -> bool {
         let (segment, end) = (self.segment, self.next_offset);
         let Some(next) = segment.next_base.filter(|it| end < *it) else {
@@ -134,7 +134,7 @@ impl<'a> BatchWalk<'a> {
         let is_dirty = segment.dirty_from.is_some_and(|from| {
             let is_known = from > Offset::ZERO;
             // A snapshot that a recovery has rebuilt does not know a transaction whose batches the cleaner dropped.
-            let lacks_last = || segment.cleaned_end() == Some(next) && !spans_abort();
+            let lacks_last = || segment.cleaned_end() == Some(next) && !next_has_aborts();
             is_known && ((end..next).contains(&from) || lacks_last())
                 || self.is_dense && (is_known || segment.len > 0)
         });
