@@ -95,7 +95,7 @@ pub(crate) fn correct(
 }
 
 /// Returns the size at which the stored checksum fits: the stored size, one that differs in a bit, or all of `range`.
-fn checked_size(
+pub(super) fn checked_size(
     source: &mut impl SegmentSource,
     header: &BatchHeader,
     range: Range<u64>,

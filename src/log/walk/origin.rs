@@ -12,7 +12,7 @@
 
 use std::ops::Range;
 
-use super::correction::flipped_bit;
+use super::correction::{checked_size, flipped_bit};
 use super::search::{lengths_before, next_header};
 use super::source::{SegmentSource, crc_of, fits, header_at, valid_at};
 use super::witnesses::Votes;
@@ -178,7 +178,11 @@ impl<'a> Survey<'a> {
             let next = self.checked(source, end);
             let following = next.map(|it| it.base_offset).or(self.segment.next_base);
             let ends = [header.next_offset(), expected.plus(span(&header))];
-            if (next.is_some() || end == len) && following.is_none_or(|it| ends.contains(&it)) {
+            if (next.is_some() || end == len)
+                && following.is_none_or(|it| ends.contains(&it))
+                // A flipped bit in the length can make a batch reach exactly to a later one.
+                && checked_size(source, &header, start..end).is_none_or(|it| it == header.size())
+            {
                 self.exclude(start + 1..end);
                 return bridge(end, next);
             }

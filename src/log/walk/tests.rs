@@ -146,7 +146,7 @@ fn the_search_gives_up_on_endless_false_headers() {
 
 proptest! {
     #[test]
-    fn overwritten_bytes_cost_only_the_batches_that_they_touch(
+    fn overwritten_bytes_condemn_only_the_batches_that_they_touch(
         start in 0_usize..1024,
         junk in prop::collection::vec(any::<u8>(), 22..300),
     ) {
@@ -155,8 +155,10 @@ proptest! {
         bytes.iter_mut().skip(start).zip(junk).for_each(|(to, it)| *to = it);
         let ranges = damage(&bytes, &context(&bytes, 3, &[(0, 0), (2, 12)]));
         for (at, (ours, theirs)) in (0..).zip(bytes.chunks(128).zip(original.chunks(128))) {
-            let is_lost = ranges.iter().any(|it| (it.position..it.end()).contains(&(at * 128)));
-            prop_assert_eq!(is_lost, ours != theirs, "batch {}", at);
+            let range = ranges.iter().find(|it| (it.position..it.end()).contains(&(at * 128)));
+            // This log has no index, so a batch next to the damage can be ambiguous. That needs a decision.
+            let is_open = ours == theirs && range.is_some_and(|it| it.doubt.is_some());
+            prop_assert_eq!(range.is_some() && !is_open, ours != theirs, "batch {}", at);
         }
     }
 }
