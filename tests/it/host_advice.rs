@@ -135,6 +135,13 @@ fn a_new_volume_gets_a_chown_that_makes_it_writable() {
                 .unwrap()
                 .to_owned()
         };
+        let words = [
+            "--config=server.properties",
+            "--kafka-version=4.4.0",
+            "status",
+        ];
+        let status = run(&tree.path("."), &words).out;
+        assert!(!status.contains("The log dir is empty"), "{status}");
         let step = next();
         let (command, _) = from(&step, "chown").split_once(" as root").unwrap();
         shell(&command.replace("BROKER_USER:", "4321"));

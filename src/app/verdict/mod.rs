@@ -19,6 +19,7 @@ use crate::plan::StopState;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
 use crate::present::start_verdict::StartVerdict;
+use crate::present::startup::last_stop::LastStop;
 use crate::present::text::{age, plural};
 use crate::present::urgency::Urgency;
 
@@ -241,6 +242,8 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                     .all(|row| row.dir_name == METADATA_LOG_DIR)
             {
                 ("STOPPED", Urgency::Work)
+            } else if is_unclean && world.logs.last_stop().is_some_and(LastStop::was_asked_for) {
+                ("STOPPED (unclean)", Urgency::Danger)
             } else if is_unclean {
                 ("STOPPED (crashed)", Urgency::Danger)
             } else if stops().next().is_some() && stops().all(|stop| stop.is_some()) {

@@ -8,7 +8,8 @@ use crate::app::state::{State, Subject, World};
 use crate::app::volume_pane::Projection;
 use crate::observe::CatchUp;
 use crate::observe::cluster::InSyncIn;
-use crate::plan::volumes::DirState;
+use crate::plan::balance::exceeds_share;
+use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
 use crate::present::text::{age, bytes, count, duration, plural};
 use crate::present::urgency::Urgency;
@@ -189,7 +190,8 @@ fn full_volume(state: &State) -> Option<HostVerdict> {
         }
     );
     let next = match full {
-        Some(_) if !is_offline => Some(press('W', "to lower retention, or enlarge the volume.")),
+        Some(_) if !is_offline => balance(world, row)
+            .or_else(|| Some(press('W', "to lower retention, or enlarge the volume."))),
         _ => advised(state),
     };
     let next = next.unwrap_or_else(|| press('4', "to see what fills it."));
@@ -222,10 +224,18 @@ fn filling_volume(state: &State, within_seconds: u64) -> Option<HostVerdict> {
             dir_label(world, &row.facts.dir),
             duration(seconds)
         );
-        HostVerdict::new(
-            Label::DiskFilling,
-            reason,
-            press('W', "to lower retention, or press 4 to see what fills it."),
+        let next = balance(world, row)
+            .unwrap_or_else(|| press('W', "to lower retention, or press 4 to see what fills it."));
+        HostVerdict::new(Label::DiskFilling, reason, next)
+    })
+}
+
+/// Returns the step to a balance if that takes partitions off the log dir `row`. It comes first, because it loses nothing.
+fn balance(world: &World, row: &VolumeRow) -> Option<Next> {
+    exceeds_share(&world.volumes.as_ref()?.report, &row.facts.dir).then(|| {
+        press(
+            '4',
+            "and then b to move partitions to a log dir with more space.",
         )
     })
 }

@@ -120,7 +120,7 @@ mod tests {
             facts.space = Some(SpaceFacts {
                 total: 100 << 30,
                 free: 0,
-                free_root: reserved << 30,
+                free_root: reserved << 20,
                 inodes: None,
                 free_inodes: None,
             });
@@ -132,7 +132,7 @@ mod tests {
         };
         let larger = "the device is 50.0 GiB larger than its file system";
         assert_eq!(
-            advice("ext4", 5, 150),
+            advice("ext4", 5120, 150),
             [
                 "5.00 GiB is reserved for root and can be released without deleting anything: \
                  tune2fs -m 0 /dev/sdb"
@@ -141,10 +141,12 @@ mod tests {
             ]
         );
         assert_eq!(
-            advice("xfs", 5, 150),
+            advice("xfs", 5120, 150),
             [format!("{larger}: xfs_growfs {}", home.path().display())]
         );
         // The file system's own metadata explains a small difference.
         assert!(advice("ext4", 0, 102).is_empty());
+        // These 16 MiB stay reserved after `mkfs.ext4 -m0`.
+        assert!(advice("ext4", 16, 100).is_empty());
     }
 }

@@ -119,6 +119,14 @@ impl Advisor<'_> {
                 .free_space(dir, needed)
                 .unwrap_or_else(|| outside(full));
         }
+        let inodes = found
+            .blocking()
+            .find(|it| it.finding.code == FindingCode::NoInodes);
+        if let Some(proposal) =
+            inodes.and_then(|it| self.free_inodes(found.facts, it.dir.as_ref()?))
+        {
+            return proposal;
+        }
         for source in sources {
             let proposal = match source(self, found) {
                 Some(Candidate::Try(step, action, code)) => {

@@ -13,6 +13,7 @@ use crate::ops::offline::request::Request;
 use crate::ops::offline::{location_options, repeated_options};
 use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::{Also, Candidates, Choices, Marks, RowName, Selection, Way};
+use crate::plan::preflight::{StartupFacts, missing_inodes};
 use crate::present::cleanup::list::files_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
@@ -64,6 +65,34 @@ impl Advisor<'_> {
         } else {
             self.ask_about_files(dir, needed, &proposal.files, proposal.choices)
         }
+    }
+
+    /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
+    pub(super) fn free_inodes(&mut self, facts: &StartupFacts, dir: &Path) -> Option<Proposal> {
+        let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
+        let read = CleanupInspection::read(&self.context, self.inspection, listed, false).ok()?;
+        let list = read.list();
+        let mut moves: Vec<&Way> = list.others.ways.iter().filter(|it| it.is_move()).collect();
+        moves.sort_by_key(|it| it.gain());
+        let mut missing = missing_inodes(facts, dir);
+        let mut choices = Choices {
+            is_lossless: true,
+            ..Choices::default()
+        };
+        for way in moves {
+            let mut logs = (facts.dirs.iter())
+                .flat_map(|dir| dir.logs().filter(|log| way.takes(&dir.path, &log.dir_name)));
+            if let Some(log) = logs.next().filter(|_| missing > 0) {
+                missing = missing.saturating_sub(log.entries.len() as u64 + 1);
+                choices.rows.push(way.name());
+            }
+        }
+        let count = plural(choices.rows.len() as u64, "partition", "partitions");
+        let action = format!("free inodes in {} by moving {count}", dir.display());
+        choices.rows.first()?;
+        let step = self.step(self.cleanup_request(dir, CleanupAsk::Free(1), choices));
+        self.trial(&step).ok()??;
+        Some(step.propose(&action, Some(code_name(FindingCode::NoInodes))))
     }
 
     /// Returns the step for a log dir that the running broker has taken offline. `why` is empty or begins with a space.
@@ -166,6 +195,9 @@ fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
 fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection) -> String {
     let how = match selection.marked().filter(|it| it.is_move()).count() as u64 {
         _ if selection.deletes_records() => "by deleting the oldest records".to_owned(),
+        0 if selection.also().contains(&Also::Replicas) => {
+            "by dropping replicas that Kafka fetches again".to_owned()
+        }
         0 => "without losing a record".to_owned(),
         moves => format!("by moving {}", plural(moves, "partition", "partitions")),
     };

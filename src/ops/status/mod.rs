@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 
 use self::decisions::OpenDecisions;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
-use crate::log::Severity;
+use crate::log::{FindingCode, Severity};
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
 use crate::ops::broker::facts::metadata_lines;
@@ -249,8 +249,11 @@ impl Problems {
         // The rules report most findings of the host and the log dirs in their own words.
         let is_repeat = |problem: &Problem| {
             let (code, text) = (problem.finding.code, &problem.finding.text);
+            let is_same = |other| {
+                other == code || (code, other) == (FindingCode::LogDir, FindingCode::MetaProperties)
+            };
             shown.iter().any(|it| {
-                it.finding.text == *text || (it.finding.code == code && it.dir == problem.dir)
+                it.finding.text == *text || (is_same(it.finding.code) && it.dir == problem.dir)
             })
         };
         let mut others = self.listed;

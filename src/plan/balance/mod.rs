@@ -6,7 +6,7 @@
 
 mod search;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use search::{Item, Side, fewest_moves};
 
@@ -142,11 +142,17 @@ impl Balance {
     }
 }
 
-/// Checks whether a balance is worth suggesting: a dir exceeds its share, and by at least 5% of its space.
+/// Checks whether a balance is worth suggesting.
 pub(crate) fn is_uneven(report: &VolumeReport) -> bool {
+    let mut rows = report.rows.iter();
+    rows.any(|row| exceeds_share(report, &row.facts.dir))
+}
+
+/// Checks whether `dir` exceeds its share, and by at least 5% of its space.
+pub(crate) fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
     let loads: Vec<DirLoad> = report.rows.iter().filter_map(DirLoad::of).collect();
     report.is_whole()
-        && shares(&loads).iter().any(|it| {
+        && shares(&loads).iter().filter(|it| it.dir == dir).any(|it| {
             let space = it.free.unwrap_or(0).saturating_add(it.bytes);
             it.bytes.saturating_sub(it.share) > slack(it.share, DEFAULT_TOLERANCE).max(space / 20)
         })

@@ -273,7 +273,9 @@ pub(super) fn unwritable(facts: &StartupFacts, dir: &LogDirFacts) -> Option<(Str
         None if access.mode & 0o022 != 0 || (access.uid != 0 && access.mode & 0o200 != 0) => {
             return None;
         }
-        None => "The directory is not writable for any user but root.".to_owned(),
+        None => "The directory is not writable for any user but root. No unit, process or file shows the broker's \
+                 user, so put its name in place of BROKER_USER."
+            .to_owned(),
     };
     let denied = Denied {
         name: ".",

@@ -1,6 +1,6 @@
 //! Checks that each volume has the free inodes and blocks that startup needs.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::facts::{LogDirFacts, PartitionFacts, StartupFacts, VolumeFacts};
 use super::problem::{Problem, StartupEffect, effect_text, offline};
@@ -66,6 +66,27 @@ fn new_files(dir: &LogDirFacts) -> u64 {
     dir.logs().map(of_log).sum()
 }
 
+impl OnVolume<'_> {
+    fn logs(&self) -> u64 {
+        self.dirs.iter().map(|dir| dir.logs().count() as u64).sum()
+    }
+
+    /// Returns the inodes that startup needs, and those that also last for the next segments.
+    fn inode_needs(&self) -> (u64, u64) {
+        let needed = self.dirs.iter().map(|dir| new_files(dir)).sum::<u64>() + TEMPORARY_FILES;
+        let comfortable = self.logs() * BLOCKS_PER_LOG + TEMPORARY_FILES;
+        (needed, needed.max(comfortable))
+    }
+}
+
+/// Returns how many more inodes must be free on the volume of `dir`.
+pub(crate) fn missing_inodes(facts: &StartupFacts, dir: &Path) -> u64 {
+    let mut volumes = by_volume(facts).into_iter();
+    let of = volumes.find(|of| of.dirs.iter().any(|it| it.path == dir));
+    of.and_then(|of| of.inode_needs().1.checked_sub(of.volume.free_inodes?))
+        .unwrap_or(0)
+}
+
 /// Compares the free inodes with the files that startup creates.
 pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
@@ -73,8 +94,8 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
         let Some(free) = of.volume.free_inodes else {
             continue;
         };
-        let logs: u64 = of.dirs.iter().map(|dir| dir.logs().count() as u64).sum();
-        if logs == 0 {
+        let (needed, comfortable) = of.inode_needs();
+        if of.logs() == 0 || free >= comfortable {
             continue;
         }
         let unclean: Vec<&LogDirFacts> = of
@@ -83,11 +104,6 @@ pub(super) fn inodes(facts: &StartupFacts) -> Vec<Problem> {
             .copied()
             .filter(|dir| !dir.is_clean())
             .collect();
-        let needed = of.dirs.iter().map(|dir| new_files(dir)).sum::<u64>() + TEMPORARY_FILES;
-        let comfortable = logs * BLOCKS_PER_LOG + TEMPORARY_FILES;
-        if free >= needed.max(comfortable) {
-            continue;
-        }
         let mount = of.volume.mount_point.display();
         let dir = unclean.first().or(of.dirs.first());
         let Some(dir) = dir else { continue };

@@ -19,7 +19,12 @@ pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
         Verdict::Delete(deletion) => return deletion_text(deletion),
         Verdict::Move(relocation) => {
             let to = relocation.to.display();
-            return match relocation.copied_bytes {
+            // The indexes of an active segment are mostly holes, which a copy skips.
+            let copied = log.steps.iter().map(|step| match step.action {
+                StepAction::CopyOut { len, allocated, .. } => len.min(allocated),
+                _ => 0,
+            });
+            return match copied.sum() {
                 0 => format!("will be moved to {to}. No data has to be copied."),
                 size => format!(
                     "will be moved to {to}. {} will be copied and verified.",

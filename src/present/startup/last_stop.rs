@@ -135,6 +135,11 @@ impl LastStop {
         }
     }
 
+    /// Checks whether a signal asked the broker to stop.
+    pub(crate) fn was_asked_for(&self) -> bool {
+        matches!(self.outcome, "stopped" | "startup_stopped")
+    }
+
     /// Returns the text, unless a finding shows it.
     pub(crate) fn note(&self) -> Option<&str> {
         self.problem.is_none().then_some(&self.text)

@@ -178,6 +178,13 @@ impl Page<'_> {
         if focus == FreeFocus::Amount {
             let hint = "  type to replace it, such as 500k or 1.5 GiB";
             amount.push(Span::styled(hint, theme.dim));
+        } else if let Some(all) = &form.fields.candidates
+            && (1..form.fields.target.unwrap_or(0)).contains(&all.missing)
+            && !form.fields.is_given
+        {
+            let needed = text::bytes(all.missing);
+            let hint = format!("  {needed} is needed, the rest is for new records");
+            amount.push(Span::styled(hint, theme.dim));
         }
         self.entry("Amount", focus == FreeFocus::Amount, amount);
         self.entry("Backup", focus == FreeFocus::Backup, self.backup());

@@ -6,6 +6,7 @@ use super::broker::{Broker, losses};
 use super::states;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::inside;
+use crate::support::volumes::remount_tmpfs;
 
 const RECOVERY: &str = "recover --decide plain-0=salvage";
 
@@ -43,6 +44,23 @@ fn a_partition_is_moved_before_a_record_is_deleted() {
     let steps = broker.make_room("preflight");
     assert_eq!(steps.len(), 1, "{steps:?}");
     assert!(steps[0].contains("--also moves --lossless"), "{steps:?}");
+    assert_eq!(broker.verdict()["verdict"], "safe_to_start");
+}
+
+#[test]
+fn a_volume_without_a_free_inode_gets_a_move() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    let dir = broker.path("data1");
+    let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
+    let used = stat.files() - stat.files_free();
+    remount_tmpfs(&dir, &format!("nr_inodes={used}"));
+    let before = broker.verdict();
+    assert_eq!(before["verdict"], "do_not_start");
+    assert!(broker.step(&before).unwrap().contains("--select move:"));
+    assert!(losses(&broker.follow(&before)).is_empty());
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
 

@@ -13,6 +13,8 @@ use super::{bars, notes};
 use crate::app::State;
 use crate::app::recovery_pane::{Note, explain, progress};
 use crate::app::state::table::status::Status;
+use crate::app::verdict::gist;
+use crate::log::FindingCode;
 use crate::present::recovery;
 use crate::present::urgency::Urgency;
 use crate::tui::kit::DataTable;
@@ -192,11 +194,13 @@ fn sentences(state: &State) -> Vec<Note> {
         .first()
         .and_then(|it| it.finding(&world.logs));
     if let Some((dir, finding)) = first.filter(|_| digest.host_problems > 0) {
-        let text = format!(
-            "{}: {}.",
-            explain::subject(dir, finding),
-            recovery::code(finding.code)
-        );
+        let subject = explain::subject(dir, finding);
+        // That code names no problem.
+        let text = if finding.code == FindingCode::LogDir {
+            format!("{subject}: {}", gist(&finding.text))
+        } else {
+            format!("{subject}: {}.", recovery::code(finding.code))
+        };
         notes.push(Note::new("", text).with(Urgency::Danger));
     }
     notes.extend(progress::slowest_text(world, digest).map(|it| Note::new("", format!("{it}."))));

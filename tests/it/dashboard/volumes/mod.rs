@@ -426,6 +426,19 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
 }
 
 #[test]
+fn a_filling_log_dir_is_balanced_before_retention_is_lowered() {
+    let empty = volume(1, 1_700_000, vec![used(UsageKind::Topics, "audit-0", 9)]);
+    let mut session = with_volumes(vec![volume(0, 60_000, orders(1_700_000)), empty]);
+    start_broker(&mut session);
+    for minute in 0..=10 {
+        measure(&mut session, 60_000 - minute * 300);
+        session.later(60_000);
+    }
+    let texts = ["DISK FILLING", "press 4 and then b to move partitions"];
+    assert_shows(&mut session, (80, 24), &texts);
+}
+
+#[test]
 fn log_dirs_on_one_file_system_have_one_bar() {
     let mut second = volume(1, 900_000, orders(200_000));
     second.volume = Some("disk 0".to_owned());
