@@ -192,7 +192,8 @@ fn a_recovery_uses_the_plan_of_the_check() {
     let mut terminal = host.dashboard(&[]);
     terminal.see("START WITH CARE");
     terminal.type_keys(":recover\r");
-    terminal.see_dialog();
+    // Esc in the progress dialog would stop the planning.
+    terminal.see("d Details");
     terminal.cancel_dialog();
     terminal.type_keys("7");
     // The engine logs each scan when it begins, and the log keeps its order.
