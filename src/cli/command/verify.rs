@@ -23,7 +23,7 @@ use crate::ops::preflight::start::{Depth, StartCheck};
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::present::findings::{Occasion, code_name};
-use crate::present::next_step::NextStep;
+use crate::present::next_step::{NextStep, StepKind};
 use crate::terms::shell;
 
 pub(in crate::cli) fn verify(
@@ -146,10 +146,18 @@ fn next_step(
         } else {
             NextStep::NOTHING
         };
-    if wrong.is_empty() || of_broker.arguments().is_some() {
+    if of_broker.arguments().is_some() {
         return Ok(of_broker);
     }
     let mut advisor = Advisor::new(context, inspection, None, &mut progress);
+    // The check before a start does not read what Kafka trusts.
+    if matches!(of_broker.kind, StepKind::Start(_))
+        && let Some(salvage) = result.damaged().find_map(|it| advisor.plain_salvage(&it))
+    {
+        return Ok(salvage.shown);
+    } else if wrong.is_empty() {
+        return Ok(of_broker);
+    }
     let code = Some(code_name(FindingCode::IndexCorrupt));
     let proposal = advisor.propose(rebuild, "rebuild the invalid indexes", code);
     Ok(proposal.map_or(of_broker, |it| it.shown))

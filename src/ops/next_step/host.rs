@@ -284,7 +284,9 @@ impl Advisor<'_> {
         match self.repair_step(base) {
             // Recovering the other partitions does not bring the start closer.
             Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
-            Ok(RepairStep::Recover(step, action)) => Some(Candidate::Try(step, action, code)),
+            Ok(RepairStep::Recover(step, action) | RepairStep::Salvage(step, action)) => {
+                Some(Candidate::Try(step, action, code))
+            }
             Ok(RepairStep::Wait(proposal)) => Some(Candidate::Decided(proposal)),
             Ok(RepairStep::Nothing) => None,
             Err(error) => Some(Candidate::Decided(Proposal::outside(&error).into())),

@@ -6,6 +6,7 @@ mod host;
 mod refusal;
 mod remedy;
 mod repair;
+mod salvage;
 mod space;
 
 use std::sync::Arc;

@@ -25,7 +25,10 @@ impl Advisor<'_> {
                     ..Recovery::default()
                 };
                 // A recovery without a decision leaves the damage where it is.
-                let decides = |step: &Step| matches!(&step.request, Request::Recover(it) if !it.decisions.is_empty());
+                let decides = |step: &Step| match &step.request {
+                    Request::Recover(it) => !it.decisions.is_empty(),
+                    other => matches!(other, Request::Salvage(..)) && other != request,
+                };
                 self.repair(recovery)
                     .filter(|it| it.step.as_ref().is_some_and(decides))
             }

@@ -17,6 +17,7 @@ use crate::plan::{EvidenceSource, OnLoss, PartitionPlan, RecoveryPlan, StopState
 use crate::present::findings::code_name;
 use crate::present::loss::{decision, names_text};
 use crate::present::next_step::NextStep;
+use crate::present::offline::compare::damaged;
 use crate::present::offline::has_steps;
 use crate::present::offline::options::PartitionRepairs;
 
@@ -24,6 +25,8 @@ use crate::present::offline::options::PartitionRepairs;
 pub(super) enum RepairStep {
     /// The step, and what it does.
     Recover(Box<Step>, String),
+    /// A salvage with decisions, which keeps more of one partition than any option of a recovery.
+    Salvage(Box<Step>, String),
     /// Something outside krescue comes first, because it may keep records that the best option would lose.
     Wait(Box<Proposal>),
     Nothing,
@@ -33,7 +36,9 @@ impl Advisor<'_> {
     /// Returns the step that repairs the partitions of `base`, or `None` if a recovery would change no partition.
     pub(crate) fn repair(&mut self, base: Recovery) -> Option<Proposal> {
         match self.repair_step(base) {
-            Ok(RepairStep::Recover(step, action)) => self.propose_step(*step, &action, None),
+            Ok(RepairStep::Recover(step, action) | RepairStep::Salvage(step, action)) => {
+                self.propose_step(*step, &action, None)
+            }
             Ok(RepairStep::Wait(proposal)) => Some(*proposal),
             Ok(RepairStep::Nothing) => None,
             Err(error) => Some(Proposal::outside(&error)),
@@ -80,6 +85,14 @@ impl Advisor<'_> {
         });
         if let Some(better) = better {
             return Ok(RepairStep::Wait(Box::new(better.into())));
+        }
+        for (_, log, partition) in damaged(&scan) {
+            if is_open(log)
+                && needs_decided_salvage(log, &repairs)
+                && let Some((step, action)) = self.decided_salvage(log, partition)
+            {
+                return Ok(RepairStep::Salvage(Box::new(step), action));
+            }
         }
         let chosen = repairs
             .iter()
@@ -137,7 +150,7 @@ impl Advisor<'_> {
     }
 
     /// Returns the other brokers as a value of `--bootstrap`, if they have answered although none was named.
-    fn donors(&self) -> Option<String> {
+    pub(super) fn donors(&self) -> Option<String> {
         let inspection = self.inspection;
         if self.context.bootstrap.is_some() || !inspection.has_cluster_answer() {
             return None;
@@ -214,6 +227,17 @@ fn is_at_end(entry: &LossEntry) -> bool {
 fn lost_by(repairs: &PartitionRepairs) -> impl Iterator<Item = &LossEntry> {
     let entries = repairs.best().into_iter().flat_map(|it| &it.loss.entries);
     entries.filter(|it| it.is_data_loss())
+}
+
+/// Checks whether a recovery cannot salvage `log`, and would lose records of it or leave it unloadable.
+fn needs_decided_salvage(log: &PartitionPlan, repairs: &[PartitionRepairs]) -> bool {
+    let ours = repairs.iter().find(|it| it.dir_name == log.dir_name);
+    let Some(ours) = ours.filter(|it| it.best().is_some()) else {
+        return is_unloadable(log);
+    };
+    let mut options = ours.options.iter();
+    options.any(|it| it.decision == OnLoss::Salvage && it.outcome.is_err())
+        && lost_by(ours).any(|it| it.state != RecordState::Replica)
 }
 
 /// Checks whether Kafka cannot load a partition under a clean shutdown marker, which keeps it from trimming the damage.

@@ -248,6 +248,15 @@ impl Dirs {
             &after,
             draft.metadata_dir.as_ref(),
         );
+        if draft.used.iter().any(|it| self.others.contains(it))
+            && let Some(dir) = draft.made.plan.log_dirs.first_mut()
+        {
+            let text = "At the first start, Kafka can elect leaders before it knows the new place of the copies. A \
+                        partition without another replica then has no leader.";
+            let note = Finding::new(FindingCode::ManualStep, Severity::Warning, text);
+            dir.findings
+                .push(note.next("After the start, run krescue replicas and follow its next step."));
+        }
         check_useful(&draft.made.plan)?;
         Ok(draft.made)
     }

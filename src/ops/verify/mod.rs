@@ -273,14 +273,24 @@ impl VerifyResult {
 
     /// Counts the problems that rebuilding the indexes does not repair.
     pub(crate) fn unrepairable(&self) -> usize {
-        let remains = |it: &Finding| it.severity > Severity::Routine && !is_wrong_index(it);
-        self.findings().filter(|(_, it)| remains(it)).count()
+        self.findings().filter(|(_, it)| is_damage(it)).count()
+    }
+
+    /// Returns the partitions that have such a problem.
+    pub(crate) fn damaged(&self) -> impl Iterator<Item = TopicPartition> {
+        let logs = self.logs.iter();
+        let logs = logs.filter(|log| log.findings.iter().any(is_damage));
+        logs.filter_map(|log| DirName::parse(&log.dir_name).partition().cloned())
     }
 
     fn findings(&self) -> impl Iterator<Item = (&VerifiedLog, &Finding)> {
         let logs = self.logs.iter();
         logs.flat_map(|log| log.findings.iter().map(move |finding| (log, finding)))
     }
+}
+
+fn is_damage(finding: &Finding) -> bool {
+    finding.severity > Severity::Routine && !is_wrong_index(finding)
 }
 
 /// Plans to rebuild the `wrong` indexes from the batches.

@@ -231,6 +231,9 @@ impl<'a> DonorCheck<'a> {
         let size = size.filter(|it| it.abs_diff(header.size()) <= slack);
         let size = size.unwrap_or(header.size());
         if size > self.left() + self.slack && !may_refill {
+            if !self.segment.is_dense_at(self.range.first_offset) && self.range.after.is_none() {
+                return Err("the missing batches are in the compacted part of the log, where replicas can differ".to_owned());
+            }
             let len = counted(self.range.len, "byte");
             return Err(format!(
                 "its batches are longer than the {len} of the damaged range"

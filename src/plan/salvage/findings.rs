@@ -191,10 +191,14 @@ fn marker_text(marker: &RestoredMarker) -> String {
         TransactionOutcome::Commit => "COMMIT",
         TransactionOutcome::Abort => "ABORT",
     };
-    let basis = if marker.is_decided {
-        ", as you decided"
-    } else {
-        ""
+    let basis = match (marker.is_decided, marker.outcome) {
+        (false, _) => String::new(),
+        (true, TransactionOutcome::Commit) => ", as you decided".to_owned(),
+        (true, TransactionOutcome::Abort) => format!(
+            ", as you decided. Consumers with read_committed skip its records from offset {0}. If you know that it \
+             was committed, use --transaction {0}=commit",
+            marker.first_offset
+        ),
     };
     format!(
         " Writes the {kind} marker of producer {} at offset {}{basis}.",

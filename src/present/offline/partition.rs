@@ -165,7 +165,7 @@ impl StepKind {
             StepAction::Write { .. }
             | StepAction::CopyPart { .. }
             | StepAction::Allocate { .. } => file("write"),
-            StepAction::CopyOut { .. } => file("copy and verify"),
+            StepAction::CopyOut { .. } => file("copy"),
             StepAction::Rename { .. } => file("rename"),
             StepAction::Restore { .. } | StepAction::Append { .. } => file("restore"),
             StepAction::SetOwner { .. } => file("set the owner of"),

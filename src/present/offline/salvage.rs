@@ -48,7 +48,9 @@ pub(crate) fn repairs_text(salvage: &Salvage) -> String {
     let parts: Vec<_> = parts
         .map(|(verb, count, one, many)| format!("{verb} {}", plural(count, one, many)))
         .collect();
-    if parts.is_empty() {
+    if salvage.rewrites.is_empty() {
+        return "Lists the aborted transactions in the transaction index again.".to_owned();
+    } else if parts.is_empty() {
         return "Rewrites a segment that has bad sectors.".to_owned();
     }
     sentence(&parts.join(", "))

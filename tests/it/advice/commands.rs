@@ -34,6 +34,7 @@ fn same_step_in_text(broker: &Broker, command: &str, text: fn(RunOutput) -> Stri
 fn each_check_prints_the_command_that_makes_progress() {
     let checkpoint: fn(&Broker) = |it| it.write(&format!("data1/{HIGH_WATERMARKS}"), "0\n9\n");
     let index: fn(&Broker) = |it| edit(&it.file(PLAIN, 47, "index"), |bytes| bytes[7] ^= 1);
+    let epoch: fn(&Broker) = |it| states::edit_batch(it, 47, |batch| batch[15] ^= 64);
     for (command, state, step) in [
         (
             "preflight",
@@ -48,6 +49,7 @@ fn each_check_prints_the_command_that_makes_progress() {
             "recover --decide plain-0=salvage",
         ),
         ("verify", index, "verify --fix"),
+        ("verify", epoch, "salvage plain-0"),
     ] {
         let broker = Broker::sole();
         state(&broker);

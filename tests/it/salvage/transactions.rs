@@ -268,3 +268,29 @@ fn verify_reports_a_lost_transaction_index_and_the_next_steps_rebuild_it() {
     );
     krescue(&tree, &["verify"]).exits(0);
 }
+
+#[test]
+fn a_salvage_rewrites_a_lost_transaction_index_of_an_intact_log() {
+    let right = fs::read(tree("dadc", 1, &[[0, 1]]).t0(0, "txnindex")).unwrap();
+    let tree = tree("dadc", 1, &[]);
+    fs::write(tree.t0(0, "log"), log("dadc")).unwrap();
+    salvage(&tree, &[]).exits(0);
+    // The last field, the last stable offset, may be lower.
+    assert_eq!(fs::read(tree.t0(0, "txnindex")).unwrap()[..26], right[..26]);
+    assert_eq!(read(&tree, 0), log("dadc"));
+    krescue(&tree, &["verify"]).exits(0);
+}
+
+#[test]
+fn the_next_step_aborts_an_unknown_transaction_rather_than_truncate_valid_records() {
+    let tree = tree("dcddd", 1, &[]);
+    fs::remove_file(tree.path("d1/.kafka_cleanshutdown")).unwrap();
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 0\n");
+    let summary = krescue(&tree, &["preflight"]).exits(3).summary();
+    let words = summary["next_command"].as_array().unwrap();
+    let step = json!(["salvage", "t-0", "--transaction", "0=abort"]);
+    assert!(words.ends_with(step.as_array().unwrap()), "{summary}");
+    let ran = salvage(&tree, &["--transaction", "0=abort"]).exits(0);
+    assert!(ran.out.contains("--transaction 0=commit"), "{}", ran.out);
+    assert_eq!(read(&tree, 0), log("daddd"));
+}

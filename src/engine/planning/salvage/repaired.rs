@@ -59,10 +59,12 @@ impl<'a> Planner<'a> {
             return Err(refusal.into());
         }
         read?;
-        if found.segments.is_empty() {
+        let indexes = txn_indexes::read(self.reader.storage, self.target, &found);
+        let has_wrong_index =
+            || !txn_indexes::corrected(self.target, &found, &indexes, |_| false).is_empty();
+        if found.segments.is_empty() && !(self.spec.is_standalone && has_wrong_index()) {
             return Ok(None);
         }
-        let indexes = txn_indexes::read(self.reader.storage, self.target, &found);
         let evidence = Evidence {
             indexes: &indexes,
             decisions: &self.spec.transactions,

@@ -1,0 +1,111 @@
+//! The salvage of one partition as a next step, where a recovery cannot use it.
+
+use std::collections::BTreeSet;
+
+use super::{Advisor, Proposal, Step};
+use crate::engine::{DraftPlan, PlanHandle};
+use crate::ops::OpError;
+use crate::ops::offline::prepare::{Observer, Planner, Purpose};
+use crate::ops::offline::request::{Request, SalvageChoices};
+use crate::ops::offline::salvage::refusals;
+use crate::plan::salvage::TransactionOutcome;
+use crate::plan::{PartitionPlan, RecoveryPlan, Verdict};
+use crate::present::text::plural;
+use crate::terms::{Offset, TopicPartition};
+
+/// Collects what a refused salvage asks the operator.
+struct Questions<'a> {
+    progress: &'a mut dyn Observer,
+    /// The first offsets of the transactions whose outcome no file shows.
+    transactions: BTreeSet<Offset>,
+}
+
+impl Observer for Questions<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.progress.follow(handle)
+    }
+
+    fn on_scanned(&mut self, plan: &RecoveryPlan) -> Result<(), OpError> {
+        let refusals = plan.partitions().flat_map(refusals);
+        self.transactions = refusals.filter_map(|it| it.offset).collect();
+        Ok(())
+    }
+}
+
+impl Advisor<'_> {
+    /// Returns the salvage of `partition` if it changes something and needs no decision.
+    pub(crate) fn plain_salvage(&mut self, partition: &TopicPartition) -> Option<Proposal> {
+        let step = self.salvage_step(partition, SalvageChoices::default());
+        let proposal = self.propose_step(step, &format!("salvage {partition}"), None);
+        proposal.filter(|it| it.step.is_some())
+    }
+
+    /// Returns a salvage with the decisions that it needs, and what it does, if Kafka would keep less of `scanned`.
+    ///
+    /// It aborts each transaction whose outcome is unknown. That delivers no aborted record, and a truncation would
+    /// not commit the transaction either.
+    pub(super) fn decided_salvage(
+        &mut self,
+        scanned: &PartitionPlan,
+        partition: &TopicPartition,
+    ) -> Option<(Step, String)> {
+        let mut choices = SalvageChoices::default();
+        let (step, plan) = loop {
+            let step = self.salvage_step(partition, choices.clone());
+            let mut questions = Questions {
+                progress: &mut self.observer,
+                transactions: BTreeSet::new(),
+            };
+            let mut planner = Planner {
+                context: &step.context,
+                inspection: self.inspection,
+                purpose: Purpose::Trial,
+                earlier: None,
+                observer: &mut questions,
+            };
+            if let Ok(draft) = planner.plan(&step.request) {
+                break (step, draft?.made.plan);
+            }
+            // One decision can show that the producer's next transaction needs one too.
+            let decided = choices.transactions.len();
+            let open = questions.transactions.into_iter();
+            let aborts = open.map(|first| (first, TransactionOutcome::Abort));
+            choices.transactions.extend(aborts);
+            if choices.transactions.len() == decided
+                && std::mem::replace(&mut choices.drops_ambiguous, true)
+            {
+                return None;
+            }
+        };
+        let mut logs = plan.partitions();
+        let (end, salvage) =
+            logs.find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
+        let keeps_more = matches!(scanned.verdict, Verdict::Refused { .. })
+            || scanned
+                .log_end_offset
+                .is_some_and(|cut| cut < end && salvage.lost_records() < end.0.abs_diff(cut.0));
+        keeps_more.then(|| (step, action(partition, &choices)))
+    }
+
+    fn salvage_step(&self, partition: &TopicPartition, choices: SalvageChoices) -> Step {
+        let mut step = self.step(Request::Salvage(partition.clone(), choices));
+        step.context.bootstrap = self.donors().or(step.context.bootstrap);
+        step
+    }
+}
+
+fn action(partition: &TopicPartition, choices: &SalvageChoices) -> String {
+    let count = choices.transactions.len() as u64;
+    let aborts = (count > 0).then(|| {
+        let transactions = plural(count, "transaction", "transactions");
+        format!(", and abort {transactions} whose outcome no file shows")
+    });
+    let drops = choices
+        .drops_ambiguous
+        .then_some(" without the batches that may not be its own");
+    format!(
+        "salvage {partition}{}{}",
+        drops.unwrap_or_default(),
+        aborts.unwrap_or_default()
+    )
+}
