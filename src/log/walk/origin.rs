@@ -142,7 +142,12 @@ impl<'a> Survey<'a> {
         is_suspect: bool,
     ) -> Option<Excluded> {
         let (segment, Range { start, end }) = (self.segment, run.range.clone());
-        let is_suspect = is_suspect && end - start <= LONG_RUN;
+        // A wrong first base offset and a damaged end are two faults, unless the batches are foreign.
+        let starts_early = start == 0
+            && segment.previous_epoch.is_some()
+            && run.first.base_offset < segment.base_offset;
+        let is_suspect =
+            (is_suspect || starts_early && end < segment.len) && end - start <= LONG_RUN;
         let ends_exactly = end == segment.len
             && (!segment.is_dense_at(segment.base_offset)
                 || segment.next_base.is_none_or(|it| it == run.next_offset));

@@ -189,7 +189,7 @@ impl Votes {
     /// Returns how many files speak for the batches, and how many against them.
     pub(super) fn result(&self) -> (usize, usize) {
         let counts = [self.index, self.times, self.snapshot];
-        let agrees = |it: &&Count| it.hits >= it.misses.max(1);
+        let agrees = |it: &&Count| it.hits > it.misses;
         let against = counts.iter().filter(|it| it.misses > it.hits).count();
         (
             counts.iter().filter(agrees).count(),
