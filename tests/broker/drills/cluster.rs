@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,9 +12,10 @@ use super::node::{Node, POLL_INTERVAL, Role};
 use super::reading::Reading;
 use crate::support::admin::Admin;
 use crate::support::broker::STARTUP_TIMEOUT;
-use crate::support::kafka::{JvmExtras, Kafka};
+use crate::support::kafka::{JvmExtras, Kafka, run};
 
 pub(super) const CLIENT: &str = include_str!("DrillClient.java");
+const LIBRDKAFKA: &str = include_str!("librdkafka_groups.py");
 /// A cluster whose problems stay the same for this long is not going to heal by itself. It is four session timeouts.
 const SETTLED: Duration = Duration::from_secs(28);
 
@@ -201,6 +203,23 @@ impl Cluster {
         let what = if is_healthy { "all" } else { "records" };
         self.client()
             .run(&format!("read {} {what}", file.display()));
-        Reading::parse(&fs::read_to_string(file).unwrap())
+        let mut text = fs::read_to_string(file).unwrap();
+        if is_healthy && self.shape == Shape::Three {
+            text += &self.read_with_librdkafka(&Reading::parse(&text));
+        }
+        Reading::parse(&text)
+    }
+
+    /// Lets librdkafka go on from each group's commits. Unlike Java's consumer, it does not notice a truncation.
+    fn read_with_librdkafka(&mut self, by_java: &Reading) -> String {
+        let running = self.running_brokers().into_iter();
+        let addresses: Vec<_> = running.map(|id| self.node(id).address()).collect();
+        let commits = self.ledger().commits.into_keys();
+        let commits = commits.filter(|(_, partition)| !by_java.leaderless.contains(partition));
+        let mut python = Command::new("/usr/bin/python3");
+        python.args(["-c", LIBRDKAFKA, &addresses.join(",")]);
+        python.args(commits.map(|(group, partition)| format!("{group}:{partition}")));
+        let output = run(&mut python, "consuming with python3-confluent-kafka");
+        String::from_utf8(output.stdout).unwrap()
     }
 }

@@ -310,8 +310,14 @@ impl Case<'_> {
         let Evidence {
             ledger, reading, ..
         } = self.evidence;
-        for ((group, partition), commit) in &ledger.commits {
-            let Some(reader) = reading.readers.get(group) else {
+        let readers = ledger
+            .commits
+            .iter()
+            .flat_map(|((group, partition), commit)| {
+                [group.clone(), format!("{group}/librdkafka")].map(|it| (it, partition, commit))
+            });
+        for (group, partition, commit) in readers {
+            let Some(reader) = reading.readers.get(&group) else {
                 continue;
             };
             let read = reader.ids();

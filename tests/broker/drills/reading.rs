@@ -1,8 +1,8 @@
-//! What Kafka's consumer got at the end of a drill. `DrillClient.java` writes these lines:
+//! What the consumers got at the end of a drill. `DrillClient.java` and `librdkafka_groups.py` write these lines:
 //!
 //! ```text
 //! leaderless PARTITION
-//! reader uncommitted|committed|GROUP
+//! reader uncommitted|committed|GROUP|GROUP/librdkafka
 //! record PARTITION OFFSET ID CHECKSUM
 //! stuck PARTITION OFFSET REASON..
 //! ```
