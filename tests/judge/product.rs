@@ -67,12 +67,19 @@ impl Choices {
         let known = self.transactions.len();
         for first in transactions {
             let batches = &partition.batches;
-            let Some(batch) = batches.iter().find(|it| it.base == *first) else {
+            // The cleaner can have dropped the first batch, which a snapshot still names.
+            let snapshots = log::of_kind(&partition.files, "snapshot");
+            let mut entries = snapshots.iter().flat_map(|it| it.1[10..].chunks_exact(46));
+            let listed = entries.find(|it| log::number(it, 38, 8) == *first);
+            let batch = batches.iter().find(|it| it.base == *first);
+            let Some(producer) =
+                (batch.map(|it| it.producer)).or(listed.map(|it| log::number(it, 0, 8)))
+            else {
                 return false;
             };
             let mut later = batches
                 .iter()
-                .filter(|it| it.base > *first && it.producer == batch.producer);
+                .filter(|it| it.base > *first && it.producer == producer);
             let outcome = match later.find(|it| it.is_marker()) {
                 Some(marker) if marker.is_abort() => TransactionOutcome::Abort,
                 _ => TransactionOutcome::Commit,

@@ -134,7 +134,10 @@ impl<'a> BatchWalk<'a> {
         let is_dirty = segment.dirty_from.is_some_and(|from| {
             let is_known = from > Offset::ZERO;
             // A snapshot that a recovery has rebuilt does not know a transaction whose batches the cleaner dropped.
-            let lacks_last = || segment.cleaned_end() == Some(next) && !next_has_aborts();
+            let lacks_last = || {
+                segment.cleaned_end() == Some(next)
+                    && (segment.has_newer_snapshot() || !next_has_aborts())
+            };
             is_known && ((end..next).contains(&from) || lacks_last())
                 || self.is_dense && (is_known || segment.len > 0)
         });

@@ -152,7 +152,15 @@ impl<'a> Survey<'a> {
             && (!segment.is_dense_at(segment.base_offset)
                 || segment.next_base.is_none_or(|it| it == run.next_offset));
         let is_foreign = match run.votes.result() {
-            (pro, contra) if pro > contra || pro == contra && !is_suspect => return None,
+            (pro, contra) if pro > contra => return None,
+            // A file that also ends at another offset than the segment can be a whole foreign one.
+            (pro, contra)
+                if pro == contra
+                    && !is_suspect
+                    && (pro == 0 || end < segment.len || ends_exactly) =>
+            {
+                return None;
+            }
             (0, 0) if lengths_before(source, start).contains(&(end - start)) => true,
             (0, 0) if ends_exactly => return None,
             (pro, contra) => is_suspect && pro == 0 && contra > 0,

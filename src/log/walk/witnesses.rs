@@ -52,6 +52,13 @@ impl SegmentContext {
         self.dirty_from.filter(|_| !is_open)
     }
 
+    /// Checks whether the snapshot knows a later batch than the segment has. It was then not rebuilt from the segment.
+    pub(super) fn has_newer_snapshot(&self) -> bool {
+        let mut producers = self.witnesses.producers.iter().flatten();
+        let newest = self.witnesses.times.last();
+        newest.is_some_and(|newest| producers.any(|it| it.timestamp > newest.timestamp))
+    }
+
     /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
     pub(crate) fn names_offset_from(&self, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
