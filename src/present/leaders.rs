@@ -281,10 +281,10 @@ pub(crate) fn empty_leader(partitions: &str, others: &str) -> (String, String) {
     (text, next)
 }
 
-/// Returns the finding and the step for a crashed broker that becomes leader as soon as it starts.
+/// Returns the finding and the step for a broker that may lack records, and becomes leader as soon as it starts.
 pub(crate) fn first_leader(partitions: &str, others: &str) -> (String, String) {
     let text = format!(
-        "This broker will become the leader of {partitions}. It crashed, and it is unknown whether {others} kept more records."
+        "This broker will become the leader of {partitions}, and it is unknown whether {others} kept more records."
     );
     let next = format!(
         "Start {others} first, then check again to compare the replicas. If that is not possible, start this broker."

@@ -152,7 +152,8 @@ fn next_step(
     let mut advisor = Advisor::new(context, inspection, None, &mut progress);
     // The check before a start does not read what Kafka trusts.
     if matches!(of_broker.kind, StepKind::Start(_))
-        && let Some(salvage) = result.damaged().find_map(|it| advisor.plain_salvage(&it))
+        && let Some(salvage) = advisor.first_salvage(result.damaged())
+        && (salvage.step.is_some() || wrong.is_empty())
     {
         return Ok(salvage.shown);
     } else if wrong.is_empty() {

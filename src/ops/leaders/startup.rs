@@ -83,6 +83,8 @@ struct Leaderless {
 enum Role {
     Follower,
     Leader,
+    /// It is not in sync, but the topic lets Kafka elect such a replica.
+    UncleanLeader,
     /// It depends on which member of the ISR the controller fences last, or the metadata is out of date.
     Unknown,
 }
@@ -224,11 +226,33 @@ impl Broker<'_> {
     fn leaderless(&self, partition: TopicPartition, replicas: &[i32], role: Role) -> Leaderless {
         let mut others = replicas.to_vec();
         others.retain(|id| *id != self.id);
+        let role = match role {
+            Role::Follower if self.allows_unclean_election(&partition) => Role::UncleanLeader,
+            role => role,
+        };
         Leaderless {
             partition,
             others,
             role,
         }
+    }
+
+    /// The controller's own configuration is out of reach, so this broker's stands in for it.
+    fn allows_unclean_election(&self, partition: &TopicPartition) -> bool {
+        const KEY: &str = "unclean.leader.election.enable";
+        let dynamic = self.facts.image.as_ref().and_then(|image| {
+            let of_topic = image.topic_config(&partition.topic, KEY);
+            of_topic.or(image.broker_config(None, KEY))
+        });
+        let own = self.inspection.candidate.broker.properties.get(KEY);
+        let value = dynamic.or(own.map(String::as_str));
+        value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
+    }
+
+    /// Checks whether this broker can lead without records that were acknowledged.
+    fn may_lack_records(&self, it: &Leaderless) -> bool {
+        self.state_of(&it.partition) != Some(true)
+            || it.role != Role::Leader && self.allows_unclean_election(&it.partition)
     }
 
     fn is_shared(&self, replicas: &[i32]) -> bool {
@@ -304,8 +328,7 @@ impl Broker<'_> {
         };
         let stored = self.facts.image.as_ref().map(|it| shared(it, false));
         let is_at_risk = stored.as_ref().map_or(self.on_disk.is_empty(), |all| {
-            all.iter()
-                .any(|it| self.state_of(&it.partition) != Some(true))
+            all.iter().any(|it| self.may_lack_records(it))
         });
         let mut controllers = self.facts.config.controllers.iter();
         let can_ask = is_at_risk && controllers.any(|it| !it.is_self && it.refused.is_none());
@@ -331,9 +354,9 @@ impl Broker<'_> {
         let (mut empty, mut first, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
         for it in open.iter().filter(|it| !reported.contains(&it.partition)) {
             match (self.state_of(&it.partition), it.role) {
-                (Some(true), _) => {}
-                (None, Role::Leader) if is_listed => empty.push(it),
-                (_, Role::Leader) => first.push(it),
+                _ if !self.may_lack_records(it) => {}
+                (None, Role::Leader | Role::UncleanLeader) if is_listed => empty.push(it),
+                (_, Role::Leader | Role::UncleanLeader) => first.push(it),
                 _ => unknown.push(it),
             }
         }

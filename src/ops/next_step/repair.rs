@@ -87,9 +87,11 @@ impl Advisor<'_> {
             return Ok(RepairStep::Wait(Box::new(better.into())));
         }
         for (_, log, partition) in damaged(&scan) {
+            let ours = repairs.iter().find(|it| it.dir_name == log.dir_name);
+            let best = ours.and_then(PartitionRepairs::best);
             if is_open(log)
-                && needs_decided_salvage(log, &repairs)
-                && let Some((step, action)) = self.decided_salvage(log, partition)
+                && needs_decided_salvage(log, ours)
+                && let Some((step, action)) = self.decided_salvage((log, partition), best)
             {
                 return Ok(RepairStep::Salvage(Box::new(step), action));
             }
@@ -230,8 +232,7 @@ fn lost_by(repairs: &PartitionRepairs) -> impl Iterator<Item = &LossEntry> {
 }
 
 /// Checks whether a recovery cannot salvage `log`, and would lose records of it or leave it unloadable.
-fn needs_decided_salvage(log: &PartitionPlan, repairs: &[PartitionRepairs]) -> bool {
-    let ours = repairs.iter().find(|it| it.dir_name == log.dir_name);
+fn needs_decided_salvage(log: &PartitionPlan, ours: Option<&PartitionRepairs>) -> bool {
     let Some(ours) = ours.filter(|it| it.best().is_some()) else {
         return is_unloadable(log);
     };

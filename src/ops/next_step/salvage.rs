@@ -8,8 +8,10 @@ use crate::ops::OpError;
 use crate::ops::offline::prepare::{Observer, Planner, Purpose};
 use crate::ops::offline::request::{Request, SalvageChoices};
 use crate::ops::offline::salvage::refusals;
+use crate::plan::loss::Count;
 use crate::plan::salvage::TransactionOutcome;
-use crate::plan::{PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan};
+use crate::present::offline::options::Repair;
 use crate::present::text::plural;
 use crate::terms::{Offset, TopicPartition};
 
@@ -33,21 +35,30 @@ impl Observer for Questions<'_> {
 }
 
 impl Advisor<'_> {
-    /// Returns the salvage of `partition` if it changes something and needs no decision.
-    pub(crate) fn plain_salvage(&mut self, partition: &TopicPartition) -> Option<Proposal> {
-        let step = self.salvage_step(partition, SalvageChoices::default());
-        let proposal = self.propose_step(step, &format!("salvage {partition}"), None);
-        proposal.filter(|it| it.step.is_some())
+    /// Returns the first salvage among `partitions` that works, or else what the first refused one needs.
+    pub(crate) fn first_salvage(
+        &mut self,
+        partitions: impl Iterator<Item = TopicPartition>,
+    ) -> Option<Proposal> {
+        let mut refused = None;
+        for partition in partitions {
+            let step = self.salvage_step(&partition, SalvageChoices::default());
+            match self.propose_step(step, &format!("salvage {partition}"), None) {
+                Some(proposal) if proposal.step.is_some() => return Some(proposal),
+                other => refused = refused.or(other),
+            }
+        }
+        refused
     }
 
-    /// Returns a salvage with the decisions that it needs, and what it does, if Kafka would keep less of `scanned`.
+    /// Returns a salvage with the decisions that it needs, and what it does, if it keeps more of `scanned` than `best`.
     ///
     /// It aborts each transaction whose outcome is unknown. That delivers no aborted record, and a truncation would
     /// not commit the transaction either.
     pub(super) fn decided_salvage(
         &mut self,
-        scanned: &PartitionPlan,
-        partition: &TopicPartition,
+        (scanned, partition): (&PartitionPlan, &TopicPartition),
+        best: Option<&Repair>,
     ) -> Option<(Step, String)> {
         let mut choices = SalvageChoices::default();
         let (step, plan) = loop {
@@ -80,10 +91,18 @@ impl Advisor<'_> {
         let mut logs = plan.partitions();
         let (end, salvage) =
             logs.find_map(|log| Some((log.log_end_offset?, log.verdict.salvage()?)))?;
-        let keeps_more = matches!(scanned.verdict, Verdict::Refused { .. })
-            || scanned
+        let keeps_more = best.is_none_or(|best| {
+            let counted = match best.lost() {
+                Count::Exact(records) | Count::AtLeast(records) | Count::AtMost(records) => records,
+                Count::Unknown => 0,
+            };
+            // Only the salvage knows where the log ended.
+            let cut = scanned
                 .log_end_offset
-                .is_some_and(|cut| cut < end && salvage.lost_records() < end.0.abs_diff(cut.0));
+                .filter(|it| best.decision == OnLoss::LikeKafka && *it < end);
+            let truncated = cut.map_or(0, |it| end.0.abs_diff(it.0));
+            salvage.lost_records() < counted.max(truncated)
+        });
         keeps_more.then(|| (step, action(partition, &choices)))
     }
 

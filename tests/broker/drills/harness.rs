@@ -7,11 +7,11 @@ use std::time::Instant;
 
 use serde_json::json;
 
+use super::base;
 use super::cluster::{CLIENT, Shape};
 use super::faults::Scene;
 use super::judge::{Check, Evidence, Judgement, judge};
 use super::operator::{Operator, Shift};
-use super::{base, known_failures};
 use crate::support::isolation;
 use crate::support::kafka::{Kafka, target};
 
@@ -57,7 +57,6 @@ impl Drill {
             "unclean" => Operator::Unclean,
             _ => panic!("no operator is named {operator}"),
         };
-        let name = format!("{}::{run}", self.name());
         self.run(run, operator, &version.replace('_', "."), |report| {
             if operator == Operator::Kafka {
                 self.check_harm(&report.judgement);
@@ -68,7 +67,7 @@ impl Drill {
                     "{failed:?}"
                 );
             } else {
-                known_failures::compare(&name, &report.judgement.failures.checks());
+                assert_eq!(report.judgement.failures.checks(), []);
             }
         });
     }

@@ -6,7 +6,7 @@
 //! | `faults` | What a drill can do to it |
 //! | `operator`, `dashboard` | Follows the advice |
 //! | `judge` | The six checks. It uses `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
-//! | `harness`, `known_failures` | Runs a drill and decides whether its test passes |
+//! | `harness` | Runs a drill and decides whether its test passes |
 //!
 //! The other modules are the drills. Their results go to `target/kafka/drills/results`, and `table.py` sums them up.
 
@@ -50,7 +50,6 @@ mod faults;
 mod harness;
 mod intact;
 mod judge;
-mod known_failures;
 mod ledger;
 mod node;
 mod operator;

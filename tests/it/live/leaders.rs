@@ -238,6 +238,26 @@ fn preflight_forbids_the_start_of_a_worse_leader_until_the_election() {
 }
 
 #[test]
+fn a_replica_that_is_not_in_sync_is_compared_only_if_the_topic_allows_an_unclean_election() {
+    for (value, is_outranked) in [("false", false), ("true", true)] {
+        let cluster = leaderless([100, 5000]);
+        (cluster.script().replicas, cluster.script().isr) = (vec![1, 2, 3, 4], vec![4]);
+        assign(&cluster, &[4]);
+        let key = text("unclean.leader.election.enable");
+        let config = fields![[1, 4, 0], [2], text("t"), key, text(value)];
+        let log = cluster
+            .tree
+            .path("d1/__cluster_metadata-0/00000000000000000000.log");
+        cluster
+            .tree
+            .edit(&log, |it| it.extend(metadata_batch(5, &config)));
+        let findings = cluster.run("preflight --json").kind("finding");
+        let mut rules = findings.iter().map(|it| &it["rule"]);
+        assert_eq!(rules.any(|it| it == "better_replica"), is_outranked);
+    }
+}
+
+#[test]
 fn preflight_says_what_is_unknown_if_no_broker_answers() {
     let cluster = leaderless([100, 5000]);
     assign(&cluster, &[1]);
