@@ -448,6 +448,17 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
     statements.into_iter().map(|(_, text)| text).collect()
 }
 
+/// Says what the start of a broker loses if it becomes leader although another replica is better.
+pub(crate) fn outranked_text(account: &LossAccount) -> String {
+    let entries: Vec<_> = account.of_cause(Cause::StartupTruncation).collect();
+    let then = if entries.is_empty() {
+        "although another replica is better".to_owned()
+    } else {
+        format!("and Kafka would then truncate {}", brief(&entries))
+    };
+    format!("this broker would become leader, {then}")
+}
+
 /// Sums up entries without their offsets.
 fn brief(entries: &[&LossEntry]) -> String {
     let partitions = partitions_of(entries);

@@ -8,13 +8,18 @@ use super::plan_line::{PlanLine, Tone, line};
 use super::replicas::ids;
 use super::text::{offset, plural, sentence};
 use crate::plan::election::RankedReplica;
+use crate::plan::loss::{GroupEffect, LossAccount};
 use crate::plan::{Class, ClusterAction, ClusterPlan, Election, Reassignment};
 use crate::terms::{Offset, TopicPartition, shell};
 
-pub(crate) const REASSIGNING: &str =
-    "a reassignment is running. Cancel it with krescue replicas --cancel-reassignment PARTITION";
+/// How many replicas that truncate get a note with their export command.
+const MAX_EXPORT_NOTES: usize = 5;
+/// The rule that reports a running replica which is better than this broker's.
+pub(crate) const OUTRANKED: &str = "better_replica";
+pub(crate) const BETTER_HERE: &str = "waiting loses less, because this host's stopped broker has the best replica. Run krescue \
+    preflight, and start it. If it cannot start, name the partition in krescue elect";
 pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
-    Remove that broker from the assignment with kafka-reassign-partitions.sh, then elect again";
+    With kafka-reassign-partitions.sh, leave that broker out and put this one first. Then elect again";
 pub(crate) const CANNOT_LEAD: &str = "This replica cannot become leader, so starting the broker makes no other replica lose records.";
 
 /// Returns `broker 3` or `brokers 1, 2`.
@@ -211,6 +216,13 @@ pub(crate) fn awaited_text(worse: i32, best: i32) -> String {
     )
 }
 
+pub(crate) fn reassigning_text(worse: i32, best: i32) -> String {
+    format!(
+        "a reassignment is running, so the order cannot change and Kafka would elect broker {worse}, although broker {best} \
+         has a better replica. Stop broker {worse} first"
+    )
+}
+
 pub(crate) fn no_epochs_text(error: &str) -> String {
     format!(
         "the replicas cannot be ranked, because {error}. Reading their epochs needs Read on the topic"
@@ -250,6 +262,75 @@ pub(crate) fn waiting_notes(
     known.chain(unknown).collect()
 }
 
+/// Returns the notes on what the operator can do before and after `elections`, which lose `loss`.
+pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<String> {
+    let loses = |topic: &str| {
+        let of_topic = elections.iter().filter(|it| it.partition.topic == topic);
+        let mut names = of_topic.map(|it| it.partition.to_string());
+        names.any(|name| loss.entries.iter().any(|it| it.partition == name))
+    };
+    let of_users = elections
+        .iter()
+        .filter(|it| !it.partition.topic.starts_with("__"));
+    let cuts = of_users.flat_map(|it| {
+        let ranking = it.ranking.iter();
+        ranking.filter_map(|replica| Some((replica.broker, &it.partition, replica.truncates_to?)))
+    });
+    let exports = cuts.map(|(broker, partition, cut)| {
+        format!(
+            "Broker {broker} truncates {partition} right after the election. To save those records, first run on its host: {}",
+            export_command("", &partition.to_string(), cut)
+        )
+    });
+    let groups = loss.entries.iter().flat_map(|it| &it.groups);
+    let beyond = groups.filter(|it| it.effect == GroupEffect::BeyondEnd);
+    let beyond: BTreeSet<_> = beyond.map(|it| it.group.clone()).collect();
+    let others = [
+        (!beyond.is_empty()).then(|| {
+            format!(
+                "Stop the consumers of {} first. A member that keeps running skips new records and commits, which hides the gap.",
+                names(&Vec::from_iter(beyond))
+            )
+        }),
+        loses("__consumer_offsets").then(|| {
+            "A group whose newest commit is lost goes back to an older one, or to its auto.offset.reset.".to_owned()
+        }),
+        loses("__transaction_state").then(|| {
+            "A transaction whose state is lost can hang, and block read_committed consumers. Check afterwards with \
+             krescue transactions."
+                .to_owned()
+        }),
+    ];
+    exports
+        .take(MAX_EXPORT_NOTES)
+        .chain(others.into_iter().flatten())
+        .collect()
+}
+
+/// Returns the command that saves a partition's records from `first`. `options` are the global options.
+fn export_command(options: &str, partition: &str, first: Offset) -> String {
+    format!(
+        "krescue{options} export {} --from-offset {first} > {}",
+        shell::quote(shell::name_argument(partition)),
+        shell::quote(format!("{partition}.jsonl"))
+    )
+}
+
+/// Returns the finding and the step for acknowledged records that only this stopped replica has, and will truncate.
+pub(crate) fn last_copy(options: &str, partition: &str, first: Offset) -> (String, String) {
+    let text = format!(
+        "The leader lacks acknowledged records from offset {}. Only this replica has them, and it truncates them at startup.",
+        offset(first)
+    );
+    let command = export_command(options, partition, first);
+    (
+        text,
+        format!(
+            "Save the records that only this broker has, and then start it. For {partition}: {command}"
+        ),
+    )
+}
+
 /// Returns the finding and the step for a stopped replica that would lead although a running one is better.
 pub(crate) fn outranked(
     partition: &TopicPartition,
@@ -275,7 +356,7 @@ pub(crate) fn empty_leader(partitions: &str, others: &str) -> (String, String) {
         "This broker would become the leader of {partitions} with an empty log. The other replicas would then delete all records."
     );
     let next = format!(
-        "Start {others} first, then check again with --bootstrap HOST:PORT. If no other replica is left, starting this \
+        "Start {others} if stopped, then check again with --bootstrap HOST:PORT. If no other replica is left, starting this \
          broker gives up the records."
     );
     (text, next)

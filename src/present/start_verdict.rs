@@ -135,6 +135,13 @@ impl Assessment {
         let is_about_records = self.cause.as_ref().is_some_and(|cause| {
             Impact::of(cause) == Impact::DataLoss && cause.at_boot != StartupEffect::MarksStray
         });
+        if self
+            .cause
+            .as_ref()
+            .is_some_and(|it| it.rule == super::leaders::OUTRANKED)
+        {
+            statements.insert(0, account::outranked_text(loss));
+        }
         let is_listed = is_about_records || loss.entries.iter().any(LossEntry::is_data_loss);
         if self.verdict == StartVerdict::DoNotStart {
             // A verdict that forbids the start has no use for what is normal after one.

@@ -146,6 +146,27 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
     }
 }
 
+#[test]
+fn a_flipped_bit_is_corrected_in_the_only_batch_that_the_indexes_name() {
+    let mut tried = 0;
+    for partition in corpus().iter().filter(|it| it.version == "4.4.0") {
+        let indexes = log::of_kind(&partition.files, "index");
+        let Some((base, index)) = indexes.iter().rfind(|it| it.1.len() >= 16) else {
+            continue;
+        };
+        let position = usize::try_from(log::number(index, 4, 4)).unwrap();
+        let damages = [
+            Damage::Flip(log::name(*base, "log"), position + 62, 1),
+            Damage::Cut(log::name(*base, "index"), 8),
+            Damage::Cut(log::name(*base, "timeindex"), 12),
+        ];
+        let result = try_case(partition, &damages, false);
+        assert_eq!(result, (Outcome::NothingLost, vec![]), "{}", partition.name);
+        tried += 1;
+    }
+    assert!(tried >= 10, "{tried}");
+}
+
 /// Each broker stamps its own delete horizon on a batch with a tombstone.
 #[test]
 fn a_replica_with_other_delete_horizons_is_a_donor() {

@@ -125,8 +125,9 @@ impl<'a> Survey<'a> {
             }
             is_unbroken = false;
             let seam = self.seam(source, run.range.end, run.next_offset);
-            if seam.is_bridge {
+            if seam.is_bridge && run.range.end < seam.end {
                 run.range.end = seam.end;
+                run.votes.skip();
             }
             if !seam.is_bridge || seam.next.is_none() {
                 run.votes.end(self.segment, run.range.end);

@@ -149,6 +149,11 @@ impl Votes {
         self.previous = Some((position, *header));
     }
 
+    /// Notes a damaged batch. The entries that describe it must not count against its neighbors.
+    pub(super) fn skip(&mut self) {
+        (self.previous, self.indexed) = (None, None);
+    }
+
     fn add_index(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         if let Some((at, offset)) = entry_from(segment, position) {
             if at == position {

@@ -128,7 +128,10 @@ pub(crate) async fn all_commits(
         }
         for group in groups.into_iter().take(MAX_GROUPS) {
             if group.protocol_type == SHARE_PROTOCOL {
-                let text = format!("the position of share group {} is unknown", group.id);
+                let text = format!(
+                    "the position of share group {} is unknown (kafka-share-groups.sh shows and resets it)",
+                    group.id
+                );
                 found.unread.push(text);
                 continue;
             }

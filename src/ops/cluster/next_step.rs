@@ -120,6 +120,11 @@ fn for_cause(context: &Context, report: &ReplicaReport, row: &ReplicaRow) -> Opt
             "Check this host's broker before you start it: {}",
             krescue_command(context, "preflight")
         ),
+        Cause::BrokerGone if !is_sole => format!(
+            "{partition} on broker {broker}: {} If that broker is gone for good, or has a new id, move its replicas \
+             with kafka-reassign-partitions.sh.",
+            report.remedy(row, cause)
+        ),
         _ => format!(
             "{partition} on broker {broker}: {}",
             report.remedy(row, cause)

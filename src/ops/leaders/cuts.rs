@@ -17,8 +17,8 @@ pub(super) struct SavedCuts {
     resets: Vec<CommitReset>,
 }
 
-/// What the audit log says about one commit.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// What the audit log says about one commit. Of several answers, the lowest one holds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum SavedCut {
     /// The commit is from before the log was cut at this offset.
     Before(Offset),
@@ -83,24 +83,29 @@ impl SavedCuts {
     ) -> Option<SavedCut> {
         let mut resets = self.resets.iter();
         let reset = resets.find(|it| it.group == group && it.partition == *partition);
-        let mut newest_first = self.losses.get(partition)?.iter().rev();
-        newest_first.find_map(|(at, entry)| {
-            let cut = entry
-                .first_offset
-                .filter(|cut| *cut < committed && *cut <= end)?;
-            let is_settled = reset.is_some_and(|it| it.at >= *at);
-            if is_settled || entry.other_copies != Copies::None && !was_cut_at(cut) {
-                return None;
-            }
-            let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
-            match entry.groups.iter().find(|it| it.group == group) {
-                Some(seen) => (seen.effect == GroupEffect::BeyondEnd
-                    && seen.committed == committed)
-                    .then_some(SavedCut::Before(cut)),
-                None if entry.groups_complete || is_inside == Some(false) => None,
-                None if committed > end => Some(SavedCut::Before(cut)),
-                None => is_inside.map(|_| SavedCut::Unknown),
-            }
-        })
+        // A group may have read a replica that diverged before the leader's end.
+        let answers = self
+            .losses
+            .get(partition)?
+            .iter()
+            .filter_map(|(at, entry)| {
+                let cut = entry
+                    .first_offset
+                    .filter(|cut| *cut < committed && *cut <= end)?;
+                let is_settled = reset.is_some_and(|it| it.at >= *at);
+                if is_settled || entry.other_copies != Copies::None && !was_cut_at(cut) {
+                    return None;
+                }
+                let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
+                match entry.groups.iter().find(|it| it.group == group) {
+                    Some(seen) => (seen.effect == GroupEffect::BeyondEnd
+                        && seen.committed == committed)
+                        .then_some(SavedCut::Before(cut)),
+                    None if entry.groups_complete || is_inside == Some(false) => None,
+                    None if committed > end => Some(SavedCut::Before(cut)),
+                    None => is_inside.map(|_| SavedCut::Unknown),
+                }
+            });
+        answers.min()
     }
 }

@@ -65,18 +65,23 @@ pub(super) async fn plan(
         let awaited = awaited(metadata, known, lists.get(partition));
         // Among equal logs, the one that Kafka takes anyway comes first.
         replicas.logs.sort_by_key(|(id, _)| Some(*id) != awaited);
-        let made = if moving.contains_key(partition) {
-            Err(leaders::REASSIGNING.to_owned())
-        } else {
-            election(metadata, (partition, known), (&replicas, awaited))
-        };
+        let local = stopped.as_ref().and_then(|it| {
+            let log = it.log_of(metadata, partition)?;
+            Some((it.broker, log)).filter(|_| known.replicas.contains(&it.broker))
+        });
+        let made = election(metadata, (partition, known), (&replicas, awaited));
+        let made = made.and_then(|election| match running(metadata, known).next() {
+            Some(first) if first != election.leader && moving.contains_key(partition) => {
+                Err(leaders::reassigning_text(first, election.leader))
+            }
+            _ if named.is_empty() && local.as_ref().is_some_and(|it| beats(it, &replicas)) => {
+                Err(leaders::BETTER_HERE.to_owned())
+            }
+            _ => Ok(election),
+        });
         match made {
             Ok(election) => {
                 reorder(metadata, known, &election, &mut orders);
-                let local = stopped.as_ref().and_then(|it| {
-                    let log = it.log_of(metadata, partition)?;
-                    Some((it.broker, log)).filter(|_| known.replicas.contains(&it.broker))
-                });
                 losses.add(&election, &replicas, local);
                 elections.push(election);
             }
@@ -94,6 +99,7 @@ pub(super) async fn plan(
     let mut loss = losses.account;
     name_groups(client, &elections, &mut loss).await;
     let is_lossy = loss.deleted_by_plan().next().is_some();
+    notes.extend(leaders::loss_notes(&elections, &loss));
     Ok(Planned {
         action: ClusterAction::Elect { elections, orders },
         class: if is_lossy { Class::C } else { Class::A },
@@ -213,6 +219,12 @@ fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32])
     known.is_some_and(|it| it.replicas == replicas)
 }
 
+/// Checks whether a stopped broker's replica is better than all running ones.
+fn beats(local: &(i32, FollowerLog), replicas: &Replicas) -> bool {
+    let ranking = rank(&[&replicas.logs, std::slice::from_ref(local)].concat());
+    ranking.first().is_some_and(|it| it.broker == local.0)
+}
+
 /// What the elections give up.
 #[derive(Default)]
 struct Losses {
@@ -248,10 +260,7 @@ impl Losses {
         if let Some(local) = local {
             let (id, end) = (local.0, local.1.log_end);
             unseen.retain(|it| *it != id);
-            if rank(&[best.clone(), local])
-                .first()
-                .is_some_and(|it| it.broker == id)
-            {
+            if beats(&local, replicas) {
                 self.better.entry(id).or_default().push(name.clone());
             } else {
                 is_local_worse = end < best.1.log_end;
@@ -294,7 +303,7 @@ pub(super) async fn apply(
 ) -> Result<ApplyResult, OpError> {
     let client = route.client;
     store.set_orders(cluster, orders)?;
-    let elected = elect(client, elections, orders).await;
+    let elected = elect(client, (elections, orders), loss).await;
     let unrestored = restore(client, orders).await;
     store.set_orders(cluster, &unrestored)?;
     let restore_later = (!unrestored.is_empty()).then(|| {
@@ -322,10 +331,11 @@ pub(super) async fn apply(
     Ok(done)
 }
 
+/// Removes from `loss` the partitions whose election Kafka has refused.
 async fn elect(
     client: &Client,
-    elections: &[Election],
-    orders: &[ReplicaOrder],
+    (elections, orders): (&[Election], &[ReplicaOrder]),
+    loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {
     let is_elected = |it: &&ReplicaOrder| elections.iter().any(|of| of.partition == it.partition);
     let targets = orders.iter().filter(is_elected);
@@ -352,6 +362,10 @@ async fn elect(
     } in elections
     {
         let error = unordered.get(partition).or(refused.get(partition));
+        if error.is_some() && leader_of(&metadata, partition).is_none() {
+            let name = partition.to_string();
+            loss.entries.retain(|it| it.partition != name);
+        }
         let why = match (leader_of(&metadata, partition), error) {
             (Some(id), _) if id == *leader => {
                 count += 1;

@@ -36,14 +36,14 @@ pub(crate) async fn after_sample(
             return Some(step);
         }
     }
-    let mut brokers = report.sample.brokers.values();
-    if !is_whole || brokers.any(|it| it.failure.is_some()) {
-        return None;
-    }
     let orders = changed_orders(route.context, &report.sample.metadata).unwrap_or_default();
     if !orders.is_empty() {
         let request = ClusterRequest::Elect(orders.into_iter().map(|it| it.partition).collect());
         return route.propose(&request, "replica_order").await;
+    }
+    let mut brokers = report.sample.brokers.values();
+    if !is_whole || brokers.any(|it| it.failure.is_some()) {
+        return None;
     }
     let groups = on_cluster(route.context, route.client, &[]);
     let groups = tokio::time::timeout(GROUPS_TIMEOUT, groups).await;
@@ -70,7 +70,9 @@ async fn for_leaderless(
         partitions.push(row.partition.clone());
     }
     partitions.first()?;
-    let request = ClusterRequest::Elect(if is_whole { Vec::new() } else { partitions });
+    // Without names, an election leaves out the partitions in which this host's stopped broker is best.
+    let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
+    let request = ClusterRequest::Elect(if needs_names { partitions } else { Vec::new() });
     let step = route.propose(&request, NO_LEADER).await?;
     if away.is_empty() {
         return Some(step);

@@ -48,7 +48,7 @@ pub(super) async fn plan(
                 "no original replica of {partition} is in sync, so a cancel could lose records"
             );
             return Err(OpError::refused(text)
-                .hint("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync."));
+                .hint("Nothing was changed. Start the brokers of its original replicas, and wait until one is in sync. If the partition has no leader, elect one first with krescue elect."));
         }
     }
     let note =

@@ -183,7 +183,16 @@ impl Change for ClusterPlan {
             client,
             host: None,
         };
-        if route.plan(&plan.request).await?.plan.action == plan.action {
+        // The plan may have left out partitions because of this host's files, which the gate does not have.
+        let request = match &plan.action {
+            ClusterAction::Elect { elections, orders } => {
+                let elected = elections.iter().map(|it| &it.partition);
+                let all = elected.chain(orders.iter().map(|it| &it.partition));
+                ClusterRequest::Elect(all.cloned().collect())
+            }
+            _ => plan.request.clone(),
+        };
+        if route.plan(&request).await?.plan.action == plan.action {
             return Ok(());
         }
         Err(gate.stale("the state of the replicas"))

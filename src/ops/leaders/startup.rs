@@ -19,17 +19,18 @@ use crate::ops::broker::Inspection;
 use crate::ops::cluster::forecast::is_stray;
 use crate::ops::cluster::running::ClusterEvidence;
 use crate::ops::metadata::committed_image;
+use crate::ops::offline::repeated_options;
 use crate::ops::preflight::config::lost_partitions;
 use crate::plan::election::rank;
-use crate::plan::loss::{Cause, Copies, LossEntry, RecordState, has_lost_tail};
+use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState, has_lost_tail};
 use crate::plan::preflight::{DirState, Problem, StartupEffect, StartupFacts};
 use crate::plan::{ClusterRequest, FollowerLog, RecoveryPlan, Verdict};
-use crate::present::leaders;
+use crate::present::leaders::{self, OUTRANKED};
 use crate::present::next_step::NextStep;
 use crate::terms::{Offset, TopicPartition};
 
-/// The rule that reports a running replica which is better than this broker's.
-const OUTRANKED: &str = "better_replica";
+/// The rule that reports acknowledged records which only this replica has, and which it truncates to follow the leader.
+pub(crate) const LAST_COPY: &str = "last_copy";
 /// The rule that reports that this broker becomes leader before the other replicas can be compared.
 pub(crate) const FIRST_LEADER: &str = "first_leader";
 /// The rule that reports that it is unknown who becomes leader.
@@ -198,6 +199,32 @@ impl Leadership {
     }
 }
 
+/// Reports each truncation to the leader in `loss` that goes below the high watermark, as after an unclean election.
+pub(crate) fn last_copies(
+    context: &Context,
+    plan: Option<&RecoveryPlan>,
+    loss: &LossAccount,
+) -> Vec<Problem> {
+    let cuts = loss.of_cause(Cause::StartupTruncation);
+    // Records of Kafka's own topics cannot be produced again.
+    let cuts = cuts.filter(|it| {
+        (it.state, it.other_copies) == (RecordState::Valid, Copies::None)
+            && !it.partition.starts_with("__")
+    });
+    let cuts: BTreeMap<&str, Offset> = cuts
+        .filter_map(|it| Some((it.partition.as_str(), it.first_offset?)))
+        .collect();
+    let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
+    let problems = logs.filter_map(|log| {
+        let first = *cuts.get(log.dir_name.as_str())?;
+        (Some(first) < log.high_watermark).then(|| {
+            let words = leaders::last_copy(&repeated_options(context), &log.dir_name, first);
+            problem(LAST_COPY, Severity::Warning, words).partition(&log.dir_name)
+        })
+    });
+    problems.collect()
+}
+
 /// Returns the end of each log after recovery. A log with an open decision may still keep all of its records.
 fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
@@ -209,6 +236,7 @@ fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
 fn problem(rule: &'static str, severity: Severity, (text, next): (String, String)) -> Problem {
     let code = match rule {
         LEADER_UNKNOWN => FindingCode::NotLookedAt,
+        LAST_COPY => FindingCode::LastInSyncCopy,
         _ => FindingCode::OtherReplicas,
     };
     let problem = Problem::new(code, StartupEffect::Nothing, text);

@@ -13,7 +13,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
-use crate::ops::leaders::startup::{FIRST_LEADER, LEADER_UNKNOWN, propose_election};
+use crate::ops::leaders::startup::{FIRST_LEADER, LAST_COPY, LEADER_UNKNOWN, propose_election};
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
@@ -352,6 +352,10 @@ impl Advisor<'_> {
         let with_rule = |rule| found.problems.iter().find(|it| it.rule == rule);
         if let Some(problem) = with_rule(FIRST_LEADER) {
             return outside(problem);
+        }
+        if let Some(problem) = with_rule(LAST_COPY) {
+            let text = &problem.finding.next;
+            return NextStep::outside(Some(LAST_COPY), text).into();
         }
         let has_lost_writes = found.loss.unchecked.contains(&Unchecked::LostWrites);
         if let Some(problem) = with_rule(LEADER_UNKNOWN).filter(|_| has_lost_writes) {

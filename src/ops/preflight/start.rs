@@ -8,7 +8,7 @@ use crate::engine::{PlanSpec, Reading, start_plan};
 use crate::log::Severity;
 use crate::ops::broker::inspection::has_problems;
 use crate::ops::broker::{Inspection, ReadWhileRunning};
-use crate::ops::leaders::startup::Leadership;
+use crate::ops::leaders::startup::{Leadership, last_copies};
 use crate::ops::next_step::{Advisor, Proposal, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
 use crate::ops::offline::prepare::{Observer, Unobserved};
@@ -143,6 +143,17 @@ impl<'a> StartCheck<'a> {
             Reading::Structure => Leadership::default(),
             _ => Leadership::assess(context, (self.inspection, &self.facts), plan),
         };
+        let books = Books {
+            context,
+            inspection: self.inspection,
+            facts: &self.facts,
+        };
+        let effort = match self.reading {
+            Reading::Structure => Effort::Given,
+            Reading::AsBoot | Reading::Everything => Effort::Full,
+        };
+        let mut loss = books.account(plan, Outlook::StartNow, effort);
+        problems.extend(last_copies(context, plan, &loss));
         leadership.settle(&mut problems);
         problems.extend(leadership.problems);
         let is_added = |it: &&Problem| it.rule == LOG_RULE || !self.by_rules.contains(it);
@@ -159,16 +170,6 @@ impl<'a> StartCheck<'a> {
             self.reading,
             &self.by_rules,
         ));
-        let books = Books {
-            context,
-            inspection: self.inspection,
-            facts: &self.facts,
-        };
-        let effort = match self.reading {
-            Reading::Structure => Effort::Given,
-            Reading::AsBoot | Reading::Everything => Effort::Full,
-        };
-        let mut loss = books.account(plan, Outlook::StartNow, effort);
         loss.merge(leadership.losses);
         StartResult {
             assessment: Assessment::of(&problems).with_account(&loss),

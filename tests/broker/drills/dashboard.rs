@@ -40,8 +40,11 @@ impl Dashboard {
         }
     }
 
-    /// Returns the key that the `Next:` line names.
+    /// Returns the key that the `Next:` line names for a step. One that only shows details is none.
     pub(super) fn key(&self) -> Option<String> {
+        if self.next.contains("for details, or start the broker") {
+            return None;
+        }
         let key = self
             .next
             .split_once("press ")?

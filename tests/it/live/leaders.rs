@@ -131,7 +131,13 @@ fn a_newer_epoch_counts_only_if_it_has_records() {
 #[test]
 fn on_the_stopped_brokers_host_the_plan_knows_what_waiting_keeps() {
     let cluster = leaderless([100, 300]);
-    let ran = cluster.run("elect --json").exits(3);
+    let unnamed = cluster.run(APPLY).exits(4);
+    assert!(
+        unnamed.err.contains("waiting loses less"),
+        "{}",
+        unnamed.err
+    );
+    let ran = cluster.run("elect t-0 --json").exits(3);
     assert_eq!(losses(&ran.summary()), json!([["plan", 300, 3999]]));
     let note = ran.kind("live_plan")[0]["notes"][0].to_string();
     assert!(note.contains("Waiting loses less"), "{note}");
@@ -153,7 +159,8 @@ fn the_next_run_restores_the_order_after_a_kill() {
     let mut command = program(&cluster.tree.path("."));
     command
         .args(["--config", "server.properties"])
-        .args(APPLY.split(' '));
+        .args(APPLY.split(' '))
+        .arg("t-0");
     let mut child = command.stdout(Stdio::null()).spawn().unwrap();
     at_election.recv().unwrap();
     child.kill().unwrap();
@@ -171,7 +178,8 @@ fn a_refused_election_restores_the_order_and_is_not_finished() {
     let cluster = leaderless([100, 300]);
     let mut codes = [0, 83, 0].into_iter();
     cluster.script().on_change = Box::new(move || codes.next().unwrap());
-    remote(&cluster, APPLY).exits(3);
+    let summary = remote(&cluster, APPLY).exits(3).summary();
+    assert_eq!(losses(&summary), json!([]));
     assert_eq!(state(&cluster), (-1, vec![1, 2, 3]));
 }
 
@@ -188,6 +196,29 @@ fn an_election_is_refused_without_a_sound_ranking_or_in_zookeeper_mode() {
         remote(&cluster, APPLY).exits(4);
         assert!(cluster.script().changes.is_empty());
     }
+}
+
+#[test]
+fn during_a_reassignment_an_election_works_if_it_needs_no_other_order() {
+    let cluster = leaderless([300, 100]);
+    control(&cluster, |it| it.adding = vec![3]);
+    remote(&cluster, APPLY).exits(0);
+    assert_eq!(state(&cluster), (2, vec![1, 2, 3]));
+    assert_eq!(cluster.script().changes.len(), 1);
+}
+
+#[test]
+fn a_commit_on_a_diverged_replica_is_reset_to_where_the_logs_differ() {
+    let cluster = leaderless([400, 150]);
+    control(&cluster, |it| {
+        it.epochs = [vec![(0, 0)], vec![(0, 0), (1, 100)]]
+    });
+    cluster.script().commits = vec![("billing", 400)];
+    let plan = remote(&cluster, "elect").exits(3).out;
+    assert!(plan.contains("export t-0 --from-offset 100"), "{plan}");
+    remote(&cluster, APPLY).exits(0);
+    let commits = remote(&cluster, "groups --json").exits(3).kind("commit");
+    assert_eq!(commits[0]["cut_offset"], 100);
 }
 
 #[test]

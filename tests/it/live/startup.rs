@@ -42,6 +42,25 @@ fn preflight_names_what_a_follower_truncates_and_the_groups_of_other_brokers() {
 }
 
 #[test]
+fn preflight_names_the_export_of_acknowledged_records_that_the_leader_lacks() {
+    for (high_watermark, code) in [(3963, Value::Null), (3964, json!("last_copy"))] {
+        let cluster = Scripted::start();
+        super::leaders::assign(&cluster, &[2, 3]);
+        cluster.script().epoch_end = Some(3963);
+        let checkpoint = format!("0\n1\nt 0 {high_watermark}\n");
+        cluster
+            .tree
+            .write("d1/replication-offset-checkpoint", checkpoint);
+        let summary = cluster.run("preflight --json").summary();
+        assert_eq!(summary["next_code"], code, "{summary}");
+        let has_export = summary["next_text"]
+            .to_string()
+            .contains("export t-0 --from-offset 3963");
+        assert_eq!(has_export, !code.is_null());
+    }
+}
+
+#[test]
 fn the_forecast_begins_at_the_log_end_offset_of_the_plan() {
     let cluster = Scripted::start();
     cluster.script().epoch_end = Some(2500);
