@@ -83,7 +83,7 @@ impl SavedCuts {
     ) -> Option<SavedCut> {
         let mut resets = self.resets.iter();
         let reset = resets.find(|it| it.group == group && it.partition == *partition);
-        // A group may have read a replica that diverged before the leader's end.
+        // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
         let answers = self
             .losses
             .get(partition)?
@@ -97,15 +97,16 @@ impl SavedCuts {
                     return None;
                 }
                 let is_inside = entry.last_offset.map(|last| committed <= last.plus(1));
-                match entry.groups.iter().find(|it| it.group == group) {
+                let answer = match entry.groups.iter().find(|it| it.group == group) {
                     Some(seen) => (seen.effect == GroupEffect::BeyondEnd
                         && seen.committed == committed)
                         .then_some(SavedCut::Before(cut)),
                     None if entry.groups_complete || is_inside == Some(false) => None,
                     None if committed > end => Some(SavedCut::Before(cut)),
                     None => is_inside.map(|_| SavedCut::Unknown),
-                }
+                };
+                answer.map(|it| (is_inside == Some(false), it))
             });
-        answers.min()
+        answers.min().map(|(_, answer)| answer)
     }
 }

@@ -289,9 +289,8 @@ async fn name_groups(client: &Client, elections: &[Election], loss: &mut LossAcc
     let ends = (elections.iter())
         .filter_map(|it| Some((it.partition.to_string(), it.ranking.first()?.log_end_offset)));
     let ends: BTreeMap<String, Offset> = ends.collect();
-    let is_complete = commits.unread.is_empty();
-    loss.name_groups(&commits, is_complete, |name| ends.get(name).copied());
-    is_complete
+    loss.name_groups_after_election(&commits, |name| ends.get(name).copied());
+    commits.unread.is_empty()
 }
 
 /// Elects the leaders, and restores the orders even if that fails.

@@ -366,6 +366,18 @@ impl LossAccount {
             entry.name_groups(commits, new_end);
         }
     }
+
+    /// Names the groups that notice an election. A diverged replica loses offsets below the leader's end too.
+    pub(crate) fn name_groups_after_election(
+        &mut self,
+        commits: &GroupCommits,
+        leader_end: impl Fn(&str) -> Option<Offset>,
+    ) {
+        for entry in &mut self.entries {
+            entry.groups_complete = commits.unread.is_empty();
+            entry.name_groups(commits, leader_end(&entry.partition));
+        }
+    }
 }
 
 /// Checks whether every offset of a log holds a record, as far as the settings and the scanned segments show.

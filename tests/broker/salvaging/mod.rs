@@ -144,6 +144,8 @@ fn write_segments(dir: &Path, log: &Segments) {
     }
 }
 
+const AMBIGUOUS: &str = "partitions with ambiguous batches";
+
 /// One damaged partition.
 struct Case {
     name: String,
@@ -155,7 +157,8 @@ struct Case {
 }
 
 impl Case {
-    /// Salvages the partition. A transaction that no file settles gets the outcome that it really had.
+    /// Salvages the partition. A transaction that no file settles gets the outcome that it really had. Without a
+    /// donor, ambiguous batches are given up.
     fn salvage(
         &mut self,
         target: Target<'_>,
@@ -171,6 +174,16 @@ impl Case {
                     .chain(decisions.iter().map(String::as_str))
                     .collect::<Vec<_>>(),
             );
+            let drop = "--drop-ambiguous".to_owned();
+            if options.is_empty()
+                && answer.exit == 4
+                && answer.text.contains(&drop)
+                && !decisions.contains(&drop)
+            {
+                *counts.entry(AMBIGUOUS.to_owned()).or_default() += 1;
+                decisions.push(drop);
+                continue;
+            }
             let mut refusals = answer
                 .lines
                 .iter()
@@ -416,6 +429,8 @@ impl Trial {
     }
 
     fn check(&self) {
+        let ambiguous = self.counts.get(AMBIGUOUS).unwrap_or(&0);
+        assert!(ambiguous * 10 < self.cases.len(), "{:?}", self.counts);
         assert!(
             self.wrong.is_empty(),
             "files are in {}\n{}",

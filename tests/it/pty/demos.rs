@@ -201,6 +201,6 @@ fn the_lost_metadata_log_of_the_demo_is_rebuilt() {
     terminal.type_keys("R");
     terminal.see_wrapped("ACLs");
     confirm(&mut terminal);
-    terminal.see("SAFE TO START");
+    terminal.see("START WITH CARE  Kafka will start, with 1 warning. Retention");
     quit(terminal);
 }
