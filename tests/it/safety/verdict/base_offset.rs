@@ -27,6 +27,9 @@ fn log_of(segments: &[&[i64]], recovery_point: i64) -> Tree {
             fs::write(tree.t0(bases[0], kind), "").unwrap();
         }
     }
+    // Kafka moves the start of the first epoch when it deletes segments.
+    let epochs = format!("0\n1\n0 {}\n", segments[0][0]);
+    tree.write("d1/t-0/leader-epoch-checkpoint", epochs);
     for name in ["recovery-point", "replication"] {
         let checkpoint = format!("0\n1\nt 0 {recovery_point}\n");
         tree.write(&format!("d1/{name}-offset-checkpoint"), checkpoint);

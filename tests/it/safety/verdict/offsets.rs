@@ -77,11 +77,14 @@ fn a_corrupt_length_has_its_offsets_too() {
 }
 
 #[test]
-fn a_torn_tail_is_not_damage() {
+fn a_torn_tail_is_damage_only_below_the_high_watermark() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(3000, "log"), |bytes| {
         bytes.truncate(BATCH * 99 + 500);
     });
+    let ran = run_on(&tree, &["scan", "--json"]).exits(3);
+    assert_eq!(ran.finding("torn_tail")["damage"]["first_offset"], 3990);
+    tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3990\n");
     let ran = run_on(&tree, &["scan", "--json"]).exits(3);
     assert_eq!(ran.finding("torn_tail").get("damage"), None);
 }
