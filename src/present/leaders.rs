@@ -264,7 +264,7 @@ pub(crate) fn waiting_notes(
 
 /// Returns the notes on what the operator can do before and after `elections`, which lose `loss`.
 pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<String> {
-    let loses = |topic: &str| {
+    let affects = |topic: &str| {
         let of_topic = elections.iter().filter(|it| it.partition.topic == topic);
         let mut names = of_topic.map(|it| it.partition.to_string());
         names.any(|name| loss.entries.iter().any(|it| it.partition == name))
@@ -292,10 +292,10 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
                 names(&Vec::from_iter(beyond))
             )
         }),
-        loses("__consumer_offsets").then(|| {
+        affects("__consumer_offsets").then(|| {
             "A group whose newest commit is lost goes back to an older one, or to its auto.offset.reset.".to_owned()
         }),
-        loses("__transaction_state").then(|| {
+        affects("__transaction_state").then(|| {
             "A transaction whose state is lost can hang, and block read_committed consumers. Check afterwards with \
              krescue transactions."
                 .to_owned()

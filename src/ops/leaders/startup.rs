@@ -214,8 +214,8 @@ pub(crate) fn last_copies(
     let cuts: BTreeMap<&str, Offset> = cuts
         .filter_map(|it| Some((it.partition.as_str(), it.first_offset?)))
         .collect();
-    let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
-    let problems = logs.filter_map(|log| {
+    let partitions = plan.into_iter().flat_map(RecoveryPlan::partitions);
+    let problems = partitions.filter_map(|log| {
         let first = *cuts.get(log.dir_name.as_str())?;
         (Some(first) < log.high_watermark).then(|| {
             let words = leaders::last_copy(&repeated_options(context), &log.dir_name, first);
