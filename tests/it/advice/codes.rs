@@ -70,7 +70,7 @@ table! {
     LengthTooSmall => Step(|it| set_length(it, 3), SALVAGE),
     LengthPastEnd => Step(|it| set_length(it, 1 << 20), SALVAGE),
     ControlRecordInvalid => UnloadableIn(break_marker, "Its checksum matches, so the batch was written that way and no repair applies."),
-    OffsetsGoBack => Step(repeat_batches, "recover --decide plain-0=cut-here"),
+    OffsetsGoBack => Step(repeat_batches, "salvage plain-0 --drop-ambiguous"),
     OffsetOverflow => Step(|it| states::append_batch_at(it, 3_000_000_000), "recover"),
     BaseOffsetCorrupt => AfterVerify(|it| edit_batch(it, 47, |batch| batch[5] ^= 1), SALVAGE),
     LogStartBeyondEnd => OutsideIn(states::start_beyond_end, "Correcting the checkpoint keeps every record, but only the operator knows the right offset."),

@@ -211,7 +211,7 @@ fn during_a_reassignment_an_election_works_if_it_needs_no_other_order() {
 fn a_commit_on_a_diverged_replica_is_reset_to_where_the_logs_differ() {
     let cluster = leaderless([400, 150]);
     control(&cluster, |it| {
-        it.epochs = [vec![(0, 0)], vec![(0, 0), (1, 100)]]
+        it.epochs = [vec![(0, 0)], vec![(0, 0), (1, 100)]];
     });
     cluster.script().commits = vec![("billing", 400)];
     let plan = remote(&cluster, "elect").exits(3).out;
