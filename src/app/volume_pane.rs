@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::log::{Finding, UsageKind};
 use crate::plan::volumes::{DirProblem, DirState, Growth, GrowthSource, VolumeRow};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 use super::state::{State, Subject, UsageItem, UsageKey, World};
 use crate::present::facts::Presence;
@@ -465,7 +465,7 @@ pub(crate) fn fullest_dir(world: &World) -> Option<&Path> {
 /// Returns one line for each of the `most` worst log dirs, and a line that counts the rest.
 pub fn summary(world: &World, most: usize) -> Vec<(Urgency, String)> {
     let mut rows: Vec<&VolumeRow> = rows(world).collect();
-    rows.sort_by_key(|row| Reverse((row.state, row.is_full(), used_percent(row))));
+    rows.order_by_key(|row| Reverse((row.state, row.is_full(), used_percent(row))));
     let line = |row: &&VolumeRow| {
         let (urgency, condition) = condition(row);
         let name = label(world, &row.facts.dir);

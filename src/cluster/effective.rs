@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::cluster::config_key::{ConfigKey, ConfigUnit};
 use crate::cluster::log_config::{ConfigLevels, ConfigPhase, ConfigSource, ReportedConfig};
+use crate::terms::Order;
 
 /// The value of a setting on one config level.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -81,7 +82,7 @@ impl SettingsTable {
         for (key, told) in self.reported.get(topic).into_iter().flatten() {
             apply_reported(&mut settings, key, told);
         }
-        settings.sort_by(|a, b| (a.in_force.source, &a.name).cmp(&(b.in_force.source, &b.name)));
+        settings.order_by(|a, b| (a.in_force.source, &a.name).cmp(&(b.in_force.source, &b.name)));
         settings
     }
 }

@@ -15,6 +15,7 @@ use rustix::io::{Errno, retry_on_intr};
 
 use super::error::{DiskAction, DiskError};
 use super::storage::{EntryKind, FileStat, Listed};
+use crate::terms::Order;
 
 /// The size of the `getdents` buffer, in bytes.
 const DIR_BUFFER_LEN: usize = 16 << 10;
@@ -61,7 +62,7 @@ pub(super) fn list(
             }
         }
     }
-    entries.sort_by(|a, b| a.name.cmp(&b.name));
+    entries.order_by(|a, b| a.name.cmp(&b.name));
     Ok((entries, skipped))
 }
 

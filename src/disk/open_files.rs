@@ -1,5 +1,6 @@
 //! Finds the processes that have files of a log dir open, through `/proc`.
 
+use crate::terms::Order;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -132,7 +133,7 @@ pub fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
             }
         }
     }
-    held.sort_by(|a, b| {
+    held.order_by(|a, b| {
         b.allocated
             .cmp(&a.allocated)
             .then_with(|| a.file.cmp(&b.file))

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::other_file::OtherFileKind;
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// Limits on the depth of the search and on the number of entries visited.
 const MAX_DEPTH: usize = 4;
@@ -90,7 +90,7 @@ pub(crate) fn other_files(
             }
         }
     }
-    found.sort_by(|a, b| (b.allocated, &a.dir, &a.name).cmp(&(a.allocated, &b.dir, &b.name)));
+    found.order_by(|a, b| (b.allocated, &a.dir, &a.name).cmp(&(a.allocated, &b.dir, &b.name)));
     found
 }
 

@@ -14,7 +14,7 @@
 
 use super::cursor::{Cursor, FormatError};
 use super::leader_epoch_checkpoint::EpochEntry;
-use crate::terms::{LeaderEpoch, Offset, Uuid};
+use crate::terms::{LeaderEpoch, Offset, Order, Uuid};
 
 /// The name of the topic.
 pub(crate) const REMOTE_METADATA_TOPIC: &str = "__remote_log_metadata";
@@ -99,7 +99,7 @@ fn segment(cursor: &mut Cursor<'_>) -> Result<RemoteSegment, FormatError> {
         cursor.skip_tagged_fields()?;
         Ok(entry)
     })?;
-    epochs.sort_by_key(|entry| entry.epoch);
+    epochs.order_by_key(|entry| entry.epoch);
     let _size = cursor.i32()?;
     Ok(RemoteSegment {
         base_offset,

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::connectors::{Connector, effective_config};
 use super::facts::{ClusterFacts, Facts};
 use super::flow::{ConfigOrigin, Flow, FlowName, FlowState, flows_of_file};
-use crate::terms::KafkaVersion;
+use crate::terms::{KafkaVersion, Order};
 
 /// The release that is assumed without evidence: the newest whose MirrorMaker 2 was compared with krescue.
 const NEWEST_KNOWN: KafkaVersion = KafkaVersion::new(4, 3, 1);
@@ -69,7 +69,7 @@ pub fn known_flows(facts: &Facts, given: Option<KafkaVersion>) -> Vec<Flow> {
             let here = flows_of_file(file, version);
             flows.extend(here.into_iter().filter(|flow| flow.name.target == *target));
         }
-        flows.sort_by(|a, b| a.name.cmp(&b.name));
+        flows.order_by(|a, b| a.name.cmp(&b.name));
         return flows;
     }
     let mut flows: BTreeMap<FlowName, Flow> = BTreeMap::new();

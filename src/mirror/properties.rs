@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::filter::split_list;
 use super::secrets::masked;
 use crate::format::properties::Properties;
+use crate::terms::Order;
 
 /// The top-level keys that reach every flow: those of MirrorMaker 2's connectors, and Connect's generic connector keys.
 const TOP_LEVEL: &[&str] = &[
@@ -141,7 +142,7 @@ impl MirrorProperties {
         }
         // A hidden key has another place in the order.
         let mut properties: Vec<MirrorProperty> = by_key.into_values().collect();
-        properties.sort_by(|a, b| a.key.cmp(&b.key));
+        properties.order_by(|a, b| a.key.cmp(&b.key));
         Self {
             file: file.into(),
             properties,

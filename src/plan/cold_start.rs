@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition};
 
 /// The sort key for a log's recency: its last leader epoch, then its end offset.
 type LogAge = (LeaderEpoch, Offset);
@@ -246,7 +246,7 @@ fn quorum(hosts: &BTreeMap<i32, &DownHost>) -> Option<QuorumOutlook> {
         .max_by_key(|(_, vote)| vote.age())?;
     let mut present: Vec<(i32, &HostVote)> =
         votes.filter(|(id, _)| newest.voters.contains(id)).collect();
-    present.sort_by_key(|(id, vote)| (std::cmp::Reverse(vote.age()), *id));
+    present.order_by_key(|(id, vote)| (std::cmp::Reverse(vote.age()), *id));
     let needed = newest.voters.len() / 2 + 1;
     let best = present.first().map(|(_, vote)| vote.age());
     let (newest_epoch, newest_end) = best.unwrap_or(newest.age());

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::FollowerLog;
 use crate::log::{EpochStart, LeaderEpochs};
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{LeaderEpoch, Offset, Order};
 
 /// A replica in a ranking.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +57,7 @@ pub(crate) fn rank(logs: &[(i32, FollowerLog)]) -> Vec<RankedReplica> {
     // A log without epochs competes by its end alone. Retention may have deleted all of its records.
     let newest = logs.iter().filter_map(|(_, it)| it.epochs.latest()).max();
     let mut sorted: Vec<_> = logs.iter().collect();
-    sorted.sort_by_key(|(_, log)| {
+    sorted.order_by_key(|(_, log)| {
         let assumed = newest.filter(|_| log.log_end > Offset::ZERO);
         Reverse((log.epochs.latest().or(assumed), log.log_end))
     });

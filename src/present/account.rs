@@ -10,6 +10,7 @@ use super::text::{self, capitalized, plural};
 use crate::plan::loss::{
     Cause, Copies, Count, GroupEffect, LossAccount, LossEntry, RecordState, Unchecked,
 };
+use crate::terms::Order;
 
 const NO_HIGH_WATERMARK: &str =
     "Whether the partitions without a checkpointed high watermark have lost their ends.";
@@ -113,7 +114,7 @@ fn partitions_of(entries: &[&LossEntry]) -> String {
         *bytes = bytes.saturating_add(entry.bytes);
     }
     let mut names = sizes.keys().copied().collect::<Vec<_>>();
-    names.sort_by_key(|name| Reverse(sizes.get(name)));
+    names.order_by_key(|name| Reverse(sizes.get(name)));
     match names.as_slice() {
         [largest, rest @ ..] if names.len() > MAX_NAMES => {
             format!("{largest} and {} other partitions", rest.len())
@@ -444,7 +445,7 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
         }),
     ];
     let mut statements: Vec<_> = statements.into_iter().flatten().collect();
-    statements.sort_by_key(|(is_later, _)| *is_later);
+    statements.order_by_key(|(is_later, _)| *is_later);
     statements.into_iter().map(|(_, text)| text).collect()
 }
 

@@ -8,6 +8,7 @@ use super::start_verdict::{Impact, subject};
 use super::text::{bytes, count, finding_sentence, plural};
 use crate::log::{FindingCode, Severity};
 use crate::plan::preflight::Problem;
+use crate::terms::Order;
 
 /// How many entries of one kind a brief section shows.
 const MAX_SIMILAR: usize = 10;
@@ -101,7 +102,7 @@ pub(crate) fn sections(problems: &[Problem], occasion: Occasion, layout: Layout)
 fn section(problems: &[&Problem], impact: Impact, occasion: Occasion, layout: Layout) -> Section {
     let mut entries = group(problems);
     if impact == Impact::DataLoss {
-        entries.sort_by_key(|entry| Reverse(entry.lost_bytes()));
+        entries.order_by_key(|entry| Reverse(entry.lost_bytes()));
     }
     let total = entries.iter().map(Entry::findings).sum();
     let mut seen: HashMap<FindingCode, usize> = HashMap::new();

@@ -12,6 +12,7 @@ use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::terms::Order;
 
 /// The rule that reports a configuration which could not be checked.
 pub(crate) const CONFIG_UNCHECKED: &str = "config_unchecked";
@@ -210,7 +211,7 @@ pub(crate) fn partition_problems<'a>(
             problems.push(problem.partition(partition.dir_name));
         }
     }
-    problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
 }
 
@@ -345,7 +346,7 @@ fn caution_reason(warnings: usize, unchecked: usize) -> String {
 /// Describes what startup would delete from the partitions that need a decision, and sorts them worst first.
 /// The text has no final period. Returns `None` if there is no such partition.
 pub fn do_not_start(asks: &mut [(&str, &LossDecision)]) -> Option<String> {
-    asks.sort_by_key(|(_, ask)| std::cmp::Reverse((ask.lost_bytes, ask.lost_segments)));
+    asks.order_by_key(|(_, ask)| std::cmp::Reverse((ask.lost_bytes, ask.lost_segments)));
     let (name, worst) = asks.first()?;
     let size = bytes(worst.lost_bytes);
     let what = match worst.lost_records.filter(|records| *records > 0) {

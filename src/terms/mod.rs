@@ -21,6 +21,7 @@
 mod kafka_version;
 pub(crate) mod limits;
 mod offset;
+mod order;
 mod partition;
 mod permission;
 pub(crate) mod printable;
@@ -30,6 +31,7 @@ mod timestamp;
 
 pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};
+pub(crate) use order::Order;
 pub use partition::{TopicPartition, Uuid};
 pub(crate) use permission::{
     DISK_HANGS, permission_denied, reports_bad_sector, reports_disk_failure,

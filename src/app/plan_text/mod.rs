@@ -5,6 +5,7 @@ pub(crate) mod live;
 
 use crate::plan::loss::LossAccount;
 use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan};
+use crate::terms::Order;
 
 use super::state::{ShownPlan, State, shortens};
 use crate::present::command_line::short_hash;
@@ -76,6 +77,6 @@ fn applied(plan: &RecoveryPlan) -> Vec<(&LogDirPlan, &PartitionPlan)> {
         .flat_map(|dir| dir.partitions.iter().map(move |log| (dir, log)))
         .filter(|(_, log)| is_changed(log))
         .collect();
-    logs.sort_by_cached_key(|(_, log)| !shortens(log));
+    logs.order_by_cached_key(|(_, log)| !shortens(log));
     logs
 }

@@ -6,6 +6,7 @@ use super::mirror_order::MirrorColumn;
 use super::table::{Direction, Filter};
 use crate::mirror::{FlowName, FlowState};
 use crate::present::mirror::{FlowFigures, MirrorFlow, MirrorRead, MirrorState};
+use crate::terms::Order;
 
 /// What the Mirror pane shows.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -333,7 +334,7 @@ impl MirrorView {
             let filter = &self.filter;
             shown.retain(|(it, _)| filter.lets_pass(it.names(world).iter().map(String::as_str)));
         }
-        shown.sort_by(|(a, _), (b, _)| self.compare(world, *a, *b).then(a.cmp(b)));
+        shown.order_by(|(a, _), (b, _)| self.compare(world, *a, *b).then(a.cmp(b)));
         (self.items, self.order) = shown.into_iter().unzip();
         let is_selected = |it: &Item| {
             it.flow(world).map(|flow| &flow.name) == self.selected_flow.as_ref()

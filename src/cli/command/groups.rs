@@ -18,6 +18,7 @@ use crate::plan::ClusterRequest;
 use crate::present::groups::GroupReport;
 use crate::present::next_step::NextStep;
 use crate::present::text::{count, offset, sentence};
+use crate::terms::Order;
 
 /// The number of commits in the table without `--verbose`.
 const MAX_ROWS: usize = 40;
@@ -112,7 +113,7 @@ fn write_table(report: &GroupReport, out: &mut dyn Write) -> io::Result<()> {
     };
     write_answer(out, style, &report.headline())?;
     let mut rows: Vec<_> = report.rows.iter().collect();
-    rows.sort_by_key(|it| it.state());
+    rows.order_by_key(|it| it.state());
     let shown = if output::verbose() {
         rows.len()
     } else {

@@ -17,6 +17,7 @@ use crate::present::cleanup::summary::{
 use crate::present::cleanup::{self, short_dir};
 use crate::present::confirm::class_word;
 use crate::present::text::{bytes, finding_sentence, sentence};
+use crate::terms::Order;
 use crate::terms::shell;
 
 /// How many rows of one kind are listed without `--verbose`.
@@ -161,7 +162,7 @@ fn write_list(out: &mut dyn Write, list: &List<'_>) -> io::Result<()> {
                 MAX_ROWS
             },
         );
-        group.sort_by_key(|row| !row.is_marked());
+        group.order_by_key(|row| !row.is_marked());
         for row in group.iter().take(limit) {
             let (risk, class) = row.risk();
             let name = shell::quote(list.name(*row).to_string());

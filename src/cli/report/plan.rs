@@ -18,6 +18,7 @@ use crate::present::offline::review::PlanReview;
 use crate::present::plan_line::{PlanLine, Tone, line};
 use crate::present::recovery;
 use crate::present::text::{bytes, capitalized, plural, sentence};
+use crate::terms::Order;
 
 /// How many partitions of a log dir are described in full if they have only warnings. `--verbose` lifts all limits.
 const MAX_WARNED: usize = 10;
@@ -114,7 +115,7 @@ fn worst(log: &PartitionPlan) -> Severity {
 fn write_partitions(out: &mut dyn Write, act: PlanKind, dir: &LogDirPlan) -> io::Result<()> {
     let (mut warned, mut routine) = (Vec::new(), Vec::new());
     let mut logs: Vec<&PartitionPlan> = dir.partitions.iter().collect();
-    logs.sort_by_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
+    logs.order_by_key(|log| std::cmp::Reverse((log.verdict.is_unresolved(), worst(log))));
     for log in logs {
         let is_ordinary = matches!(
             log.verdict,

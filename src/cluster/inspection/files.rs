@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::format::file_name::{FileKind, PartitionFile};
-use crate::terms::{LeaderEpoch, Offset};
+use crate::terms::{LeaderEpoch, Offset, Order};
 
 /// The `.log` file of a segment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -61,10 +61,10 @@ impl Files {
                 _ => {}
             }
         }
-        files.segments.sort_by_key(|segment| segment.base_offset);
+        files.segments.order_by_key(|segment| segment.base_offset);
         files
             .snapshots
-            .sort_by_key(|snapshot| (snapshot.end_offset, snapshot.epoch));
+            .order_by_key(|snapshot| (snapshot.end_offset, snapshot.epoch));
         files.companions.sort();
         let indexes = files
             .companions

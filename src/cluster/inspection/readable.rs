@@ -15,7 +15,7 @@ use crate::cluster::MetadataImage;
 use crate::cluster::release_support::{METADATA_VERSION, newest_record_version};
 use crate::format::file_name::DELETED_SUFFIX;
 use crate::format::metadata_record::{ConfigRecord, MetadataRecord, ResourceType, Voter};
-use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Timestamp, Uuid};
+use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, Timestamp, Uuid};
 
 /// A position in a log. As in a Raft election, the higher epoch is newer, and then the higher offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
@@ -151,7 +151,7 @@ impl ReadableRecords {
         log.all.retain(is_after_base);
         if !truncated.is_empty() {
             log.all.append(&mut truncated);
-            log.all.sort_by_key(|it| (it.epoch, it.offset));
+            log.all.order_by_key(|it| (it.epoch, it.offset));
         }
         for fragment in log.all {
             while let Some((file, contents)) =

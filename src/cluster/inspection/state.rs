@@ -11,7 +11,7 @@ use crate::format::metadata_record::{
     MetadataRecord, PartitionRecord, QuotaEntity, ResourceType, Transition, encode,
 };
 use crate::format::{Cursor, FormatError};
-use crate::terms::Uuid;
+use crate::terms::{Order, Uuid};
 
 /// A kind of record that grants access.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -204,7 +204,7 @@ impl State {
 /// Returns the records that set `levels`. Kafka needs `metadata.version` first, and keeps `kraft.version` elsewhere.
 pub(crate) fn feature_values<'a>(levels: impl Iterator<Item = (&'a str, i16)>) -> Vec<Vec<u8>> {
     let mut levels: Vec<_> = levels.filter(|(name, _)| *name != KRAFT_VERSION).collect();
-    levels.sort_by_key(|(name, _)| *name != METADATA_VERSION);
+    levels.order_by_key(|(name, _)| *name != METADATA_VERSION);
     let levels = levels.into_iter();
     levels
         .map(|(name, level)| encode::feature_level(name, level))

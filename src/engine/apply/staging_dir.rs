@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use crate::disk::Inheritance;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::plan::{LogDirPlan, PartitionPlan, Step, StepAction, Verdict};
+use crate::terms::Order;
 
 /// The partitions that share one staging directory. More would grow the directory, and directories never shrink.
 pub(super) const PARTITIONS_PER_STAGING_DIR: usize = 64;
@@ -46,9 +47,9 @@ pub(super) fn assign_staging_dirs(dir: &LogDirPlan) -> Vec<(&PartitionPlan, Opti
         .partition(|log| can_share_staging_dir(log));
     let mut logs: Vec<_> = others.into_iter().map(|log| (log, None)).collect();
     // The last file by name is `partition.metadata`, which was created together with its directory.
-    staged.sort_by_key(|log| log.stamps.last().map(|stamp| stamp.inode));
+    staged.order_by_key(|log| log.stamps.last().map(|stamp| stamp.inode));
     for group in staged.chunks_mut(PARTITIONS_PER_STAGING_DIR) {
-        group.sort_by_key(|log| &log.dir_name);
+        group.order_by_key(|log| &log.dir_name);
         // The last partition is the host: its directory is listed again before its steps, after the others' files have
         // left.
         let Some((host, guests)) = group.split_last() else {

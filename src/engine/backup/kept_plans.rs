@@ -10,7 +10,7 @@ use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
 use crate::engine::job::handle::{JobState, list_jobs};
 use crate::engine::{EngineError, JobOutcome, Who, plan_undo};
 use crate::plan::{Policy, RecoveryPlan};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// The backup of one applied plan.
 #[derive(Debug, Clone, PartialEq)]
@@ -90,7 +90,7 @@ pub fn list_backups(state_dir: &Path, now: Timestamp) -> Result<Vec<PlanBackup>,
             why_not,
         });
     }
-    plans.sort_by_key(|plan| plan.at);
+    plans.order_by_key(|plan| plan.at);
     Ok(plans)
 }
 

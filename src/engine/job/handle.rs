@@ -21,7 +21,7 @@ use crate::disk::{DiskAction, DiskError, changes_forbidden};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::store::plan_store::PlanStore;
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// The hidden subcommand that runs a job: `krescue __job ID --state-dir S`.
 pub const JOB_SUBCOMMAND: &str = "__job";
@@ -277,7 +277,7 @@ pub fn list_jobs(state_dir: &Path) -> Result<Vec<JobSummary>, EngineError> {
         .filter_map(|id: JobId| summary(state_dir, id).ok())
         .collect();
     // An id has a resolution of one second. The spec's modification time is more exact and never changes.
-    summaries.sort_by(|(at_a, a), (at_b, b)| (at_a, &a.id).cmp(&(at_b, &b.id)));
+    summaries.order_by(|(at_a, a), (at_b, b)| (at_a, &a.id).cmp(&(at_b, &b.id)));
     Ok(summaries.into_iter().map(|(_, job)| job).collect())
 }
 

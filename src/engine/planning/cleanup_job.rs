@@ -26,7 +26,7 @@ use crate::plan::preflight::log_need;
 use crate::plan::{
     CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
 };
-use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition, Uuid, limits};
+use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid, limits};
 
 /// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
 /// known.
@@ -415,7 +415,7 @@ impl CleanupDir {
             }
             partitions.push(plan);
         }
-        partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+        partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
         let log_starts = (!starts.is_empty()).then(|| {
             let known = self.facts.log_starts.entries().iter();
             let others = known.filter(|(partition, _)| !starts.contains_key(partition));

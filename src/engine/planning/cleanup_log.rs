@@ -20,7 +20,7 @@ use crate::plan::{
     Content, FileStamp, PartitionPlan, Quarantine, SegmentSummary, Step, StepAction, StopState,
     Verdict,
 };
-use crate::terms::{Offset, Timestamp, limits};
+use crate::terms::{Offset, Order, Timestamp, limits};
 
 /// One subdirectory of a log dir, with its files.
 pub(in crate::engine) struct CleanupLog {
@@ -228,7 +228,7 @@ impl CleanupLog {
         let mut by_base = files_by_segment(&self.files);
         for segment in gone {
             let mut files = by_base.remove(&segment.base_offset).unwrap_or_default();
-            files.sort_by_key(|file| !PartitionFile::parse(&file.name).is_log());
+            files.order_by_key(|file| !PartitionFile::parse(&file.name).is_log());
             for file in files {
                 let is_log = PartitionFile::parse(&file.name).is_log();
                 // Without a quarantine, deleted files are not even read for hashing.
@@ -402,7 +402,7 @@ pub(in crate::engine) fn segments_of(files: &[Listed]) -> Vec<SegmentSummary> {
             ))
         })
         .collect();
-    segments.sort_by_key(|segment| segment.base_offset);
+    segments.order_by_key(|segment| segment.base_offset);
     segments
 }
 

@@ -17,6 +17,7 @@ use crate::plan::{
     DirEntry, EntryKind, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Step, StepAction,
     Verdict,
 };
+use crate::terms::Order;
 
 /// Adds the marked ways of a log dir to its plan. Those outside the partitions belong to the first log dir on the volume.
 pub(super) fn add_ways(
@@ -63,7 +64,7 @@ pub(super) fn add_ways(
             _ => {}
         }
     }
-    plan.partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    plan.partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     Ok(())
 }
 

@@ -13,7 +13,7 @@ use crate::plan::{
     CheckpointEntry, HandOver, LogDirPlan, LoweredCheckpoints, OnLoss, PartitionPlan, StepAction,
     StopState, Verdict,
 };
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, Order, TopicPartition};
 
 /// Returns the plan of a log dir that could be read.
 pub(in crate::engine) fn dir_plan(
@@ -21,7 +21,7 @@ pub(in crate::engine) fn dir_plan(
     facts: DirFacts,
     mut partitions: Vec<PartitionPlan>,
 ) -> LogDirPlan {
-    partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     if spec.truncation.is_some() || spec.salvage.is_standalone {
         return truncation_dir_plan(spec.hand_over, facts, partitions);
     }

@@ -27,7 +27,7 @@ use crate::plan::{
     Content, EntryKind, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan,
     SegmentSummary, Step, StepAction, Verdict,
 };
-use crate::terms::Offset;
+use crate::terms::{Offset, Order};
 
 /// The offset index is removed first, because only its absence makes Kafka scan the segment.
 const INDEXES: [FileKind; 3] = [FileKind::Index, FileKind::TimeIndex, FileKind::TxnIndex];
@@ -136,7 +136,7 @@ fn read_dir(storage: &dyn Storage, path: &Path) -> DirReading {
 
 /// Builds a log dir plan that leaves the checkpoints and the marker unchanged.
 fn dir_plan(facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
-    partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     LogDirPlan {
         stop: facts.stop,
         partitions,
@@ -265,7 +265,7 @@ fn plan_rebuild(
                 .extend(removal_steps(target, offset, [kind].into_iter()));
         }
     }
-    plan.stamps.sort_by(|a, b| a.name.cmp(&b.name));
+    plan.stamps.order_by(|a, b| a.name.cmp(&b.name));
     if plan.steps.is_empty() {
         plan.verdict = nothing();
     }

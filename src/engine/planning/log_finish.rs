@@ -6,6 +6,7 @@ use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, OffsetGap, Severity};
 use crate::plan::loss::has_lost_tail;
 use crate::plan::{EntryKind, PartitionPlan, Verdict};
+use crate::terms::Order;
 
 /// Completes a partition's plan.
 pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
@@ -37,7 +38,7 @@ pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut 
     }
     note_non_utf8_names(target, plan);
     remove_temp_files(target, plan);
-    plan.stamps.sort_by(|a, b| a.name.cmp(&b.name));
+    plan.stamps.order_by(|a, b| a.name.cmp(&b.name));
 }
 
 /// Turns the finding of a lost tail into a note, if an operator has accepted that end.

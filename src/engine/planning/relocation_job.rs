@@ -22,7 +22,7 @@ use crate::plan::relocation::{
 use crate::plan::{
     HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict,
 };
-use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
+use crate::terms::{KafkaVersion, Order, Timestamp, TopicPartition};
 
 /// The parameters for moving a partition to another log dir.
 #[derive(Clone)]
@@ -380,7 +380,7 @@ fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
         .map(unmoved_plan)
         .collect();
     partitions.extend(own.into_values().cloned());
-    partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     LogDirPlan {
         path: dir.path.clone(),
         stop: dir.stop,

@@ -12,6 +12,7 @@ use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use crate::engine::store::plan_store::StoredPlan;
 use crate::log::FindingCode;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
+use crate::terms::Order;
 
 /// The result of an earlier scan.
 #[derive(Debug)]
@@ -62,7 +63,7 @@ impl<'a> Reusable<'a> {
             .plans
             .get(&(target.dir_index, target.dir_name.as_str()))?;
         let mut stamps: Vec<_> = target.entries.iter().map(|entry| &entry.stamp).collect();
-        stamps.sort_by_key(|stamp| &stamp.name);
+        stamps.order_by_key(|stamp| &stamp.name);
         let is_unchanged = stamps.into_iter().eq(&plan.stamps)
             && target.temp_files.is_empty()
             && target.not_utf8.is_empty()

@@ -14,7 +14,7 @@ use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::{producer_snapshot, time_index, txn_index};
 use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compaction, valid_at};
-use crate::terms::{Offset, limits};
+use crate::terms::{Offset, Order, limits};
 
 /// How much of a segment is read to see whether it was compacted, in bytes.
 const DENSITY_SAMPLE: u64 = 1 << 20;
@@ -45,7 +45,7 @@ pub(super) fn read_witnesses(
     let snapshot = end.map(|end| read(end, FileKind::Snapshot));
     let mut producers = snapshot.and_then(|it| producer_snapshot::decode(&it).ok());
     if let Some(entries) = &mut producers {
-        entries.sort_by_key(|it| it.last_offset);
+        entries.order_by_key(|it| it.last_offset);
     }
     Witnesses {
         times: time_index::decode(&times).take_while(rises).collect(),

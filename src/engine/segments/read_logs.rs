@@ -16,7 +16,7 @@ use crate::format::file_name::{CLEANER_CHECKPOINT, DirName};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::StopState;
 use crate::plan::retention::{CheckpointTimes, LogFacts, LogRole};
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 /// A predicate on a partition.
 pub type PartitionPredicate = Arc<dyn Fn(&TopicPartition) -> bool + Send + Sync>;
@@ -154,7 +154,7 @@ pub fn read_retention(
     };
     volumes.for_each_log(spec.threads.map(NonZeroUsize::get), &numbers, read)?;
     let mut done = done.into_inner().unwrap_or_else(PoisonError::into_inner);
-    done.sort_by_key(|(number, _)| *number);
+    done.order_by_key(|(number, _)| *number);
     for (number, result) in done {
         match result {
             Ok((log, newest)) => {

@@ -15,7 +15,7 @@ use super::live_store::{find_hash, read, remove, write};
 use crate::engine::EngineError;
 use crate::plan::loss::LossAccount;
 use crate::plan::{ClusterPlan, ReplicaOrder, sha256};
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 const PLANS: &str = "cluster-plans";
 const ORDERS: &str = "orders";
@@ -86,7 +86,7 @@ impl ClusterStore {
         mut resets: Vec<CommitReset>,
     ) -> Result<(), EngineError> {
         resets.extend(self.resets(cluster)?);
-        resets.sort_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+        resets.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
         resets.dedup_by(|a, b| (&a.group, &a.partition) == (&b.group, &b.partition));
         write(&self.dir.join(RESETS), &name_of(cluster), &resets)
     }

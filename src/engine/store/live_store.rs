@@ -19,7 +19,7 @@ use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, aud
 use crate::engine::{Confirmed, EngineError, Who};
 use crate::plan::loss::LossAccount;
 use crate::plan::{LivePlan, ReplicaSize};
-use crate::terms::{Timestamp, limits};
+use crate::terms::{Order, Timestamp, limits};
 
 const MIN_PREFIX: usize = 8;
 
@@ -155,7 +155,7 @@ impl LiveStore {
             .iter()
             .filter_map(|hash| read(&dir.join(format!("{hash}.json"))).ok())
             .collect();
-        all.sort_by_key(|kept| kept.since);
+        all.order_by_key(|kept| kept.since);
         all
     }
 

@@ -13,6 +13,7 @@ use crate::disk::{DiskAction, DiskError};
 use crate::engine::EngineError;
 use crate::log::Finding;
 use crate::plan::{FileStamp, sha256};
+use crate::terms::Order;
 
 /// The result of verifying one partition.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -97,7 +98,7 @@ impl VerifyStore {
 /// Returns a hash of the names, inodes, lengths and modification times of a partition's files.
 pub fn verify_stamp(stamps: &[FileStamp]) -> String {
     let mut sorted: Vec<&FileStamp> = stamps.iter().collect();
-    sorted.sort_by(|a, b| a.name.cmp(&b.name));
+    sorted.order_by(|a, b| a.name.cmp(&b.name));
     let lines = sorted.into_iter().map(|stamp| {
         format!(
             "{}\0{}\0{}\0{}\n",

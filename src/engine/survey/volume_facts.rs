@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::disk::{DeletedOpenFile, Volume, VolumeSpace, deleted_open_files};
 use crate::plan::volumes::{DirProblem, DirUsage, OpenDeletedFiles, SpaceFacts, VolumeFacts};
+use crate::terms::Order;
 
 /// Inspects the volumes of `dirs` through the mount table, `statvfs` and the open files of processes. The caller adds
 /// the usage and any problems that other sources report.
@@ -71,6 +72,6 @@ fn held_on(device: u64, held: &[DeletedOpenFile]) -> Vec<OpenDeletedFiles> {
         sum.allocated = sum.allocated.saturating_add(file.allocated);
     }
     let mut sums: Vec<OpenDeletedFiles> = by_process.into_values().collect();
-    sums.sort_by_key(|sum| std::cmp::Reverse(sum.allocated));
+    sums.order_by_key(|sum| std::cmp::Reverse(sum.allocated));
     sums
 }

@@ -21,7 +21,7 @@ use crate::format::file_name::{
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{GapSearch, Usage, UsageKind};
 use crate::plan::volumes::{DirUsage, FileUsage, ForeignEntry, LogUsage, SegmentTimes, Written};
-use crate::terms::{Timestamp, TopicPartition, limits};
+use crate::terms::{Order, Timestamp, TopicPartition, limits};
 
 /// Kafka's top-level files in a log dir. Each may also exist with a `.tmp` suffix.
 const OWN_FILES: [&str; 8] = [
@@ -175,7 +175,7 @@ pub fn survey_all(
         },
     );
     for usage in found.iter_mut().flatten() {
-        usage.logs.sort_by(|a, b| a.name.cmp(&b.name));
+        usage.logs.order_by(|a, b| a.name.cmp(&b.name));
         usage.is_whole = true;
     }
     found

@@ -3,6 +3,7 @@
 //! An object may have text before and after it. It may span lines, each with the prefix of its first line. Lines with
 //! other prefixes may come in between.
 
+use crate::terms::Order;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -150,7 +151,7 @@ pub fn parts(text: &str) -> Vec<Part<'_>> {
         }
     }
     parts.extend(open.into_values().map(Open::unfinished));
-    parts.sort_by_key(|part| part.line);
+    parts.order_by_key(|part| part.line);
     parts
 }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{config, connectors, copies, foreign, groups, keys, live, names};
 use crate::mirror::facts::{ClusterFacts, Facts};
 use crate::mirror::flow::{Flow, FlowName, FlowState};
+use crate::terms::Order;
 
 /// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -143,7 +144,7 @@ pub fn lint(facts: &Facts, flows: &[Flow]) -> LintReport {
     foreign::apply(&mut rules);
     live::apply(&mut rules);
     let mut report = rules.report;
-    report.lints.sort_by(|a, b| {
+    report.lints.order_by(|a, b| {
         (a.severity(), a.code, &a.flow, &a.place).cmp(&(b.severity(), b.code, &b.flow, &b.place))
     });
     report

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::observe::server_log::{Boot, BootPhase, DoneLog};
+use crate::terms::Order;
 
 use super::cpu_sharing::DirShare;
 use super::estimator::{BATCH_COST, Estimator, RemainingWork, SMALL_PARTITION_BYTES, Sample};
@@ -217,7 +218,7 @@ impl DirMeter {
         let mut threads: Vec<u64> = after.iter().map(|thread| thread.bytes).collect();
         threads.sort_unstable_by(|a, b| b.cmp(a));
         let mut lanes: Vec<(usize, &Lane)> = self.lanes.iter().enumerate().collect();
-        lanes.sort_by_key(|(_, lane)| std::cmp::Reverse(lane.logged + lane.current / 2));
+        lanes.order_by_key(|(_, lane)| std::cmp::Reverse(lane.logged + lane.current / 2));
         let mut within = vec![0; lanes.len()];
         for ((at, lane), read) in lanes.into_iter().zip(threads) {
             let position = over(read, self.ratio).clamp(lane.logged, lane.logged + lane.current);

@@ -4,7 +4,7 @@
 //! segments. So each thread's position comes from its counter, clamped to the segment that the server log shows.
 
 use crate::observe::server_log::{Boot, BootLog, BootPhase};
-use crate::terms::Offset;
+use crate::terms::{Offset, Order};
 
 use super::cpu_sharing::last_end_ms;
 use super::dir_meter::{DirMeter, MAX_THREADS};
@@ -248,7 +248,7 @@ impl BootMeter {
         }
         let place = |path: &str| boot.dirs.iter().position(|dir| dir.path == path);
         self.dirs
-            .sort_by_key(|dir| place(&dir.path).unwrap_or(usize::MAX));
+            .order_by_key(|dir| place(&dir.path).unwrap_or(usize::MAX));
     }
 }
 

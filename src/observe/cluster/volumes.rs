@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::client::LogDirReport;
+use crate::terms::Order;
 
 /// A log dir as its broker reports it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -43,7 +44,7 @@ impl BrokerVolume {
         let mut all: Vec<Self> = reports
             .flat_map(|(broker, dirs)| dirs.iter().map(move |dir| Self::of(broker, dir)))
             .collect();
-        all.sort_by_key(|it| std::cmp::Reverse((it.state, it.used_percent)));
+        all.order_by_key(|it| std::cmp::Reverse((it.state, it.used_percent)));
         all
     }
 

@@ -8,6 +8,7 @@ use std::path::Path;
 use crate::format::properties::Properties;
 use crate::observe::open_under;
 use crate::observe::unit::read_text;
+use crate::terms::Order;
 
 /// A kind of metrics agent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -176,7 +177,7 @@ fn agents_of<'a>(words: impl IntoIterator<Item = &'a str>, process: &Path) -> Ve
         .into_iter()
         .filter_map(|word| MetricsAgent::from_argument(word, process))
         .collect();
-    agents.sort_by_key(|agent| agent.kind != AgentKind::Jolokia);
+    agents.order_by_key(|agent| agent.kind != AgentKind::Jolokia);
     agents
 }
 

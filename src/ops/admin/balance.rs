@@ -10,7 +10,7 @@ use crate::ops::{ErrorCode, OpError};
 use crate::plan::balance::{Balance, DirLoad};
 use crate::plan::{LiveAction, LivePlan, Pace, ReplicaMove, ReplicaMoves};
 use crate::present::balance::BalanceReport;
-use crate::terms::{TopicPartition, shell};
+use crate::terms::{Order, TopicPartition, shell};
 
 /// Returns the balance of `broker`, and its plan if it has any move.
 pub(crate) async fn plan_live_balance(
@@ -69,7 +69,7 @@ pub(crate) async fn plan_live_balance(
             movable,
         });
     }
-    loads.sort_by(|a, b| a.dir.cmp(&b.dir));
+    loads.order_by(|a, b| a.dir.cmp(&b.dir));
     let balance = Balance::plan(&loads, tolerance);
     let moves = balance.moves.iter().map(|it| {
         let known = metadata.partitions.get(&it.partition);

@@ -11,6 +11,7 @@ use crate::format::other_file::OtherFileKind;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::plan::cleanup::{Way, WayAction};
+use crate::terms::Order;
 
 /// The most rows of files in a list.
 const MAX_ROWS: usize = 20;
@@ -37,7 +38,7 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
         Way::new(WayAction::Backup { plan, dir, at }, freed)
     });
     let mut ways: Vec<Way> = ways.filter(|it| it.freed > 0).collect();
-    ways.sort_by_key(|it| Reverse(it.freed));
+    ways.order_by_key(|it| Reverse(it.freed));
     ways
 }
 
@@ -78,7 +79,7 @@ pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> V
     let mut ways: Vec<Way> = ways
         .filter(|it| it.freed >= MIN_RECLAIMABLE_BYTES)
         .collect();
-    ways.sort_by_key(|it| Reverse(it.freed));
+    ways.order_by_key(|it| Reverse(it.freed));
     ways.truncate(MAX_ROWS);
     ways
 }

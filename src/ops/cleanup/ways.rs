@@ -18,7 +18,7 @@ use crate::plan::cleanup::{MoveDestination, OtherWays, Way, WayAction};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::{LogRole, RetainedLog};
 use crate::plan::{RecoveryPlan, Verdict};
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// A move leaves one part in this many of the destination free, beyond what the broker needs there.
 const RESERVE_DIVISOR: u64 = 100;
@@ -101,7 +101,7 @@ impl WayFinder<'_> {
         }
         let replicas = self.partitions().filter_map(|it| self.replica(it));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
-            of_kind.sort_by_key(|it| Reverse(it.gain()));
+            of_kind.order_by_key(|it| Reverse(it.gain()));
             ways.extend(of_kind);
         }
         let partitions = self.files.logs.iter().map(|it| &it.topic_partition);

@@ -10,7 +10,7 @@ use crate::client::{
 };
 use crate::ops::{ErrorCode, OpError, clock};
 use crate::present::transactions::{TransactionReport, TransactionRow, TransactionState};
-use crate::terms::{LeaderEpoch, ProducerId, TopicPartition};
+use crate::terms::{LeaderEpoch, Order, ProducerId, TopicPartition};
 
 const HIDDEN_IDS: &str =
     "ACLs may hide it. The check needs Describe on the cluster and on all transactional ids";
@@ -61,7 +61,7 @@ pub(crate) async fn transactions_of(
         let still_open = second.into_iter().filter(|it| seen.contains(&key(it)));
         rows.extend(still_open.map(|it| coordinators.row(it)));
     }
-    rows.sort_by_key(|row| (row.state, row.last_timestamp));
+    rows.order_by_key(|row| (row.state, row.last_timestamp));
     TransactionReport {
         at: clock::now(),
         checked: partitions.len().saturating_sub(unchecked.len()) as u64,

@@ -22,7 +22,7 @@ use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
 use crate::plan::{Class, ClusterAction, Election, FollowerLog, ReplicaOrder};
 use crate::present::leaders;
 use crate::present::loss::partitions;
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, Order, TopicPartition};
 
 /// How long a change may take to reach the brokers.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -44,7 +44,7 @@ pub(super) async fn plan(
         .filter(|(it, known)| known.leader.is_none() && (named.is_empty() || named.contains(it)))
         .collect();
     // Consumers need their coordinator before anything else.
-    leaderless.sort_by_key(|(it, _)| it.topic != GROUPS_TOPIC);
+    leaderless.order_by_key(|(it, _)| it.topic != GROUPS_TOPIC);
     let offline: Vec<_> = leaderless.iter().map(|(it, _)| (*it).clone()).collect();
     let (mut moving, mut lists) = (BTreeMap::new(), BTreeMap::new());
     if !offline.is_empty() {
@@ -64,7 +64,7 @@ pub(super) async fn plan(
         let mut replicas = answers.remove(partition).unwrap_or_default();
         let awaited = awaited(metadata, known, lists.get(partition));
         // Among equal logs, the one that Kafka takes anyway comes first.
-        replicas.logs.sort_by_key(|(id, _)| Some(*id) != awaited);
+        replicas.logs.order_by_key(|(id, _)| Some(*id) != awaited);
         let local = stopped.as_ref().and_then(|it| {
             let log = it.log_of(metadata, partition)?;
             Some((it.broker, log)).filter(|_| known.replicas.contains(&it.broker))
@@ -250,7 +250,7 @@ impl Losses {
         let cuts = (replicas.logs.iter().chain(&local))
             .filter_map(|(_, log)| Some((log.truncation_under(&best.1)?, log.log_end)));
         let mut cuts: Vec<(Offset, Offset)> = cuts.collect();
-        cuts.sort_by_key(|(first, end)| (*first, std::cmp::Reverse(*end)));
+        cuts.order_by_key(|(first, end)| (*first, std::cmp::Reverse(*end)));
         for (first, end) in cuts {
             let range = (Some(first), Some(end));
             (self.account).merge([entry(range, Cause::Plan, RecordState::Valid)]);

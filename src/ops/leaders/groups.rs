@@ -13,7 +13,7 @@ use crate::ops::offline::account::{CommitSource, known_commits};
 use crate::ops::{Context, OpError};
 use crate::plan::{FollowerLog, SavedCommit};
 use crate::present::groups::{Cut, CutSource, GroupReport, GroupRow};
-use crate::terms::{LeaderEpoch, Offset, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, Order, TopicPartition};
 
 /// Returns the commits of the `named` groups, or of all.
 pub(crate) async fn on_cluster(
@@ -38,7 +38,7 @@ pub(crate) async fn on_cluster(
             )
         }));
     }
-    rows.sort_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+    rows.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
     if !rows.is_empty() {
         let metadata = client.metadata(None).await?;
         let saved = SavedCuts::read(context, metadata.cluster_id.as_deref())?;
@@ -205,7 +205,7 @@ pub(crate) fn on_disk(
             rows.push(row);
         }
     }
-    rows.sort_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
+    rows.order_by(|a, b| (&a.group, &a.partition).cmp(&(&b.group, &b.partition)));
     let mut unknown = commits.unread;
     if source == CommitSource::Partial {
         unknown.push("this broker's disk may lack some groups, or their newest commits".to_owned());

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::plan::FollowerLog;
 use crate::plan::election::EpochSearch;
-use crate::terms::{LeaderEpoch, TopicPartition};
+use crate::terms::{LeaderEpoch, Order, TopicPartition};
 
 /// Each epoch of a log takes one round of requests. Older ones stay unknown.
 const MAX_ROUNDS: usize = 1000;
@@ -43,7 +43,7 @@ pub(super) async fn replica_logs(
         }
     }
     for (partition, replicas) in &mut found {
-        (replicas.logs).sort_by_key(|(broker, _)| assigned(partition, *broker));
+        (replicas.logs).order_by_key(|(broker, _)| assigned(partition, *broker));
     }
     found
 }

@@ -20,6 +20,7 @@ use crate::plan::metadata::{
 };
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::settings::input::read_input_text;
+use crate::terms::Order;
 use crate::terms::limits;
 
 /// The characters of a line that a message repeats.
@@ -38,7 +39,7 @@ pub(super) fn read_other_facts(
     }
     others.retain(|it| it.node_id != own.node_id || it.cluster_id != own.cluster_id);
     check_facts(own, &others)?;
-    others.sort_by_key(|it| it.node_id);
+    others.order_by_key(|it| it.node_id);
     Ok(others)
 }
 

@@ -20,6 +20,7 @@ use crate::present::confirm::PlanSummary;
 use crate::present::findings::code_name;
 use crate::present::next_step::NextStep;
 use crate::present::text::{bytes, plural, with_period};
+use crate::terms::Order;
 use crate::terms::shell;
 
 /// The code of the step that brings an offline log dir back.
@@ -73,7 +74,7 @@ impl Advisor<'_> {
         let read = CleanupInspection::read(&self.context, self.inspection, listed, false).ok()?;
         let list = read.list();
         let mut moves: Vec<&Way> = list.others.ways.iter().filter(|it| it.is_move()).collect();
-        moves.sort_by_key(|it| it.gain());
+        moves.order_by_key(|it| it.gain());
         let mut missing = missing_inodes(facts, dir);
         let mut choices = Choices {
             is_lossless: true,

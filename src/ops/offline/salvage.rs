@@ -12,7 +12,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{PartitionPlan, RecoveryPlan};
-use crate::terms::{Offset, TopicPartition, Uuid, shell};
+use crate::terms::{Offset, Order, TopicPartition, Uuid, shell};
 
 /// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
 pub(super) fn salvage_spec(context: &Context, inspection: &Inspection) -> SalvageSpec {
@@ -50,7 +50,7 @@ fn live_donors(
     let running = live.client.brokers();
     let mut brokers = found.replicas.clone();
     brokers.retain(|id| Some(*id) != node_id && running.contains(id));
-    brokers.sort_by_key(|id| (Some(*id) != found.leader, !found.isr.contains(id)));
+    brokers.order_by_key(|id| (Some(*id) != found.leader, !found.isr.contains(id)));
     if brokers.is_empty() {
         return Err(DonorError::Unavailable(
             "no other replica is running".to_owned(),

@@ -8,6 +8,7 @@ use crate::observe::FirstPass;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::plan::retention::{WhatIf, WhatIfScope};
+use crate::terms::Order;
 
 use crate::ops::{Context, OpError, clock};
 
@@ -85,6 +86,6 @@ fn forecast_first_pass(context: &Context, candidate: Candidate) -> Result<FirstP
         .map(|(name, bytes)| (name.to_owned(), bytes));
     pass.topics = topics.collect();
     pass.topics
-        .sort_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
+        .order_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
     Ok(pass)
 }

@@ -17,7 +17,7 @@ use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
 use crate::present::start_verdict::{Impact, is_unreadable};
 use crate::present::startup::last_stop::{CauseNow, LastStop};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// A write to the log dirs this many ms after the last log line belongs to a later run.
 const LATER_RUN_MS: i64 = 60_000;
@@ -136,7 +136,7 @@ fn last_logged_run(
         run.log_dirs.is_empty() || named.any(|dir| ours.contains(&dir))
     };
     let mut files = server_logs(inspection);
-    files.sort_by_cached_key(|file| {
+    files.order_by_cached_key(|file| {
         let delay = OUTPUT_DELAY_MS * i64::from(DAEMON_OUTPUTS.iter().any(|it| file.ends_with(it)));
         std::cmp::Reverse(modified_at(file).map(|at| at.0 - delay))
     });

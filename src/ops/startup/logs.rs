@@ -6,6 +6,7 @@ use crate::format::file_name::DirName;
 use crate::observe::{LoadedDir, LogBytes, SegmentBytes, reads_per_byte};
 use crate::ops::broker::launch::Launch;
 use crate::plan::{PartitionPlan, RecoveryPlan, StopState};
+use crate::terms::Order;
 
 /// The size of an offset index entry, in bytes.
 const ENTRY: u64 = 8;
@@ -56,7 +57,7 @@ fn segments(log: &PartitionPlan) -> Vec<SegmentBytes> {
             },
         })
         .collect();
-    read.sort_by_key(|segment| segment.base_offset);
+    read.order_by_key(|segment| segment.base_offset);
     read
 }
 

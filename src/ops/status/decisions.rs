@@ -9,7 +9,7 @@ use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::plan::loss::{Holders, LossAccount, LossEntry};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// How many stored plans are searched for partitions that the newest plan does not cover.
 const MAX_PLANS: usize = 16;
@@ -107,7 +107,7 @@ fn is_same(then: &PartitionPlan, now: &PartitionPlan) -> bool {
             .filter(|stamp| PartitionFile::parse(&stamp.name).is_log())
             .cloned()
             .collect();
-        logs.sort_by(|a, b| a.name.cmp(&b.name));
+        logs.order_by(|a, b| a.name.cmp(&b.name));
         logs
     };
     logs(then) == logs(now)

@@ -12,6 +12,7 @@ use crate::plan::{ColdStartPlan, DownHost, plan_cold_start};
 use crate::present::status::cold_start::differing;
 use crate::present::status::fleet::{self, Host};
 use crate::settings::input::read_input_text;
+use crate::terms::Order;
 use crate::terms::limits;
 
 /// The merged status lines.
@@ -88,7 +89,7 @@ impl Fleet {
                 "Run `krescue status --json` on each host, and pass all the lines to `krescue status --merge -`.",
             ));
         }
-        hosts.sort_by_key(|host| (Reverse(host.urgency()), host.name.clone()));
+        hosts.order_by_key(|host| (Reverse(host.urgency()), host.name.clone()));
         Ok(Self {
             cold_starts: cold_starts(&mut hosts),
             hosts,

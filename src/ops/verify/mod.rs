@@ -25,7 +25,7 @@ use crate::present::start_verdict::problem_of;
 use crate::present::status::segment_bytes;
 use crate::present::text::plural;
 use crate::settings::is_writable;
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// How often the caller is given the progress.
 const TICK: Duration = Duration::from_millis(50);
@@ -143,7 +143,7 @@ impl<'a> Verification<'a> {
             }
         }
         let logs = &mut self.result.logs;
-        logs.sort_by(|a, b| (&a.log_dir, &a.dir_name).cmp(&(&b.log_dir, &b.dir_name)));
+        logs.order_by(|a, b| (&a.log_dir, &a.dir_name).cmp(&(&b.log_dir, &b.dir_name)));
         let findings = logs.iter_mut().flat_map(|log| &mut log.findings);
         drop_covered_advice(&self.inspection.presence, findings);
         Ok(self.result)

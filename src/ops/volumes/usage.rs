@@ -10,7 +10,7 @@ use crate::observe::{DeviceErrors, kernel_io_errors, log_file_of};
 use crate::ops::broker::{Inspection, Presence};
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts};
 use crate::settings::is_writable;
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 use crate::ops::Context;
 use crate::ops::broker::inspection::broken_dir;
@@ -127,7 +127,7 @@ fn with_failures(
         }));
     }
     let order = &inspection.candidate.broker.log_dirs.value;
-    facts.sort_by_key(|facts| order.iter().position(|dir| *dir == facts.dir));
+    facts.order_by_key(|facts| order.iter().position(|dir| *dir == facts.dir));
     facts
 }
 

@@ -9,7 +9,7 @@ use crate::disk::RealStorage;
 use crate::engine::{SurveyEvent, survey};
 use crate::ops::Context;
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts, VolumeReport};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// The usage that a walk has counted so far.
 pub(crate) struct Walk {
@@ -47,7 +47,7 @@ impl Walk {
         });
         for facts in &mut self.facts {
             let is_missing = |problem: &DirProblem| matches!(problem, DirProblem::Missing { .. });
-            facts.usage.logs.sort_by(|a, b| a.name.cmp(&b.name));
+            facts.usage.logs.order_by(|a, b| a.name.cmp(&b.name));
             facts.usage.is_whole |= !facts.problems.iter().any(is_missing);
         }
     }

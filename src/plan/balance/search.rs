@@ -3,6 +3,7 @@
 //! A greedy pass finds a good solution at any size. An exhaustive search then looks for a shorter one. The problem is
 //! NP-hard, so that search has a fixed number of steps, after which the greedy solution stands.
 
+use crate::terms::Order;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
@@ -181,7 +182,7 @@ struct Exhaustive {
 impl Exhaustive {
     fn new(sides: Sides, items: &[Item]) -> Self {
         let mut items: Vec<_> = items.iter().copied().enumerate().collect();
-        items.sort_by_key(|(_, item)| Reverse(item.bytes));
+        items.order_by_key(|(_, item)| Reverse(item.bytes));
         let sums = items.iter().scan(0, |sum: &mut u64, (_, item)| {
             *sum = sum.saturating_add(item.bytes);
             Some(*sum)

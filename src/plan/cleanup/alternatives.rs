@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use super::past_retention;
 use crate::plan::Class;
 use crate::plan::retention::{LogRole, RetainedLog, WhatIf, is_internal, plan_retention};
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// The maximum number of suggestions of each kind.
 const MAX_SUGGESTIONS: usize = 3;
@@ -64,12 +64,12 @@ pub fn retention_alternatives(
     };
     let mut logs: Vec<&RetainedLog> = logs.iter().filter(is_eligible).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
-    logs.sort_by_key(|log| topic(log));
+    logs.order_by_key(|log| topic(log));
     let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
     let mut ways: Vec<Alternative> = by_topic
         .filter_map(|logs| shorten(logs, now, target))
         .collect();
-    ways.sort_by_key(|way| std::cmp::Reverse(way.freed.min(target)));
+    ways.order_by_key(|way| std::cmp::Reverse(way.freed.min(target)));
     ways.truncate(MAX_SUGGESTIONS);
     ways
 }
@@ -160,7 +160,7 @@ pub fn move_alternatives(
     };
     let fits = |of: &&PartitionBytes| of.allocated > 0 && of.allocated <= destination.bytes;
     let mut fitting: Vec<&PartitionBytes> = partitions.iter().filter(fits).collect();
-    fitting.sort_by_key(|of| {
+    fitting.order_by_key(|of| {
         let enough = of.allocated >= target;
         let rank = if enough {
             of.allocated

@@ -1,5 +1,6 @@
 //! Chooses the target of each partition.
 
+use crate::terms::Order;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
@@ -29,7 +30,7 @@ pub(crate) fn place(arrivals: &[Arrival], targets: &[Space]) -> Vec<Option<usize
     let mut free: BTreeMap<u64, u64> = volumes.collect();
     let mut given: BTreeMap<usize, u64> = BTreeMap::new();
     let mut order: Vec<_> = arrivals.iter().enumerate().collect();
-    order.sort_by_key(|(_, it)| (!it.is_sole, Reverse(it.bytes)));
+    order.order_by_key(|(_, it)| (!it.is_sole, Reverse(it.bytes)));
     let mut places = BTreeMap::new();
     for (number, arrival) in order {
         let options = arrival.allowed.iter().filter_map(|index| {

@@ -19,7 +19,7 @@ pub(crate) use self::of_plan::{Outlook, has_lost_tail};
 use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;
-use crate::terms::Offset;
+use crate::terms::{Offset, Order};
 
 /// The records that are gone or will go, and what could not be checked.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -320,7 +320,7 @@ impl LossAccount {
 
     /// Adds the entries that do not begin inside a range that is listed already, and sorts the account.
     pub(crate) fn merge(&mut self, more: impl IntoIterator<Item = LossEntry>) {
-        self.entries.sort_by(|a, b| a.partition.cmp(&b.partition));
+        self.entries.order_by(|a, b| a.partition.cmp(&b.partition));
         let is_listed = |new: &LossEntry| {
             let from = (self.entries).partition_point(|it| it.partition < new.partition);
             let same = self.entries.iter().skip(from);
@@ -337,7 +337,7 @@ impl LossAccount {
         };
         let more: Vec<_> = more.into_iter().filter(|it| !is_listed(it)).collect();
         self.entries.extend(more);
-        self.entries.sort_by(|a, b| {
+        self.entries.order_by(|a, b| {
             (a.cause, &a.partition, a.first_offset).cmp(&(b.cause, &b.partition, b.first_offset))
         });
     }

@@ -17,7 +17,7 @@ use crate::plan::{
     Content, EntryKind, HandOver, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Step,
     StepAction, Verdict,
 };
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// What happens to the files of `__cluster_metadata-0`.
 #[derive(Debug)]
@@ -121,7 +121,7 @@ impl Draft {
             if node.startup.config.metadata_dir.as_ref() == Some(&dir.path) {
                 plan.partitions.retain(|it| it.dir_name != METADATA_LOG_DIR);
                 plan.partitions.extend(log.take());
-                plan.partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+                plan.partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
             }
             log_dirs.push(plan);
         }

@@ -16,11 +16,12 @@ use super::refusal::{Refusal, RefusalKind, nodes_text};
 use crate::cluster::inspection::ReadableRecords;
 use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::metadata_record::Voter;
+use crate::terms::Order;
 
 /// Sorts nodes by their metadata logs, the newest first. Among equals, intact logs and then controllers come first.
 pub(crate) fn newest_first<'a>(nodes: impl Iterator<Item = &'a NodeFacts>) -> Vec<&'a NodeFacts> {
     let mut nodes: Vec<&NodeFacts> = nodes.collect();
-    nodes.sort_by_key(|it| {
+    nodes.order_by_key(|it| {
         (
             Reverse((it.log.end, it.log.is_intact, it.has_role("controller"))),
             it.node_id,

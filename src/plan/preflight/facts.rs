@@ -9,7 +9,7 @@ use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::log::GapSearch;
 use crate::plan::EntryKind;
-use crate::terms::{KafkaVersion, Offset, Timestamp};
+use crate::terms::{KafkaVersion, Offset, Order, Timestamp};
 
 /// Everything that Kafka's startup depends on. An unknown fact is `None`, and the rules that need it are skipped.
 #[derive(Debug, Clone)]
@@ -339,7 +339,7 @@ impl PartitionFacts {
                 });
             }
         }
-        segments.sort_by_key(|segment| segment.base_offset);
+        segments.order_by_key(|segment| segment.base_offset);
         for entry in files {
             if let PartitionFile::Segment {
                 offset,

@@ -12,6 +12,7 @@ use crate::plan::{
     FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Repair, SegmentSummary,
     Step, StopState, Verdict,
 };
+use crate::terms::Order;
 
 /// The parts of a fix plan that do not come from the problems.
 #[derive(Debug, Clone)]
@@ -61,7 +62,7 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
         }
     }
     // Write contents first, then set owners on the files that exist by then, and change names last.
-    repairs.sort_by_key(|repair| match repair {
+    repairs.order_by_key(|repair| match repair {
         Repair::Write { .. } => 0,
         Repair::SetOwner { .. } => 1,
         Repair::RemoveDir { .. } | Repair::CreateDir { .. } | Repair::RenameDir { .. } => 2,
@@ -117,7 +118,7 @@ pub(crate) fn stamp(entry: &EntryFacts) -> FileStamp {
 
 fn log_plan(log: &PartitionFacts, steps: Option<Vec<Step>>) -> PartitionPlan {
     let mut steps = steps.unwrap_or_default();
-    steps.sort_by_key(|step| matches!(step.action, crate::plan::StepAction::SetOwner { .. }));
+    steps.order_by_key(|step| matches!(step.action, crate::plan::StepAction::SetOwner { .. }));
     let is_repaired = !steps.is_empty();
     let verdict = if is_repaired {
         Verdict::Mend

@@ -7,6 +7,7 @@ use super::{
     access, checkpoints, duplicates, evacuation, identity, leader_epochs, limits, metadata_log,
     names, partitions, ports, space, stray, volumes,
 };
+use crate::terms::Order;
 
 const METADATA_LOG: &str = "metadata_log";
 const STRAY: &str = "stray";
@@ -141,7 +142,7 @@ pub(crate) fn metadata_log_problems(
     metadata: &MetadataLogFacts,
 ) -> Vec<Problem> {
     let mut problems = check_metadata_log(facts, metadata).problems;
-    problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
 }
 
@@ -164,6 +165,6 @@ pub(crate) fn check_startup_with_metadata(
             ..problem
         }));
     }
-    problems.sort_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_boot)));
+    problems.order_by_key(|problem| std::cmp::Reverse((problem.finding.severity, problem.at_boot)));
     problems
 }

@@ -10,7 +10,7 @@ use crate::format::file_name::DirName;
 use crate::format::quantity::{counted, size_text};
 use crate::log::{FindingCode, Severity};
 use crate::plan::duration_text;
-use crate::terms::{KafkaVersion, Timestamp};
+use crate::terms::{KafkaVersion, Order, Timestamp};
 
 /// The time that a shutdown may take before the broker is killed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,7 +87,7 @@ pub fn check_stop(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     for problem in &mut problems {
         problem.rule = "stop";
     }
-    problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
     problems
 }
 
@@ -345,7 +345,7 @@ fn crash(facts: &StartupFacts, stop: &StopFacts) -> Option<Problem> {
         *by_topic.entry(topic).or_default() += bytes;
     }
     let mut topics: Vec<(String, u64)> = by_topic.into_iter().collect();
-    topics.sort_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
+    topics.order_by_key(|(_, bytes)| std::cmp::Reverse(*bytes));
     let largest: Vec<String> = topics
         .iter()
         .take(5)

@@ -37,7 +37,7 @@ use super::virtual_dir::{DirEntry, VirtualDir, VirtualFile};
 use super::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
 use crate::format::file_name::DirName;
 use crate::log::{CutFound, Finding, FindingCode, Replayed, SegmentScan, Severity, Split, Walked};
-use crate::terms::Position;
+use crate::terms::{Order, Position};
 
 /// The recovery of one log, from a listing of its dir to its plan.
 #[derive(Debug)]
@@ -69,7 +69,7 @@ impl Recovery {
         inputs: RecoveryInputs,
     ) -> Self {
         let dir_name = dir_name.into();
-        listing.sort_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
+        listing.order_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
         Self {
             is_delete: matches!(DirName::parse(&dir_name), DirName::Delete(_)),
             is_tiered: false,

@@ -10,7 +10,7 @@ use super::need::LogPart;
 use super::state::{State, name_of};
 use crate::format::file_name::{FileKind, PartitionFile, SWAP_SUFFIX, leading_offset};
 use crate::plan::{OnLoss, Step, StepAction};
-use crate::terms::Offset;
+use crate::terms::{Offset, Order as _};
 
 /// The stage in which a step runs. The variants are in execution order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -126,7 +126,7 @@ impl<'a> Order<'a> {
         };
         let keys: Vec<Key> = steps.iter().map(key_or_later).collect();
         let mut keyed: Vec<(Key, Step)> = keys.into_iter().zip(steps).collect();
-        keyed.sort_by_key(|(key, _)| *key);
+        keyed.order_by_key(|(key, _)| *key);
         let mut indexes = keyed.iter().filter(|(key, _)| key.0 == Stage::Indexes);
         let are_rebuilt = indexes.all(|(key, _)| self.is_always_scanned(Offset(key.2)));
         // Kafka rebuilds these indexes whatever they contain, and snapshots do not depend on them, so no sync is

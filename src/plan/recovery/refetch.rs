@@ -12,7 +12,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::replicas::UNKNOWN_ISR;
 use crate::plan::virtual_dir::{DirEntry, EntryKind};
 use crate::plan::{Quarantine, Step, StepAction};
-use crate::terms::{KafkaVersion, Offset};
+use crate::terms::{KafkaVersion, Offset, Order};
 
 /// The order in which files are removed.
 ///
@@ -145,7 +145,7 @@ pub(crate) fn emptying_steps(listing: &[DirEntry], drops_topic_id: bool) -> Vec<
             Some((turn(&parsed)?, step))
         })
         .collect();
-    keyed.sort_by_key(|(turn, _)| *turn);
+    keyed.order_by_key(|(turn, _)| *turn);
     let mut before = None;
     for (turn, step) in &mut keyed {
         step.after_sync = before.is_some_and(|before| before != *turn);

@@ -10,7 +10,7 @@ use super::totals::{Amount, RetentionTotals};
 use super::verdict::{LogRetention, RetentionReason, RetentionVerdict};
 use super::what_if::WhatIf;
 use crate::cluster::{ConfigSource, LogConfig, LogConfigValue};
-use crate::terms::{Timestamp, TopicPartition};
+use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// A log with its retention configuration.
 #[derive(Debug, Clone, PartialEq)]
@@ -196,7 +196,7 @@ impl HostRetention {
                 topic
             })
             .collect();
-        topics.sort_by(|a, b| {
+        topics.order_by(|a, b| {
             let bytes = |topic: &TopicRetention| topic.totals.all.bytes;
             bytes(b).cmp(&bytes(a)).then_with(|| a.topic.cmp(&b.topic))
         });
@@ -213,6 +213,6 @@ struct Reasons {
 
 fn sorted(amounts: BTreeMap<RetentionReason, Amount>) -> Vec<(RetentionReason, Amount)> {
     let mut amounts: Vec<_> = amounts.into_iter().collect();
-    amounts.sort_by_key(|(_, amount)| std::cmp::Reverse(amount.bytes));
+    amounts.order_by_key(|(_, amount)| std::cmp::Reverse(amount.bytes));
     amounts
 }

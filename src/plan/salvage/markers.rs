@@ -16,7 +16,7 @@ use super::transactions::{Crossing, ProducerState};
 use super::{Gap, Refusal, RestoredMarker, TransactionOutcome, Transactions};
 use crate::format::record_batch::BatchHeader;
 use crate::format::txn_index::{self, AbortedTxn};
-use crate::terms::{Offset, ProducerEpoch, ProducerId};
+use crate::terms::{Offset, Order, ProducerEpoch, ProducerId};
 
 /// The `.txnindex` of one segment.
 #[derive(Debug, Clone)]
@@ -113,7 +113,7 @@ impl Transactions {
         let mut markers = self.listed_aborts(evidence);
         let mut missing = self.missing(evidence, &aborted);
         // Proven markers choose first, and among them the one that must come earliest.
-        missing.sort_by_key(|it| (!it.is_committed, it.window.end, it.first_offset));
+        missing.order_by_key(|it| (!it.is_committed, it.window.end, it.first_offset));
         let mut refusals = Vec::new();
         let mut unused: BTreeSet<Offset> = evidence.decisions.keys().copied().collect();
         let mut decided = BTreeSet::new();

@@ -11,6 +11,7 @@ use crate::format::file_name::{FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::log::Correction;
 use crate::plan::{Content, Quarantine, Step, StepAction};
+use crate::terms::Order;
 
 /// An index or the epoch checkpoint, with its new contents.
 #[derive(Debug, Clone)]
@@ -158,7 +159,7 @@ pub(crate) fn repaired_epochs(
         !corrupt.contains(&it.epoch.0) || seen.iter().any(|real| real.epoch == it.epoch)
     });
     entries.extend(seen.iter().filter(|it| it.start_offset >= start));
-    entries.sort_by_key(|it| (it.epoch, it.start_offset));
+    entries.order_by_key(|it| (it.epoch, it.start_offset));
     entries.dedup_by_key(|it| it.epoch);
     let rises = entries.is_sorted_by(|a, b| a.start_offset < b.start_offset);
     (rises && entries != listed).then_some(entries)

@@ -7,7 +7,7 @@ use super::Gap;
 use crate::format::control_record::{ControlType, EndTransactionMarker};
 use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record_batch::BatchHeader;
-use crate::terms::{Offset, ProducerEpoch, ProducerId};
+use crate::terms::{Offset, Order, ProducerEpoch, ProducerId};
 
 /// A transactional producer after one of its batches.
 #[derive(Debug, Clone, Copy)]
@@ -133,7 +133,7 @@ impl Transactions {
             .iter()
             .filter(|(_, it)| it.gaps_before < gaps);
         let mut last: Vec<_> = silent.map(|(id, it)| it.cross(*id, gaps, None)).collect();
-        last.sort_by_key(|it| it.producer_id);
+        last.order_by_key(|it| it.producer_id);
         self.crossings.extend(last);
     }
 

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 
 use super::SpaceFacts;
 use super::deletions::ExpectedDeletion;
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// The write rate is the average of this many ms.
 const LOAD_WINDOW_MS: i64 = 20_000;
@@ -139,7 +139,7 @@ impl LoadMeter {
         let last = later.last()?;
         // A deletion by hand does not repeat, so no pass counts for much more than the usual one.
         let mut sizes: Vec<f64> = passes.iter().map(|it| it.bytes).collect();
-        sizes.sort_by(f64::total_cmp);
+        sizes.order_by(f64::total_cmp);
         let limit = 2.0 * sizes.get(later.len() / 2)?;
         let deleted: f64 = later.iter().map(|it| it.bytes.min(limit)).sum();
         let cycles = float(later.len() as u64);
@@ -171,7 +171,7 @@ impl Cycle {
 
 /// Returns the seconds until `free` is used up, if each deletion slows the growth from its start on.
 fn full_in(mut free: f64, rate: f64, mut expected: Vec<ExpectedDeletion>) -> Option<f64> {
-    expected.sort_by_key(|it| it.after_s);
+    expected.order_by_key(|it| it.after_s);
     let (mut elapsed, mut net) = (0.0, rate);
     for deletion in expected {
         let start = float(deletion.after_s);

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::Written;
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// The windows over which rates are reported, in ms: 10 minutes and 24 hours.
 pub const WINDOWS_MS: [i64; 2] = [600_000, 86_400_000];
@@ -36,7 +36,7 @@ impl Written {
     /// A segment is assumed to have filled evenly between the previous segment's last write and its own. The first
     /// segment starts at `created`, or counts as written at once if that is unknown.
     pub fn of(segments: &mut [SegmentTimes], created: Option<Timestamp>, now: Timestamp) -> Self {
-        segments.sort_by_key(|segment| segment.base_offset);
+        segments.order_by_key(|segment| segment.base_offset);
         let mut begun = created;
         let mut sum = Self::default();
         for segment in segments {

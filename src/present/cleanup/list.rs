@@ -8,7 +8,7 @@ use crate::plan::Class;
 use crate::plan::cleanup::{Candidates, DeletionCost, RecordRisk, RowName, Way, WayAction};
 use crate::present::command_line::short_hash;
 use crate::present::text::{age, bytes, plural};
-use crate::terms::{Timestamp, shell};
+use crate::terms::{Order, Timestamp, shell};
 
 /// A row, with its index among the lines or the ways.
 #[derive(Debug, Clone, Copy)]
@@ -164,7 +164,7 @@ impl<'a> List<'a> {
             .enumerate()
             .map(|(at, it)| Row::Way(at, it));
         let mut rows: Vec<Row<'a>> = lines.chain(ways).collect();
-        rows.sort_by_key(|row| row.order());
+        rows.order_by_key(|row| row.order());
         rows
     }
 

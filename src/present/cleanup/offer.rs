@@ -11,7 +11,7 @@ use crate::plan::cleanup::{
     OtherWays, StaleFiles, StaleProof,
 };
 use crate::plan::volumes::SpaceFacts;
-use crate::terms::{Offset, Timestamp, TopicPartition};
+use crate::terms::{Offset, Order, Timestamp, TopicPartition};
 
 /// The maximum number of unmarked lines in an offer.
 const MAX_UNMARKED: usize = 500;
@@ -218,7 +218,7 @@ pub fn free_lines(
                 }),
         );
     }
-    free.sort_by_key(|line| {
+    free.order_by_key(|line| {
         (
             line.cost.class(),
             std::cmp::Reverse(line.freed()),
@@ -240,7 +240,7 @@ pub(crate) fn ranked_lines(
     elsewhere: impl Fn(&TopicPartition) -> Option<String>,
 ) -> Vec<FreeLine> {
     let mut lines = free_lines(all.stale, all.logs, (chosen, all.groups), elsewhere);
-    lines.sort_by_cached_key(|line| record_risk(all, line));
+    lines.order_by_cached_key(|line| record_risk(all, line));
     lines
 }
 

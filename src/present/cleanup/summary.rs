@@ -10,6 +10,7 @@ use crate::plan::cleanup::{
     CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, StaleFiles, StaleProof,
 };
 use crate::present::text::{bytes, plural};
+use crate::terms::Order;
 
 /// Deletions of one kind, added up over partitions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -78,7 +79,7 @@ impl<'a> CleanupSummary<'a> {
                 summary.add(number < selected, cost, &log.dir_name, 1, segment.freed);
             }
         }
-        (summary.selected).sort_by_key(|it| (it.cost.class(), std::cmp::Reverse(it.freed)));
+        (summary.selected).order_by_key(|it| (it.cost.class(), std::cmp::Reverse(it.freed)));
         summary
     }
 

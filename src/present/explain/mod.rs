@@ -4,6 +4,7 @@
 
 mod entry;
 
+use crate::terms::Order;
 use std::sync::LazyLock;
 
 pub(crate) use entry::{Entry, Step};
@@ -91,7 +92,7 @@ pub(crate) fn suggestions(code: &str) -> Vec<&'static str> {
             (is_part || similarity >= MIN_SIMILARITY).then_some((similarity, entry.code))
         })
         .collect();
-    close.sort_by(|a, b| b.0.total_cmp(&a.0));
+    close.order_by(|a, b| b.0.total_cmp(&a.0));
     close.truncate(MAX_SUGGESTIONS);
     close.into_iter().map(|(_, code)| code).collect()
 }

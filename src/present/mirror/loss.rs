@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use super::MirrorFlow;
 use crate::mirror::{FailoverPosition, FlowStatus, PartitionLag, PositionNote};
+use crate::terms::Order;
 
 /// The number of partitions that are kept for the first page.
 const MAX_WORST: usize = 40;
@@ -94,7 +95,7 @@ impl FlowFigures {
             Loss::of_group(it, by_name.get(&(it.topic.as_str(), it.partition)).copied())
         };
         let mut worst: Vec<_> = lags.clone().map(Loss::of_partition).enumerate().collect();
-        worst.sort_by_key(|(_, loss)| std::cmp::Reverse(loss.rank()));
+        worst.order_by_key(|(_, loss)| std::cmp::Reverse(loss.rank()));
         Self {
             worst: worst
                 .iter()

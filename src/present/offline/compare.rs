@@ -9,7 +9,7 @@ use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount, RecordState}
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::loss::{age_text, decision};
 use crate::present::text::{self, with_period};
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// The options, in the order that decides between equal losses. A gap in the offsets is worse than a shorter log.
 pub(crate) const OPTIONS: [OnLoss; 5] = [
@@ -39,7 +39,7 @@ pub(crate) fn damaged(scan: &RecoveryPlan) -> Vec<Damaged<'_>> {
         .filter(|(_, log)| is_damaged(log))
         .filter_map(|(dir, log)| Some((dir.path.as_path(), log, log.topic_partition.as_ref()?)))
         .collect();
-    damaged.sort_by_key(|(_, log, _)| match &log.verdict {
+    damaged.order_by_key(|(_, log, _)| match &log.verdict {
         Verdict::Ask(ask) => std::cmp::Reverse(ask.lost_records.unwrap_or(u64::MAX)),
         _ => std::cmp::Reverse(0),
     });
@@ -129,7 +129,7 @@ impl Trials<'_> {
             loss: LossAccount::of_log(scanned, self.holders),
             outcome: Ok(later.to_owned()),
         });
-        options.sort_by_key(rank);
+        options.order_by_key(rank);
         Some(options)
     }
 

@@ -15,6 +15,7 @@ use crate::present::loss::{MAX_NAMES, names_text};
 use crate::present::plan_line::{PlanLine, Tone, first_few, line};
 use crate::present::recovery;
 use crate::present::text::{self, plural, with_period};
+use crate::terms::Order;
 
 pub(super) fn effect(plan: &RecoveryPlan) -> Vec<PlanLine> {
     let row = |label, text: String| vec![line(label, Tone::Plain, text)];
@@ -232,7 +233,7 @@ fn fixes(plan: &RecoveryPlan) -> String {
 
 pub(super) fn remains(plan: &RecoveryPlan) -> Option<PlanLine> {
     let mut problems: Vec<_> = plan.partitions().filter_map(remaining_problem).collect();
-    problems.sort_by_key(|problem| problem.tone != Tone::Danger);
+    problems.order_by_key(|problem| problem.tone != Tone::Danger);
     let tone = problems.first()?.tone;
     let sentences: Vec<_> = problems.into_iter().map(|problem| problem.text).collect();
     Some(line("Remains", tone, first_few(&sentences, 2)))

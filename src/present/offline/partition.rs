@@ -7,6 +7,7 @@ use crate::log::UsageKind;
 use crate::plan::cleanup::{Deletion, DeletionCost};
 use crate::plan::{LossDecision, OnLoss, PartitionPlan, PlanKind, Step, StepAction, Verdict};
 use crate::present::text::{self, bytes, plural, with_period};
+use crate::terms::Order;
 
 /// Describes what will happen to a partition, in sentences that follow its name and a colon.
 pub(crate) fn planned_text(act: PlanKind, log: &PartitionPlan) -> String {
@@ -108,7 +109,7 @@ pub(crate) fn steps_text<'a>(steps: impl IntoIterator<Item = &'a [Step]>) -> Str
         }
     }
     // Changes to segments come first, because only they affect records.
-    counts.sort_by_key(|(kind, _)| !kind.is_segment);
+    counts.order_by_key(|(kind, _)| !kind.is_segment);
     let part = |(kind, count): &(StepKind, u64)| {
         format!("{} {}", kind.verb, plural(*count, kind.one, kind.many))
     };

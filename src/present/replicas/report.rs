@@ -14,7 +14,7 @@ use crate::plan::Reassignment;
 use crate::present::leaders::{brokers, reassignment_text};
 use crate::present::text::{count, duration, plural, sentence};
 use crate::present::urgency::Urgency;
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// One sample of the selected replicas.
 pub(crate) struct ReplicaReport {
@@ -204,7 +204,7 @@ impl ReplicaReport {
             let has_follower = troubled.clone().any(|row| !row.is_leader());
             rows.extend(troubled.filter(|it| !(has_follower && it.is_leader() && it.is_in_sync())));
         }
-        rows.sort_by_key(|row| {
+        rows.order_by_key(|row| {
             (
                 row.leader.is_some(),
                 row.is_under_min_isr() != Some(true),

@@ -9,6 +9,7 @@ use crate::format::config_table::{Key, Release, Type};
 use crate::format::harmless::may_hold_secret;
 use crate::format::java;
 use crate::format::properties::Properties;
+use crate::terms::Order;
 
 /// One setting of the file or the command line.
 #[derive(Clone)]
@@ -236,7 +237,7 @@ impl Config {
 
     /// Returns the issues, the worst first and then in the order of the file.
     pub(super) fn into_issues(mut self) -> Vec<ConfigIssue> {
-        self.issues.sort_by_key(|issue| {
+        self.issues.order_by_key(|issue| {
             let line = match issue.origin {
                 ConfigOrigin::Line(line) => line,
                 ConfigOrigin::Override | ConfigOrigin::Nowhere => usize::MAX,

@@ -12,7 +12,7 @@ use crate::present::account;
 use crate::present::offline::effect::rounding;
 use crate::present::text;
 use crate::present::text::with_period;
-use crate::terms::Offset;
+use crate::terms::{Offset, Order};
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct TruncateForm {
@@ -65,7 +65,7 @@ impl TruncateForm {
             .filter(|name| name.contains(typed) && !name.starts_with("__cluster_metadata"))
             .collect();
         // The exact name comes first, then the names that start with it. Kafka's own topics come last.
-        names.sort_by_key(|&name| {
+        names.order_by_key(|&name| {
             let rank = (name != typed, !name.starts_with(typed));
             (rank, name.starts_with("__"), name)
         });

@@ -14,6 +14,7 @@ use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
 use crate::plan::{HandOver, OnLoss, StopState, Verdict};
 use crate::present::facts::LogDirFacts;
+use crate::terms::Order;
 
 /// The partition dir of the KRaft metadata log.
 const METADATA_LOG_DIR: &str = "__cluster_metadata-0";
@@ -316,7 +317,7 @@ impl Logs {
             *ids = self.rows.iter().map(|row| row.id).collect();
         }
         let mut rows: Vec<&LogRow> = ids.iter().filter_map(|&id| self.row(id)).collect();
-        rows.sort_by(|a, b| natural(&a.dir_name, &b.dir_name).then(a.dir.cmp(&b.dir)));
+        rows.order_by(|a, b| natural(&a.dir_name, &b.dir_name).then(a.dir.cmp(&b.dir)));
         *ids = rows.iter().map(|row| row.id).collect();
         rows.retain(|row| row.place == Place::Listed);
         rows

@@ -6,6 +6,7 @@ use super::column::severity;
 use super::history::{History, Lag, LagSource};
 use crate::observe::cluster::{Cause, InSyncIn};
 use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
+use crate::terms::Order;
 
 /// With more brokers than this, those with a problem are listed first.
 const FEW_BROKERS: usize = 4;
@@ -148,7 +149,7 @@ impl ClusterSummary {
     pub(crate) fn troubled(&self) -> Vec<&BrokerSummary> {
         let all = self.brokers.iter();
         let mut troubled: Vec<_> = all.filter(|it| it.state != BrokerState::Up).collect();
-        troubled.sort_by_key(|it| std::cmp::Reverse((it.state, it.is_local, it.lag.records)));
+        troubled.order_by_key(|it| std::cmp::Reverse((it.state, it.is_local, it.lag.records)));
         troubled
     }
 }
@@ -195,7 +196,7 @@ fn brokers(facts: &ClusterFacts, history: &History) -> Vec<BrokerSummary> {
     }
     let mut brokers: Vec<_> = by_id.into_values().collect();
     if brokers.len() > FEW_BROKERS {
-        brokers.sort_by_key(|it| std::cmp::Reverse(it.state));
+        brokers.order_by_key(|it| std::cmp::Reverse(it.state));
     }
     brokers
 }

@@ -9,7 +9,7 @@ use super::{BrokerSummary, ClusterSummary, ClusterView, StoredReplicas};
 use crate::app::state::table::{Direction, Filter, natural};
 use crate::observe::cluster::ReplicaRow;
 use crate::present::replicas::facts::ClusterFacts;
-use crate::terms::TopicPartition;
+use crate::terms::{Order, TopicPartition};
 
 /// The number of problem replicas that are kept for the overview.
 const MAX_WORST: usize = 40;
@@ -357,7 +357,7 @@ fn topic_ranks(rows: &[ReplicaRow]) -> Vec<usize> {
     let topics = rows.chunk_by(|a, b| a.partition.topic == b.partition.topic);
     let name = |rows: &'_ [ReplicaRow]| rows.first().map(|row| row.partition.topic.clone());
     let mut names: Vec<String> = topics.clone().filter_map(name).collect();
-    names.sort_by(|a, b| natural(a, b));
+    names.order_by(|a, b| natural(a, b));
     let ranks = topics.flat_map(|rows| {
         let topic = rows.first().map_or("", |row| &row.partition.topic);
         let rank = names.partition_point(|other| natural(other, topic).is_lt());

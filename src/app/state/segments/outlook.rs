@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use super::{HostRow, Judged};
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIf, WhatIfScope};
 use crate::present::retention::fate::Tally;
+use crate::terms::Order;
 
 /// A host with more partitions than this is listed by topic.
 const MAX_PARTITION_ROWS: usize = 100;
@@ -67,7 +68,7 @@ impl Outlook {
         let partition = |number: usize| host.logs.get(number).map(|it| &it.facts.topic_partition);
         let in_scope = |number: usize| partition(number).is_some_and(|it| scope.contains(it));
         let mut logs: Vec<usize> = (0..host.logs.len()).collect();
-        logs.sort_by_cached_key(|&number| {
+        logs.order_by_cached_key(|&number| {
             let urgency = self.tally(&HostRow::Log(number)).urgency();
             (Reverse((in_scope(number), urgency)), partition(number))
         });
@@ -75,7 +76,7 @@ impl Outlook {
             logs.iter().copied().map(HostRow::Log).collect()
         } else {
             let mut topics: Vec<_> = self.judged.topics.iter().enumerate().collect();
-            topics.sort_by_cached_key(|(number, topic)| {
+            topics.order_by_cached_key(|(number, topic)| {
                 let urgency = self.tally(&HostRow::Topic(*number)).urgency();
                 Reverse((topic.logs.iter().copied().any(in_scope), urgency))
             });

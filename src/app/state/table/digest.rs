@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::status::{Loss, Status};
 use crate::app::state::{DirRow, LogId, LogRow, Logs};
 use crate::log::{Finding, Severity};
+use crate::terms::Order;
 
 /// No summary has room for more rows or names than this.
 const MAX_TOP_ROWS: usize = 200;
@@ -118,7 +119,7 @@ impl Digest {
         }
         digest.quiet.extend(unread);
         digest.quiet.truncate(MAX_TOP_ROWS);
-        notable.sort_by_cached_key(|row| row.priority());
+        notable.order_by_cached_key(|row| row.priority());
         let worst = notable.first().filter(|row| row.status().is_problem());
         digest.worst = worst.map(|row| row.id);
         notable.truncate(MAX_TOP_ROWS);

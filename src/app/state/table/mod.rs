@@ -15,6 +15,7 @@ use self::digest::{Digest, Entry, with_findings};
 pub use self::filter::Filter;
 use self::status::Status;
 use super::logs::{LogId, LogRow, Logs};
+use crate::terms::Order;
 
 /// Fewer healthy partitions than this are listed, not folded.
 const MIN_FOLDED: usize = 2;
@@ -192,7 +193,7 @@ impl LogTable {
             LogColumn::Offsets => sort(rows, direction, |row| Reverse(row.loss())),
             LogColumn::Finding => sort(rows, direction, |row| Reverse(row.severity())),
         }
-        rows.sort_by_cached_key(|row| row.is_metadata_log() && !row.status().is_problem());
+        rows.order_by_cached_key(|row| row.is_metadata_log() && !row.status().is_problem());
     }
 
     /// Builds the rows of the table. Only the default order without a filter folds the healthy partitions.
@@ -287,8 +288,8 @@ impl LogTable {
 
 fn sort<'a, K: Ord>(rows: &mut [&'a LogRow], direction: Direction, key: impl Fn(&'a LogRow) -> K) {
     match direction {
-        Direction::Natural => rows.sort_by_cached_key(|row| key(row)),
-        Direction::Turned => rows.sort_by_cached_key(|row| Reverse(key(row))),
+        Direction::Natural => rows.order_by_cached_key(|row| key(row)),
+        Direction::Turned => rows.order_by_cached_key(|row| Reverse(key(row))),
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use crate::plan::retention::LogFacts;
 use crate::plan::volumes::{UsedSample, WINDOWS_MS};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 /// The number of points of a history, and of buckets of the write history.
 const POINTS: i64 = 120;
@@ -29,7 +29,7 @@ impl Samples {
             points.push((sample.at, sample.used));
         }
         for points in self.by_volume.values_mut() {
-            points.sort_by_key(|point| point.0);
+            points.order_by_key(|point| point.0);
             let Some(newest) = points.pop() else { continue };
             let oldest = newest.0.0.saturating_sub(2 * DAY_MS);
             points.retain(|point| (oldest..newest.0.0).contains(&point.0.0));

@@ -9,6 +9,7 @@ use crate::app::state::volume_items::topic_of;
 use crate::log::{Finding, UsageKind};
 use crate::plan::volumes::{SpaceFacts, VolumeReport, VolumeRow};
 use crate::present::volumes::NEARLY_FULL;
+use crate::terms::Order;
 
 /// The number of largest topics that are kept for each volume.
 const MAX_LARGEST: usize = 40;
@@ -52,7 +53,7 @@ pub(crate) struct DirNotes {
 impl DirNotes {
     pub(super) fn of(report: &VolumeReport, row: &VolumeRow) -> Self {
         let mut findings = report.findings(row);
-        findings.sort_by_key(|finding| Reverse(finding.severity));
+        findings.order_by_key(|finding| Reverse(finding.severity));
         Self {
             findings,
             has_unreadable_parts: row.has_unreadable_parts(),
@@ -149,7 +150,7 @@ fn largest(dirs: &[&VolumeRow]) -> Vec<TopicUsage> {
         written,
     };
     let mut topics: Vec<TopicUsage> = topics.into_iter().map(usage).collect();
-    topics.sort_by_key(|topic| Reverse(topic.allocated));
+    topics.order_by_key(|topic| Reverse(topic.allocated));
     topics.truncate(MAX_LARGEST);
     topics
 }

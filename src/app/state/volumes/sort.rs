@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use crate::app::state::table::Direction;
 use crate::app::state::volume_items::Entry;
 use crate::plan::volumes::VolumeRow;
+use crate::terms::Order;
 
 /// A column that the Volumes pane can be sorted by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,7 +118,7 @@ impl VolumeSort {
             let seconds = loads.of(row).and_then(|it| it.full_in);
             (!row.is_full(), seconds.unwrap_or(u64::MAX))
         };
-        rows.sort_by(|(first, a), (second, b)| {
+        rows.order_by(|(first, a), (second, b)| {
             let order = match self.column {
                 VolumeColumn::State => b.state.cmp(&a.state),
                 VolumeColumn::Size => size(b).cmp(&size(a)),
@@ -134,7 +135,7 @@ impl VolumeSort {
     }
 
     pub(super) fn sort_entries(self, entries: &mut [Entry]) {
-        entries.sort_by(|first, second| {
+        entries.order_by(|first, second| {
             let (a, b) = (&first.item, &second.item);
             let order = match self.column {
                 VolumeColumn::Name => a.order(b),

@@ -17,6 +17,7 @@ use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget}
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::facts::{BackupFacts, Presence};
 use crate::present::offline::effect::startup_text;
+use crate::terms::Order;
 
 use super::{forms, free_space, keys, live, notify};
 
@@ -225,7 +226,7 @@ pub(super) fn show_applied_plans(
         return;
     }
     items.extend(live_actions::restorable(state));
-    items.sort_by_key(|item| std::cmp::Reverse(item.at));
+    items.order_by_key(|item| std::cmp::Reverse(item.at));
     if items.is_empty() {
         let text = "Nothing to undo: the state dir has no backup and no saved setting.";
         notify(state, effects, Level::Note, text);

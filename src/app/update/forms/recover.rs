@@ -14,6 +14,7 @@ use crate::plan::{OnLoss, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
 use crate::present::offline::compare::{OPTIONS, compare, damaged};
 use crate::present::offline::options::PartitionRepairs;
+use crate::terms::Order;
 
 use super::{current, explain, open, replace, request};
 
@@ -130,7 +131,7 @@ fn choose(
         return plan_recovery(state, Vec::new(), effects);
     }
     state.frozen = None;
-    repairs.sort_by_key(|it| Some(&it.dir_name) != form.first.as_ref());
+    repairs.order_by_key(|it| Some(&it.dir_name) != form.first.as_ref());
     let choice = |repairs| RepairChoice {
         repairs,
         selected: 0,
@@ -256,5 +257,5 @@ fn add_scan_as_trial(tried: &mut Vec<(OnLoss, RecoveryPlan)>, scan: &RecoveryPla
         }
         tried.push((option, plan));
     }
-    tried.sort_by_key(|(option, _)| OPTIONS.iter().position(|it| it == option));
+    tried.order_by_key(|(option, _)| OPTIONS.iter().position(|it| it == option));
 }

@@ -13,6 +13,7 @@ use crate::ops::mirror::sources::MirrorInspection;
 use crate::ops::{Context, Exit, OpError};
 use crate::present::mirror::finding::{FindingLevel, MirrorFinding, read_problems};
 use crate::present::text::{age, capitalized, count, finding_sentence};
+use crate::terms::Order;
 
 /// Facts older than this, in ms, are shown with their age even without `--verbose`.
 const STALE_MS: i64 = 60_000;
@@ -99,7 +100,7 @@ impl<'a> MirrorReport<'a> {
             let mut lines = findings.into_iter().map(MirrorLine::Finding);
             return lines.try_for_each(|line| self.line(&line));
         }
-        findings.sort_by_key(|it| it.severity);
+        findings.order_by_key(|it| it.severity);
         for ((level, flow), section) in group_by(findings, |it| (it.severity, it.flow.clone())) {
             let (title, style) = match level {
                 FindingLevel::Error => ("Errors", Style::Danger),

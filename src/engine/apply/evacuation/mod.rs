@@ -28,6 +28,7 @@ use crate::format::file_name::{DirName, PartitionFile};
 use crate::format::quantity::{counted, size_text};
 use crate::plan::evacuation::{Evacuation, GapState, marker_name};
 use crate::plan::{PartitionPlan, Verdict};
+use crate::terms::Order;
 use crate::terms::limits;
 
 /// The copies are made durable after this many bytes. That is the most that a kill wastes, apart from one file.
@@ -59,7 +60,7 @@ pub(super) fn evacuate(
         incomplete: 0,
     };
     let mut logs: Vec<_> = plan.copies().map(|(log, _)| log).collect();
-    logs.sort_by_key(|log| (rank(log), copied_bytes(log)));
+    logs.order_by_key(|log| (rank(log), copied_bytes(log)));
     if let Some(counters) = counters {
         let bytes = logs.iter().map(|log| copied_bytes(log)).sum();
         counters.bytes_total.store(bytes, Ordering::Relaxed);

@@ -12,6 +12,7 @@ use crate::engine::read::gaps::read_gap_map;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::plan::evacuation::{GapMap, MAP_SUFFIX, can_gain_bytes, is_copy};
 use crate::plan::{FileStamp, PartitionPlan, StepAction};
+use crate::terms::Order;
 
 /// A file to copy.
 pub(super) struct StagedFile<'a> {
@@ -143,7 +144,7 @@ impl<'a> Staging<'a> {
             });
         }
         // The small files say whose records these are, and the newest records are the least likely to be anywhere else.
-        self.files.sort_by_key(|it| {
+        self.files.order_by_key(|it| {
             (
                 PartitionFile::parse(&it.stamp.name).is_log(),
                 std::cmp::Reverse(it.stamp.name.clone()),

@@ -25,7 +25,7 @@ use crate::plan::{
     FileStamp, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
     Step, StepAction, Verdict,
 };
-use crate::terms::{KafkaVersion, Timestamp, TopicPartition};
+use crate::terms::{KafkaVersion, Order, Timestamp, TopicPartition};
 
 /// The parameters of an evacuation.
 pub(crate) struct EvacuationSpec {
@@ -123,7 +123,7 @@ pub(crate) fn plan_evacuation(
         .filter(|(name, _)| DirName::parse(name).is_cluster_metadata());
     let metadata_dir = metadata.find_map(|(_, index)| path_of(index));
     let used = homes.values().filter_map(path_of).collect();
-    partitions.sort_by(|a, b| a.dir_name.cmp(&b.dir_name));
+    partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     let mut log_dirs = vec![LogDirPlan {
         stop: source.stop,
         findings: checkpoint_findings(&source),

@@ -27,6 +27,7 @@ use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
 use crate::plan::{
     DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict,
 };
+use crate::terms::Order;
 
 /// Why a partition is not salvaged.
 #[derive(Debug)]
@@ -298,6 +299,6 @@ fn repaired_target(target: &LogTarget, repaired: &Repaired) -> LogTarget {
         }));
     target
         .entries
-        .sort_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
+        .order_by(|a, b| a.stamp.name.cmp(&b.stamp.name));
     target
 }

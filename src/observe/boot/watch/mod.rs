@@ -9,7 +9,7 @@ use std::time::Duration;
 use crate::observe::metrics::MetricsPoll;
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, BootProblem, Boots, LineTime};
 use crate::observe::supervisor::{KernelKill, cpu_quota_of, kernel_kill_of, supervision_of};
-use crate::terms::Timestamp;
+use crate::terms::{Order, Timestamp};
 
 use super::attempts::{History, failed_before};
 use super::changes::StartupChanges;
@@ -380,7 +380,7 @@ impl BootWatch {
             })
         });
         let mut works: Vec<WorkReport> = works.collect();
-        works.sort_by_key(|work| (work.dir, work.thread));
+        works.order_by_key(|work| (work.dir, work.thread));
         let new = boot
             .finished
             .get(self.reported.finished..)

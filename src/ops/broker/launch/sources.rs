@@ -15,6 +15,7 @@ use crate::observe::{
 use crate::ops::broker::Candidate;
 use crate::ops::broker::candidate::real_path;
 use crate::ops::{Context, DataOrigin};
+use crate::terms::Order;
 
 /// The files in which other service managers than systemd have a broker's command.
 const SERVICE_SCRIPTS: [&str; 7] = [
@@ -104,7 +105,7 @@ impl Launches {
         };
         let mut launches = Self::of_host(context);
         // The instances of a template unit can share one configuration.
-        launches.found.sort_by_key(|it| {
+        launches.found.order_by_key(|it| {
             let is_same_process = it.pid.is_some() && it.pid == candidate.pid;
             (
                 !is_same_process,

@@ -18,7 +18,7 @@ use crate::settings::{
     ConfigCheck, ConfigIssue, ConfigIssueKind, ConfigOrigin, SettingsError, Source, Sourced,
     check_log_dirs, visible,
 };
-use crate::terms::{KafkaVersion, shell};
+use crate::terms::{KafkaVersion, Order, shell};
 
 /// The rule of the problems in the configuration.
 const RULE: &str = "config";
@@ -54,7 +54,7 @@ pub(crate) fn check_config(
     }
     // Kafka reads its configuration first, so these come first among equals.
     problems.splice(..0, setting_problems(inspection));
-    problems.sort_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
+    problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
 }
 
 /// Reports a broker that holds none of the log dirs in its configuration, because that was edited after it started.

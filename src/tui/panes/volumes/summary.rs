@@ -13,6 +13,7 @@ use crate::app::{State, volume_pane as words};
 use crate::present::text;
 use crate::present::urgency::Urgency;
 use crate::present::volumes::VolumesFacts;
+use crate::terms::Order;
 use crate::tui::canvas::{cut_middle, width};
 use crate::tui::kit::{Prose, cells};
 use crate::tui::pane::{Height, Summary};
@@ -176,7 +177,7 @@ impl Content<'_> {
         if volumes.len() <= rows {
             return Vec::new();
         }
-        volumes.sort_by_key(|it| Reverse(self.need(it)));
+        volumes.order_by_key(|it| Reverse(self.need(it)));
         let hidden = volumes.split_off(rows.saturating_sub(1).max(1).min(volumes.len()));
         let count = text::plural(hidden.len() as u64, "more volume", "more volumes");
         let (text, style) = match hidden.iter().filter(|it| self.need(it).0).count() {
