@@ -27,7 +27,7 @@ use crate::terms::printable::{is_unprintable, printable};
 /// Parses `words` (the program's name first), runs the command and prints any error. Returns the exit code.
 pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     let words: Vec<OsString> = words.into_iter().collect();
-    let invocation = match Invocation::parse(words.clone()) {
+    let invocation = match Invocation::parse_leniently(&words) {
         Ok(invocation) => invocation,
         Err(error) => {
             // clap reports `--help` and `--version` as errors with exit code 0.
@@ -140,6 +140,9 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
             if !invocation.partition_paths.is_empty() {
                 let context = Context::read(&invocation.args.global, Flags::default())?;
                 check_partition_paths(&context, &invocation.partition_paths)?;
+            }
+            if let Some(incomplete) = &invocation.incomplete {
+                return Ok(command::list_choices(incomplete, &invocation.args.global));
             }
             let unreported = warn_of_hidden_settings(&invocation.args);
             let exit = match invocation.added {

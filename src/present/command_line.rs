@@ -70,8 +70,8 @@ pub(crate) fn subcommand_of(plan: &RecoveryPlan) -> String {
         PlanKind::Mend if plan.accepts_losses() => "accept-loss",
         PlanKind::Mend => "preflight --fix",
         PlanKind::Metadata(method) => method.command(),
-        PlanKind::CleanUp if plan.beside_broker => "cleanup --leftovers --beside-broker",
-        PlanKind::CleanUp => "cleanup --leftovers",
+        PlanKind::CleanUp if plan.beside_broker => "cleanup --stale-files --while-running",
+        PlanKind::CleanUp => "cleanup --stale-files",
         PlanKind::Recover | PlanKind::Truncate | PlanKind::Move | PlanKind::Salvage => "recover",
     };
     with_arguments.unwrap_or_else(|| fixed.to_owned())

@@ -83,7 +83,8 @@ fn sizes(cell: &str) -> Vec<u64> {
 #[test]
 fn every_size_in_the_manual_is_the_limit_in_the_code() {
     let mut seen = BTreeSet::new();
-    for line in include_str!("../../docs/limits.md").lines() {
+    let page = include_str!("../../docs/input.md");
+    for line in page.split_once("\n## Limits\n").unwrap().1.lines() {
         let Some((name, cell)) = line.strip_prefix("| ").and_then(|it| it.split_once(" | ")) else {
             continue;
         };

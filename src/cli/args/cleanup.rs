@@ -26,7 +26,7 @@ pub struct CleanupWhat {
     #[arg(long, value_name = "SIZE", value_parser = parse_size, requires = "on")]
     pub free: Option<u64>,
     /// Delete stale files that Kafka would delete itself: -delete dirs, .deleted and .cleaned files, orphan indexes
-    #[arg(long, visible_alias = "stale-files")]
+    #[arg(long = "stale-files", visible_alias = "leftovers")]
     pub leftovers: bool,
     /// Delete what Kafka's next retention check would delete, in all topics or in these topics and partitions
     #[arg(long, value_name = "TOPIC", num_args = 0.., value_delimiter = ',', value_parser = parse_topic_or_partition)]
@@ -50,7 +50,11 @@ pub struct CleanupArgs {
     #[arg(long, value_name = "DIR")]
     pub on: Option<PathBuf>,
     /// Work on the log dir of --on while the broker is running. The broker must have taken that dir offline
-    #[arg(long, requires = "on", visible_alias = "while-running")]
+    #[arg(
+        long = "while-running",
+        requires = "on",
+        visible_alias = "beside-broker"
+    )]
     pub beside_broker: bool,
     /// Delete by other limits, such as retention.ms=3d. This loses valid records
     #[arg(long, value_name = "KEY=VALUE,..", requires = "past_retention", value_parser = WhatIf::parse)]
@@ -157,7 +161,7 @@ impl CleanupArgs {
     pub fn words(&self) -> String {
         let mut words = command_arguments(&self.request(), 0);
         if self.beside_broker {
-            words.push("--beside-broker".to_owned());
+            words.push("--while-running".to_owned());
         }
         if let Some(Quarantine::Dir(dir)) = &self.quarantine {
             words.extend(["--quarantine".to_owned(), dir.display().to_string()]);

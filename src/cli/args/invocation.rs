@@ -4,16 +4,26 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
+use clap::error::ErrorKind;
 use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Subcommand as _};
 
 use super::{
-    AddedCommand, Args, CleanupChoiceArgs, Command, OutputArgs, ReassignmentArgs, RecoverDonorArgs,
-    ReferenceCommand,
+    AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, OutputArgs, ReassignmentArgs,
+    RecoverDonorArgs, ReferenceCommand,
 };
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
 use crate::terms::TopicPartition;
+
+/// A command that lacks the argument which says what to change.
+#[derive(Debug)]
+pub(in crate::cli) enum Incomplete {
+    Undo,
+    /// The value is that of `--on`.
+    Cleanup(Option<PathBuf>),
+    Truncate(TopicPartition),
+}
 
 /// Everything on the command line: the public [`Args`], and the options that only the binary has.
 #[derive(Debug)]
@@ -24,6 +34,8 @@ pub(in crate::cli) struct Invocation {
     pub(in crate::cli) reference: Option<ReferenceCommand>,
     /// Set instead of `args.command` for a command that was added after the release.
     pub(in crate::cli) added: Option<AddedCommand>,
+    /// Set instead of `args.command` for a command that can only list its choices.
+    pub(in crate::cli) incomplete: Option<Incomplete>,
     /// The options that `cleanup` has gained since the release.
     pub(in crate::cli) cleanup: CleanupChoiceArgs,
     /// The options that `recover` has gained since the release.
@@ -66,12 +78,55 @@ impl Invocation {
             recover: recover.transpose()?.unwrap_or_default(),
             cleanup: cleanup.unwrap_or_default(),
             added,
+            incomplete: None,
             args: Args::from_arg_matches(&matches)?,
             output: OutputArgs::from_arg_matches(&matches)?,
             reference,
             name,
             partition_paths: partition_paths(&matches),
             json: has_json_flag(&matches),
+        })
+    }
+
+    /// Like [`Self::parse`], but also accepts an [`Incomplete`] command.
+    pub(in crate::cli) fn parse_leniently(words: &[OsString]) -> Result<Self, clap::Error> {
+        Self::parse(words.to_vec()).or_else(|error| match error.kind() {
+            ErrorKind::MissingRequiredArgument => Self::parse_incomplete(words).ok_or(error),
+            _ => Err(error),
+        })
+    }
+
+    fn parse_incomplete(words: &[OsString]) -> Option<Self> {
+        let optional =
+            |group| move |command: clap::Command| command.mut_group(group, |it| it.required(false));
+        let parser = help::parser()
+            .mut_subcommand("undo", |undo| undo.mut_arg("plan", |it| it.required(false)))
+            .mut_subcommand("cleanup", optional("goal"))
+            .mut_subcommand("truncate", optional("TargetArgs"));
+        let words = super::words::normalize(&parser, words.to_vec()).ok()?;
+        let matches = parser.try_get_matches_from(words).ok()?;
+        let (name, inner) = matches.subcommand()?;
+        let incomplete = match name {
+            "undo" => Incomplete::Undo,
+            "cleanup" => Incomplete::Cleanup(inner.get_one("on").cloned()),
+            "truncate" => Incomplete::Truncate(inner.get_one("partition").cloned()?),
+            _ => return None,
+        };
+        Some(Self {
+            args: Args {
+                global: GlobalArgs::from_arg_matches(&matches).ok()?,
+                command: None,
+            },
+            output: OutputArgs::from_arg_matches(&matches).ok()?,
+            reference: None,
+            added: None,
+            incomplete: Some(incomplete),
+            cleanup: CleanupChoiceArgs::default(),
+            recover: RecoverDonorArgs::default(),
+            replicas: ReassignmentArgs::default(),
+            name: name.to_owned(),
+            partition_paths: partition_paths(&matches),
+            json: false,
         })
     }
 
@@ -101,7 +156,7 @@ impl Invocation {
     /// Returns whether the command opens the dashboard.
     pub(in crate::cli) fn console(&self) -> Console {
         let has_dashboard = match &self.args.command {
-            None => self.reference.is_none() && self.added.is_none(),
+            None => self.name.is_empty(),
             Some(Command::Demo(_) | Command::Replay(_)) => true,
             Some(Command::Mirror(mirror)) => mirror.command.is_none(),
             Some(_) => false,

@@ -53,7 +53,7 @@ pub use demo::{DemoArgs, Scenario};
 pub use dump::DumpArgs;
 pub(super) use evacuate::EvacuateArgs;
 pub use export::ExportArgs;
-pub(super) use invocation::Invocation;
+pub(super) use invocation::{Incomplete, Invocation};
 pub use jobs::{JobArgs, JobsArgs, StopArgs};
 pub(super) use leaders::{ElectArgs, GroupsArgs, ReassignmentArgs};
 pub use live::{CordonArgs, DeleteRecordsArgs, MoveArgs, QuotaArgs, RetentionArgs};

@@ -154,7 +154,7 @@ fn write_next(out: &mut dyn Write, rows: &[&VolumeRow], options: &str) -> io::Re
         }
         None if rows.iter().any(|row| row.leftovers().allocated > 0) => (
             "Preview which stale files can be deleted:",
-            "--leftovers".to_owned(),
+            "--stale-files".to_owned(),
         ),
         None => return Ok(()),
     };

@@ -146,7 +146,7 @@ fn running_broker_text(dir: &Path, target: Option<u64>, options: &str) -> String
     match target {
         None => stop.to_owned(),
         Some(target) => format!(
-            "{stop} For a log dir that the broker took offline, run: krescue{options} cleanup --free {target} --on {} --beside-broker",
+            "{stop} For a log dir that the broker took offline, run: krescue{options} cleanup --free {target} --on {} --while-running",
             shell::quote(dir.as_os_str())
         ),
     }

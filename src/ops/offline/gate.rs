@@ -233,7 +233,7 @@ pub(crate) fn check_dirs_offline(inspection: &Inspection, dirs: &[PathBuf]) -> R
     let refused = |cause: String| {
         OpError::refused(cause)
             .code(ErrorCode::BrokerRunning)
-            .hint("--beside-broker works only on a log dir that the broker has taken offline.")
+            .hint("--while-running works only on a log dir that the broker has taken offline.")
     };
     if locked.is_empty() {
         return Err(refused(format!("a broker may be starting: {how}")));

@@ -190,7 +190,7 @@ impl Request {
                 beside_broker,
             } => {
                 words = arguments_with_choices(request, choices);
-                words.extend(switch("--beside-broker", *beside_broker));
+                words.extend(switch("--while-running", *beside_broker));
             }
             Self::Move { partition, to } => {
                 words.push(partition.to_string());

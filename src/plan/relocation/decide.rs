@@ -69,7 +69,7 @@ fn refusal(inputs: &RelocationInputs) -> Option<String> {
     if let Some(dir) = &inputs.future_in {
         return Some(format!(
             "the broker is already moving it (a -future dir in {}) and will resume at startup; \
-             krescue cleanup --leftovers cancels that move",
+             krescue cleanup --stale-files cancels that move",
             dir.display()
         ));
     }

@@ -258,7 +258,11 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
     });
     let more = (offer.kept.len() > MAX_KEPT_NOTES).then(|| {
         let text = format!("{} more dirs are kept.", offer.kept.len() - MAX_KEPT_NOTES);
-        note("Kept", text, Some("krescue cleanup --leftovers".to_owned()))
+        note(
+            "Kept",
+            text,
+            Some("krescue cleanup --stale-files".to_owned()),
+        )
     });
     let startup = note("Startup", format!("Kafka {}.", startup_needs(offer)), None);
     let all = warnings.chain(costless).chain(ways).chain(kept).chain(more);
@@ -269,7 +273,7 @@ pub(crate) fn notes(offer: &FreeOffer) -> Vec<Note> {
 pub fn command_arguments(request: &CleanupRequest, freed: u64) -> Vec<String> {
     let mut words = vec!["cleanup".to_owned()];
     match &request.ask {
-        CleanupAsk::Leftovers => words.push("--leftovers".to_owned()),
+        CleanupAsk::Leftovers => words.push("--stale-files".to_owned()),
         CleanupAsk::Strays => words.push("--strays".to_owned()),
         CleanupAsk::PastRetention(topics) => {
             words.push("--past-retention".to_owned());

@@ -1,6 +1,6 @@
 //! Real nodes start on repaired metadata logs, and serve what they served before.
 //!
-//! Each case prints a row of the table in `docs/metadata.md`. `KRESCUE_DAMAGE` selects cases by a part of their row.
+//! Each case prints a row with its role, damage and repair. `KRESCUE_DAMAGE` selects cases by a part of their row.
 
 mod cluster;
 #[path = "../../it/metadata_repair/damage.rs"]

@@ -146,7 +146,7 @@ fn an_offline_log_dir_with_enough_stale_files_is_cleaned_before_the_restart() {
     broker.fill_volume(0);
     let _online = hold_lock_as_broker(&broker.path("data2"));
     let status = broker.result("status");
-    assert!(broker.step(&status).unwrap().contains("--beside-broker"));
+    assert!(broker.step(&status).unwrap().contains("--while-running"));
     assert!(
         losses(&broker.follow(&status))
             .iter()

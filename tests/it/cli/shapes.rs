@@ -99,13 +99,13 @@ fn documented(sections: &[&str]) -> BTreeMap<&'static str, Vec<&'static str>> {
         if !sections.contains(&section.lines().next().unwrap()) {
             continue;
         }
-        // A line type has a heading of its own, or a row in a table before the first heading.
+        // A line type has a heading of its own, or an item in a list before the first heading.
         let mut parts = section.split("\n### ");
         let rows = parts
             .next()
             .unwrap()
             .lines()
-            .filter(|line| line.starts_with("| `"));
+            .filter(|line| line.starts_with("- `"));
         for part in rows.chain(parts) {
             let mut names = names(part);
             kinds

@@ -1,5 +1,8 @@
-//! The README and the pages in `docs/`: the runbooks work, and what the pages refer to exists.
+//! The README and the pages in `docs/`: the runbooks work, the claims hold, and what the pages refer to exists.
 
+mod claims;
+mod host;
+mod incomplete;
 mod metadata;
 mod references;
 mod runbook;

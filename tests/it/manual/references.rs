@@ -1,5 +1,6 @@
 //! The links, repository paths and commands in the manual exist.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 
@@ -42,7 +43,7 @@ fn prose(page: &str) -> impl Iterator<Item = &str> {
     page.split("```").step_by(2)
 }
 
-fn inline_code(page: &str) -> impl Iterator<Item = &str> {
+pub(super) fn inline_code(page: &str) -> impl Iterator<Item = &str> {
     prose(page).flat_map(|text| text.split('`').skip(1).step_by(2))
 }
 
@@ -137,4 +138,43 @@ fn every_command_has_only_options_that_exist() {
         }
     }
     assert!(checked > 0 && rejected.is_empty(), "{rejected:#?}");
+}
+
+/// Words are counted as `wc -w` counts them.
+#[test]
+fn the_manual_has_at_most_28_000_words() {
+    let mut pages = pages();
+    pages.retain(|(path, _)| path.starts_with(repository().join("docs")));
+    let count = |(_, page): &(PathBuf, String)| page.split_whitespace().count();
+    let words: usize = pages.iter().map(count).sum();
+    assert!((1..=28_000).contains(&words), "{words}");
+}
+
+#[test]
+fn every_option_exists() {
+    /// A hidden alias, and the options of other programs.
+    const NOT_COMPLETED: [&str; 8] = [
+        "--bootstrap-server",
+        "--cascade",
+        "--features",
+        "--git",
+        "--no-default-features",
+        "--override",
+        "--profile",
+        "--release",
+    ];
+    let home = tempfile::tempdir().unwrap();
+    let script = run(home.path(), &["completions", "bash"]).exits(0).out;
+    let known: BTreeSet<&str> = script.split([' ', '"']).chain(NOT_COMPLETED).collect();
+    let (mut checked, mut unknown) = (0, Vec::new());
+    for (path, page) in pages() {
+        for code in inline_code(&page).filter(|code| code.starts_with("--")) {
+            let option = code.split([' ', '=']).next().unwrap();
+            if !known.contains(option) {
+                unknown.push(format!("{}: {option}", path.display()));
+            }
+            checked += 1;
+        }
+    }
+    assert!(checked > 0 && unknown.is_empty(), "{unknown:#?}");
 }

@@ -85,10 +85,23 @@ impl Runbook {
         self.take(part);
     }
 
+    /// Skips the commands before the first that contains `part`. Another test runs them.
+    #[track_caller]
+    pub(super) fn skip_to(&mut self, part: &str) {
+        let first = self.remaining.iter().position(|it| it.contains(part));
+        self.remaining.drain(..first.unwrap());
+    }
+
     /// Fails if the page has a command that the test did not reach.
     #[track_caller]
     pub(super) fn finish(self) {
         assert!(self.remaining.is_empty(), "not run: {:?}", self.remaining);
+    }
+
+    /// Fails unless the test has run every command before the one that contains `part`.
+    #[track_caller]
+    pub(super) fn finish_before(mut self, part: &str) {
+        self.take(part);
     }
 
     #[track_caller]

@@ -124,7 +124,8 @@ fn the_disk_is_full() {
     book.json("--apply").exits(0);
     assert!(spare.join("payments-1").is_dir() && !full.join("payments-1").exists());
     assert!(free() > after_cleanup);
-    book.finish();
+    // The rest of the page needs a tiered broker: see `upkeep::tiered_storage`.
+    book.finish_before("segments");
 }
 
 #[test]

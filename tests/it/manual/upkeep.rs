@@ -1,4 +1,4 @@
-//! The runbooks for tiered storage and for uneven log dirs.
+//! The steps for tiered storage, for uneven log dirs and for a failing disk.
 
 use super::runbook::Runbook;
 use crate::upkeep::balance::write_uneven_broker;
@@ -8,17 +8,16 @@ use crate::upkeep::tiered::write_tiered_broker;
 fn tiered_storage() {
     let home = tempfile::tempdir().unwrap();
     let config = write_tiered_broker(home.path());
-    let mut book = Runbook::open("tiered-storage", home.path());
+    let mut book = Runbook::open("disk-full", home.path());
+    book.skip_to("segments");
     book.export("KRESCUE_CONFIG", config.to_str().unwrap());
     book.replace("/data1", "data");
     book.replace("50GiB", "1KiB");
 
     let before = book.json("segments").exits(0);
     assert_eq!(before.kind("retention")[0]["uploaded_until"], 700);
-    book.json("--past-retention").exits(3);
     book.json("--past-retention clicks --apply").exits(0);
-    book.json("--free").exits(3);
-    let freed = book.json("--apply").exits(0);
+    let freed = book.json("--lossless --apply").exits(0);
     assert_eq!(freed.summary()["lost_bytes"], 0);
     assert!(
         !home

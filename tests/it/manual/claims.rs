@@ -1,0 +1,247 @@
+//! What the manual's tables and lists say is what krescue does.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::{Read as _, Write as _};
+
+use portable_pty::{CommandBuilder, PtySize, native_pty_system};
+use serde_json::Value;
+
+use super::host::Host;
+use super::references::inline_code;
+use super::shell_lines;
+use crate::support::apply::copy_tree;
+use crate::support::lock::hold_lock_as_broker;
+use crate::support::program::run;
+
+const COMMANDS: &str = include_str!("../../../docs/commands.md");
+const JSON: &str = include_str!("../../../docs/json.md");
+
+/// Returns the cells of the first table after `heading`, without its header.
+fn table<'a>(page: &'a str, heading: &str) -> Vec<Vec<&'a str>> {
+    let lines = page.split_once(heading).unwrap().1.lines();
+    let rows = lines.skip_while(|line| !line.starts_with('|'));
+    let rows = rows.take_while(|line| line.starts_with('|')).skip(2);
+    let cells = |row: &'a str| {
+        let cells = row.trim_matches('|').split('|');
+        cells.map(|it| it.trim().trim_matches('`')).collect()
+    };
+    let rows: Vec<_> = rows.map(cells).collect();
+    assert!(!rows.is_empty(), "{heading}");
+    rows
+}
+
+#[test]
+fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
+    let page = include_str!("../../../docs/preflight.md");
+    for row in table(page, "# Is it safe to start?") {
+        let host = match row[1] {
+            "Startup fails or loses data" => Host::crashed(),
+            _ => Host::recovered(),
+        };
+        let (mut line, mut lock) = ("preflight --json", None);
+        match row[1] {
+            "A warning" => {
+                let segment = host.partition("orders-1").join("00000000000000001991.log");
+                let mut file = fs::File::options().append(true).open(segment).unwrap();
+                file.write_all(&[7; 30]).unwrap();
+            }
+            "A skipped check" => line = "preflight --json --structure",
+            "The broker is running" => lock = Some(hold_lock_as_broker(&host.broker.log_dirs[0])),
+            _ => {}
+        }
+        let ran = host.run(line).exits(row[2].parse().unwrap());
+        let verdict = row[0].to_lowercase().replace(' ', "_");
+        assert_eq!(ran.summary()["verdict"], verdict, "{row:?}");
+        host.run(&format!("{line} --fail-on loss"))
+            .exits(row[3].parse().unwrap());
+        drop(lock);
+    }
+}
+
+#[test]
+fn each_check_reads_the_batches_that_its_row_names() {
+    let host = Host::recovered();
+    let old_segment = host.partition("clicks-0").join("00000000000000000000.log");
+    let mut bytes = fs::read(&old_segment).unwrap();
+    bytes[2000] ^= 1;
+    fs::write(old_segment, bytes).unwrap();
+    for row in table(COMMANDS, "## Which check to run") {
+        let (reading, exit) = match row[2] {
+            "None" => ("structure", 0),
+            "All" => ("everything", 3),
+            _ => ("as_boot", 0),
+        };
+        // A read-only run does not record the damage for the next command.
+        let ran = host.run(&format!("--read-only {} --json", row[0]));
+        assert_eq!(ran.exits(exit).lines()[0]["reading"], reading, "{row:?}");
+    }
+}
+
+/// Runs `line --apply` on a terminal and answers with `phrase`. Returns the question and the exit code.
+fn confirm(host: &Host, line: &str, phrase: &str) -> (String, u32) {
+    let size = PtySize {
+        cols: 200,
+        ..PtySize::default()
+    };
+    let pair = native_pty_system().openpty(size).unwrap();
+    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    command.env_clear();
+    command.env("XDG_STATE_HOME", host.home().join("state"));
+    command.cwd(host.home());
+    command.args(host.arguments(&format!("{line} --apply --color never")));
+    let mut child = pair.slave.spawn_command(command).unwrap();
+    drop(pair.slave);
+    let mut writer = pair.master.take_writer().unwrap();
+    let mut reader = pair.master.try_clone_reader().unwrap();
+    let (mut screen, mut buffer, mut question) = (Vec::new(), [0; 4096], String::new());
+    while let Ok(read @ 1..) = reader.read(&mut buffer) {
+        screen.extend_from_slice(&buffer[..read]);
+        if question.is_empty() && (screen.ends_with(b"this plan: ") || screen.ends_with(b"y/N ")) {
+            let text = String::from_utf8_lossy(&screen);
+            text.lines().last().unwrap().clone_into(&mut question);
+            writeln!(writer, "{phrase}").unwrap();
+        }
+    }
+    (question, child.wait().unwrap().exit_code())
+}
+
+#[test]
+fn each_risk_class_asks_for_the_phrase_of_its_row() {
+    for row in table(JSON, "## Risk classes") {
+        let host = Host::crashed();
+        let shown = host.run(&format!("{} --json", row[3])).exits(3);
+        assert_eq!(shown.summary()["class"], row[0], "{row:?}");
+        let phrase = row[4];
+        let (question, exit) = confirm(&host, row[3], phrase);
+        assert!(question.contains(phrase), "{row:?}: {question}");
+        assert_eq!(exit, 0, "{row:?}: {question}");
+    }
+}
+
+/// Adds the names of all fields in `value`, except the keys of maps.
+fn add_fields(value: &Value, fields: &mut BTreeSet<String>) {
+    match value {
+        Value::Array(items) => items.iter().for_each(|it| add_fields(it, fields)),
+        Value::Object(object) => {
+            for (name, inner) in object {
+                fields.insert(name.clone());
+                let maps = ["features", "bootstrap_features", "configs", "kinds"];
+                if !maps.contains(&name.as_str()) {
+                    add_fields(inner, fields);
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+#[test]
+fn the_json_reference_names_nested_fields_too() {
+    let host = Host::crashed();
+    let documented: BTreeSet<&str> = inline_code(JSON).collect();
+    for command in [
+        "status",
+        "preflight",
+        "recover",
+        "salvage payments-1",
+        "replicas",
+        "groups",
+        "metadata check",
+        "metadata show",
+        "cleanup --free 1MiB --on data1",
+    ] {
+        let mut fields = BTreeSet::new();
+        let lines = host.run(&format!("{command} --json")).lines();
+        add_fields(&Value::Array(lines), &mut fields);
+        assert!(fields.len() > 10, "{command}");
+        fields.retain(|field| !documented.contains(field.as_str()));
+        assert!(fields.is_empty(), "{command}: {fields:?}");
+    }
+}
+
+#[test]
+fn segments_exits_with_3_if_retention_is_unknown() {
+    let host = Host::crashed();
+    host.run("segments").exits(0);
+    // This log dir has no metadata log, and no configuration is named.
+    let ran = run(host.home(), &["--log-dirs", "data2", "segments", "--json"]).exits(3);
+    assert_eq!(ran.finding("retention_unknown")["severity"], "warning");
+}
+
+#[test]
+fn the_examples_of_dump_work_without_a_broker() {
+    let host = Host::crashed();
+    let examples = shell_lines(COMMANDS);
+    assert_eq!(examples.len(), 2);
+    for example in examples {
+        let example = example.replace("orders-7", "orders-1");
+        let words: Vec<&str> = example.split(' ').skip(1).collect();
+        let ran = run(&host.broker.log_dirs[0], &words).exits(0);
+        assert!(ran.out.lines().count() > 10, "{ran:?}");
+    }
+}
+
+#[test]
+fn a_copy_refills_the_lost_end_of_a_partition() {
+    let host = Host::recovered();
+    copy_tree(&host.partition("orders-1"), &host.home().join("copy"));
+    let segment = host.partition("orders-1").join("00000000000000001991.log");
+    let original = fs::read(&segment).unwrap();
+    fs::write(&segment, "").unwrap();
+    host.run("salvage orders-1 --from copy --apply --yes-to-all")
+        .exits(0);
+    assert!(fs::read(segment).unwrap() == original);
+}
+
+#[test]
+fn help_leads_with_the_names_of_the_manual_and_the_older_names_work() {
+    let host = Host::crashed();
+    let help = host.run("cleanup --help").exits(0).out;
+    for (name, older) in [
+        ("--stale-files", "--leftovers"),
+        ("--while-running", "--beside-broker"),
+    ] {
+        let leads = |option: &str| help.contains(&format!("\n      {option} "));
+        assert!(leads(name) && !leads(older), "{help}");
+    }
+    let plan = |options: &str| {
+        let summary = host.run(&format!("cleanup {options} --json")).summary();
+        (summary["plan"].clone(), summary["next_command"].clone())
+    };
+    let (hash, next) = plan("--leftovers");
+    assert!(next.to_string().contains("--stale-files"), "{next}");
+    assert_eq!((hash, next), plan("--stale-files"));
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_dashboard_has_exactly_the_listed_commands() {
+    use krescue::app::State;
+    use krescue::app::state::{Setup, Subject};
+
+    /// Each of these is listed by another name.
+    const ALIASES: [&str; 8] = [
+        "acts",
+        "arm",
+        "hand-over",
+        "kafkas-way",
+        "lines",
+        "mend",
+        "q",
+        "refetch",
+    ];
+    let state = State::new(Setup {
+        host: "kafka-01".to_owned(),
+        zone: jiff::tz::TimeZone::UTC,
+        forbidden: None,
+        armed: false,
+        now: krescue::terms::Timestamp(0),
+        subject: Subject::Host,
+    });
+    let offered = krescue::app::command::complete("", &state);
+    let offered: BTreeSet<&str> = offered.iter().map(String::as_str).collect();
+    let listed = inline_code(COMMANDS).filter_map(|code| code.strip_prefix(':'));
+    let listed = listed.filter(|name| !name.is_empty()).chain(ALIASES);
+    assert_eq!(listed.collect::<BTreeSet<_>>(), offered);
+}
