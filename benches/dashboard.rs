@@ -1,6 +1,6 @@
 //! Measures the dashboard over 10,000 partitions and 100,000 segments.
 //!
-//! `cargo bench --bench dashboard [-- binary|frames|mirror]`; the folder is `KRESCUE_BENCH_DIR`, else the system's temporary
+//! `cargo bench --bench dashboard [-- binary|frames|mirror|records]`; the folder is `KRESCUE_BENCH_DIR`, else the system's temporary
 //! one. It prints each figure with its ratio to the target. Nothing is asserted, because a shared machine may be busy.
 #![expect(
     clippy::print_stdout,
@@ -17,6 +17,8 @@ mod frames;
 mod host;
 #[path = "dashboard/mirror.rs"]
 mod mirror;
+#[path = "dashboard/records.rs"]
+mod records;
 
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
 #[path = "../tests/it/support/fixture.rs"]
@@ -37,10 +39,10 @@ fn main() {
         .filter(|it| !it.starts_with('-'))
         .collect();
     let runs = |part: &str| names.is_empty() || names.iter().any(|name| name == part);
+    let parent =
+        std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
     if runs("binary") || runs("frames") {
-        let parent =
-            std::env::var_os("KRESCUE_BENCH_DIR").map_or_else(std::env::temp_dir, PathBuf::from);
-        let folder = tempfile::tempdir_in(parent).unwrap();
+        let folder = tempfile::tempdir_in(&parent).unwrap();
         let dirs = host::write(folder.path());
         println!(
             "{} partitions and {} segments on disk after a crash, warm",
@@ -56,6 +58,9 @@ fn main() {
     }
     if runs("mirror") {
         mirror::run();
+    }
+    if runs("records") {
+        records::run(tempfile::tempdir_in(&parent).unwrap().path());
     }
 }
 

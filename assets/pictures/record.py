@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Writes assets/overview.png and assets/recovery.gif from the real program.
+"""Writes assets/overview.png and assets/pictures/recovery.gif from the real program.
 
 Usage: assets/pictures/record.py target/release/krescue
 Needs the Python packages pyte and pillow, and the DejaVu fonts (fonts-dejavu-core on Debian).
@@ -81,26 +81,22 @@ def overview(program: str) -> None:
 
 def recovery(program: str) -> None:
     frames: list[tuple[Image.Image, int]] = []
-    with Demo(program, 120, 32) as demo:
+    with Demo(program, 110, 30) as demo:
 
         def step(keys: str, pattern: str, milliseconds: int) -> None:
             demo.press(keys)
             frames.append((demo.picture(pattern), milliseconds))
 
         step("", r"10:03:2\d.*DO NOT START", 3500)
-        step("R", "RECORDS LOST", 4000)
+        step("V", "Corrupt data", 3500)
+        step("jj\r", "Value +JSON", 2500)
+        step("hhR", "RECORDS LOST", 3500)
         step("\r", "w Enable changes", 3500)
-        demo.press("w")
-        demo.wait_for("WRITE ENABLED")
-        phrase = demo.wait_for(r"\A(?!.*\(wait\)).*To confirm, type: +([^│]*?) *│").group(1)
-        for length in range(1, len(phrase) + 1):
-            step(phrase[length - 1], re.escape(phrase[:length] + "▏"), 120)
-        step("\r", "SAFE TO START", 4000)
-        step("W", "› Retention time", 1500)
-        step("1d", "= 1 day", 4000)
-    images = [image.quantize(64, dither=Image.Dither.NONE) for image, _ in frames]
+        step("w", r"\A(?!.*\(wait\)).*Apply this plan", 1500)
+        step("y", r"\A(?!.*Next: wait).*SAFE TO START", 4000)
+    images = [image.quantize(24, dither=Image.Dither.NONE) for image, _ in frames]
     durations = [milliseconds for _, milliseconds in frames]
-    images[0].save(ASSETS / "recovery.gif", save_all=True, append_images=images[1:], duration=durations, loop=0)
+    images[0].save(ASSETS / "pictures/recovery.gif", save_all=True, append_images=images[1:], duration=durations, loop=0)
 
 
 def main() -> None:

@@ -37,22 +37,12 @@ pub(crate) fn plan_command(state: &State, shown: &ShownPlan) -> String {
 pub fn lines(state: &State) -> Vec<String> {
     let line = |words: &[&str]| command(state, words);
     let world = state.shown();
-    let heading = "# Inspect, without changing anything".to_owned();
-    let mut lines = vec![heading, line(&["scan"]), line(&["recover"])];
-    if let Some(broker) = &world.broker
-        && let Some(supervisor) = &broker.supervisor
-    {
-        lines.push(format!(
-            "# Keep {} stopped during a change",
-            supervisor.name
-        ));
-        lines.push(supervisor.hold.clone());
-        lines.push("# Allow it to start afterward".to_owned());
-        lines.push(supervisor.release.clone());
-    }
-    if let Some(shown) = world.plan.as_ref().filter(|shown| !shown.applied) {
-        lines.push("# Apply the newest plan".to_owned());
-        lines.push(plan_command(state, shown));
+    let mut lines = Vec::new();
+    if let Some(viewer) = &state.view.dialogs.viewer {
+        let dir = shell::quote_path(viewer.partition.log_dir.join(&viewer.partition.name));
+        let from = viewer.selected().map_or(0, |it| it.first.0);
+        lines.push("# Print these records".to_owned());
+        lines.push(format!("krescue export {dir} --from-offset {from}"));
     }
     if state.view.pane == PaneId::Segments {
         lines.extend(segment_lines(state, &line));
@@ -60,7 +50,7 @@ pub fn lines(state: &State) -> Vec<String> {
     if state.view.pane == PaneId::Mirror {
         lines.extend(mirror_lines(state));
     }
-    if let Some(row) = state.selected_log() {
+    if let Some(row) = super::menu::selected_partition(state) {
         let choices = repair_choices(state, row).into_iter();
         let available: Vec<_> = choices.filter(|(_, why_not)| why_not.is_none()).collect();
         if !available.is_empty() {
@@ -77,6 +67,7 @@ pub fn lines(state: &State) -> Vec<String> {
             ]));
         }
         if let Some(detail) = &state.view.detail
+            && detail.log == row.id
             && let Some((path, _)) = detail.place(world)
         {
             lines.push("# Dump the selected file".to_owned());
@@ -88,6 +79,23 @@ pub fn lines(state: &State) -> Vec<String> {
                 lines.push(format!("kafka-dump-log.sh --files {path} --deep-iteration"));
             }
         }
+    }
+    let heading = "# Inspect, without changing anything".to_owned();
+    lines.extend([heading, line(&["scan"]), line(&["recover"])]);
+    if let Some(broker) = &world.broker
+        && let Some(supervisor) = &broker.supervisor
+    {
+        lines.push(format!(
+            "# Keep {} stopped during a change",
+            supervisor.name
+        ));
+        lines.push(supervisor.hold.clone());
+        lines.push("# Allow it to start afterward".to_owned());
+        lines.push(supervisor.release.clone());
+    }
+    if let Some(shown) = world.plan.as_ref().filter(|shown| !shown.applied) {
+        lines.push("# Apply the newest plan".to_owned());
+        lines.push(plan_command(state, shown));
     }
     if let Some(super::state::WorkKind::Apply { job, .. }) = world.work.as_ref().map(|w| &w.kind) {
         lines.push("# Follow or stop the job".to_owned());

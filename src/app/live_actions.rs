@@ -81,8 +81,7 @@ fn subject(state: &State) -> LiveSubject {
                 ..LiveSubject::default()
             }
         }
-        _ => state
-            .selected_log()
+        _ => super::menu::selected_partition(state)
             .and_then(|row| parse_partition(&row.dir_name).ok())
             .map_or_else(LiveSubject::default, of_partition),
     }
@@ -223,7 +222,10 @@ fn named<'a>(
 
 /// Returns the menu rows for the selection.
 pub(super) fn items(state: &State) -> Vec<MenuItem> {
-    let subject = subject(state);
+    let mut subject = subject(state);
+    if state.view.pane == PaneId::Replicas && state.view.replicas.page() == ReplicaPage::Brokers {
+        (subject.topic, subject.partition) = (None, None);
+    }
     let mut items = Vec::new();
     let mut add = |letter, act: Operation, text: String, class| {
         items.push(MenuItem {
@@ -243,7 +245,7 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
                 reset: Vec::new(),
             };
             let text = format!("Set the previewed retention on {topic}");
-            add('x', Operation::Live(request), text, RISK_IN_PLAN);
+            add('P', Operation::Live(request), text, RISK_IN_PLAN);
         }
         let line = format!("retention {topic} set retention.ms=");
         add(
@@ -256,7 +258,7 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
             topic: topic.clone(),
         };
         let text = format!("Restore the old retention of {topic}");
-        add('o', Operation::Live(request), text, RISK_IN_PLAN);
+        add('O', Operation::Live(request), text, RISK_IN_PLAN);
     }
     if let Some(partition) = &subject.partition {
         let line = format!("delete-records {partition} to-offset ");
@@ -269,7 +271,7 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
         if let Some(broker) = subject.broker {
             let line = format!("move {partition} to ");
             let text = format!("Move {partition} to another dir of broker {broker}");
-            add('v', ask(line), text, class_word(Some(Class::A)));
+            add('m', ask(line), text, class_word(Some(Class::A)));
             let request = AdminRequest::Move {
                 partition: partition.clone(),
                 broker,
@@ -277,7 +279,7 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
             };
             let text = format!("Cancel the move of {partition} on broker {broker}");
             add(
-                'y',
+                'N',
                 Operation::Live(request),
                 text,
                 class_word(Some(Class::A)),
@@ -286,7 +288,7 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
     }
     if let Some(partition) = leaderless(state) {
         let text = format!("Elect the best replica of {partition}");
-        add('E', ask("elect".to_owned()), text, RISK_IN_PLAN);
+        add('E', ask(format!("elect {partition}")), text, RISK_IN_PLAN);
     }
     if let Some(request) = abort_request(state) {
         let text = "Abort the open transaction, if it hangs".to_owned();
@@ -297,16 +299,17 @@ pub(super) fn items(state: &State) -> Vec<MenuItem> {
             class_word(Some(Class::C)),
         );
     }
-    add(
-        'q',
-        ask("quota ".to_owned()),
-        "Limit the producers with a quota".to_owned(),
-        class_word(Some(Class::A)),
-    );
-    if let Some(broker) = subject.broker {
+    if let Some(broker) = subject.broker.filter(|_| subject.topic.is_none()) {
+        let text = "Limit the producers with a quota".to_owned();
+        add(
+            'Q',
+            ask("quota ".to_owned()),
+            text,
+            class_word(Some(Class::A)),
+        );
         let text = format!("Cordon a log dir of broker {broker}");
         add(
-            'h',
+            'C',
             ask("cordon ".to_owned()),
             text,
             class_word(Some(Class::A)),

@@ -12,6 +12,7 @@ pub mod event;
 mod failover_actions;
 pub mod lines;
 pub(crate) mod live_actions;
+pub(crate) mod menu;
 pub mod operation;
 pub mod plan_text;
 pub mod recording;

@@ -7,8 +7,8 @@ use crate::plan::{AdminRequest, Class, OnLoss, TruncationTarget, Verdict};
 
 use super::action::PaneId;
 use super::effect::Scope;
-use super::state::{LogId, LogRow, State};
-use super::{cluster_volumes, failover_actions, live_actions};
+use super::state::{LogId, LogRow, State, Subject};
+use super::{failover_actions, live_actions};
 use crate::present::cleanup::request::{CleanupAsk, Copies, Shorten};
 use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
@@ -18,6 +18,8 @@ use crate::present::offline::options::option_label;
 use crate::present::offline::review::Risk;
 use crate::present::text;
 use crate::present::text::with_period;
+
+pub use super::menu::menu;
 
 /// The partitions that an action works on.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +71,7 @@ pub enum Operation {
     Live(AdminRequest),
     /// Opens the plan that sets group offsets on a flow's target cluster.
     Failover(FailoverRequest),
-    /// Asks for the missing values of this command for the running cluster.
+    /// Runs this `:` command, or asks for its missing values.
     AskLive(String),
     /// Shows the newest plan.
     ShowPlan,
@@ -98,37 +100,6 @@ pub struct MenuItem {
     pub refused: Option<String>,
 }
 
-/// Returns the menu for the pane in front and its selection.
-pub fn menu(state: &State) -> Vec<MenuItem> {
-    if cluster_volumes::is_in_front(state) {
-        return cluster_volumes_menu(state);
-    }
-    if state.view.pane == PaneId::Volumes {
-        return volumes_menu(state);
-    }
-    if state.view.pane == PaneId::Mirror {
-        let requests = failover_actions::menu_requests(state).into_iter();
-        let items =
-            requests.map(|(letter, request)| item(state, letter, Operation::Failover(request)));
-        return items.chain(common(state)).collect();
-    }
-    let mut items = match state.view.pane {
-        PaneId::Replicas | PaneId::Segments => live_actions::items(state),
-        _ => Vec::new(),
-    };
-    if let Some(of) = tried(state, Copies::Kept) {
-        items.insert(
-            0,
-            item(state, 'X', Operation::CleanUp(CleanupAsk::Shorten(of))),
-        );
-    }
-    if state.view.pane != PaneId::Replicas {
-        items.extend(partition_menu(state));
-    }
-    items.extend(common(state));
-    items
-}
-
 /// Returns the retention limits that the Segments pane previews, with their scope.
 pub fn tried(state: &State, copies: Copies) -> Option<Shorten> {
     if state.view.pane != PaneId::Segments {
@@ -147,45 +118,6 @@ pub fn tried(state: &State, copies: Copies) -> Option<Shorten> {
         limits,
         copies,
     })
-}
-
-/// Returns the actions on the selected partition and on all log dirs.
-fn partition_menu(state: &State) -> Vec<MenuItem> {
-    let world = state.shown();
-    let selected = state.selected_log();
-    let mut items = vec![
-        item(state, 's', Operation::Scan),
-        item(state, 'v', Operation::Verify(Target::All)),
-        item(state, 'i', Operation::Preflight),
-        item(state, 'a', Operation::Recover(Target::All)),
-    ];
-    if let Some(row) = selected {
-        if world.logs.dirs.len() > 1 {
-            items.push(item(state, 'd', Operation::Recover(Target::Dir(row.dir))));
-        }
-        items.push(item(state, 'r', Operation::Recover(Target::Log(row.id))));
-    }
-    if !state.view.table.marks.is_empty() {
-        items.push(item(state, 'm', Operation::Recover(Target::Marked)));
-    }
-    if let Some(row) = selected {
-        for (option, _) in repair_choices(state, row) {
-            let letter = match option {
-                OnLoss::Salvage => 'V',
-                OnLoss::SetAside => 'b',
-                OnLoss::CutHere => 'c',
-                OnLoss::Leave => 'e',
-                OnLoss::LikeKafka | OnLoss::Ask => 'f',
-            };
-            items.push(item(state, letter, Operation::Decide(row.id, option)));
-        }
-        items.extend(
-            row.open_ask()
-                .map(|_| item(state, 'l', Operation::Leave(row.id))),
-        );
-        items.push(item(state, 'n', Operation::AskTruncate(row.id)));
-    }
-    items
 }
 
 /// Returns the repair options of a partition, each with the reason why it is not available.
@@ -217,58 +149,7 @@ pub(super) fn repair_choices(state: &State, row: &LogRow) -> Vec<(OnLoss, Option
         .to_vec()
 }
 
-/// Returns the actions that free space.
-fn volumes_menu(state: &State) -> Vec<MenuItem> {
-    let mut items = vec![
-        item(state, 'f', Operation::AskFree),
-        item(state, 'l', Operation::CleanUp(CleanupAsk::Leftovers)),
-        item(
-            state,
-            'r',
-            Operation::CleanUp(CleanupAsk::PastRetention(Vec::new())),
-        ),
-        item(state, 'y', Operation::CleanUp(CleanupAsk::Strays)),
-        item(state, 'b', Operation::Balance),
-    ];
-    items.extend(common(state));
-    items
-}
-
-/// Returns the actions on a log dir of any broker.
-fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
-    let cordon = |(letter, on)| {
-        let volume = cluster_volumes::selected(state)?;
-        let (broker, dir) = (volume.broker, volume.dir.clone());
-        let act = Operation::Live(AdminRequest::Cordon { broker, dir, on });
-        Some(MenuItem {
-            class: class_word(Some(Class::A)),
-            ..item(state, letter, act)
-        })
-    };
-    let items = [('h', true), ('l', false)].into_iter().filter_map(cordon);
-    items.chain(common(state)).collect()
-}
-
-/// Returns the actions that every pane has.
-fn common(state: &State) -> [MenuItem; 4] {
-    let can_write = state.session.is_armed();
-    [
-        item(state, 'u', Operation::ListKept),
-        item(state, 'p', Operation::ShowPlan),
-        item(state, 't', Operation::Stop),
-        item(
-            state,
-            'w',
-            if can_write {
-                Operation::Disarm
-            } else {
-                Operation::Arm
-            },
-        ),
-    ]
-}
-
-fn item(state: &State, letter: char, act: Operation) -> MenuItem {
+pub(super) fn item(state: &State, letter: char, act: Operation) -> MenuItem {
     MenuItem {
         letter,
         text: describe(state, &act),
@@ -347,13 +228,14 @@ fn describe_cleanup(state: &State, ask: &CleanupAsk) -> String {
     format!("Delete {what}{place}")
 }
 
+pub(super) const CHANGES_NOTHING: &str = "Changes nothing";
 /// The risk of an action that is known only once it is planned.
 pub(super) const RISK_IN_PLAN: &str = "Shown in the plan";
 
 fn risk(state: &State, act: &Operation) -> &'static str {
     match act {
         Operation::Scan | Operation::Verify(_) | Operation::Preflight | Operation::Leave(_) => {
-            "Changes nothing"
+            CHANGES_NOTHING
         }
         Operation::AskTruncate(_)
         | Operation::Truncate(..)
@@ -368,6 +250,7 @@ fn risk(state: &State, act: &Operation) -> &'static str {
         | Operation::Balance
         | Operation::CleanUp(_)
         | Operation::Failover(_)
+        | Operation::Mend
         | Operation::ListKept => RISK_IN_PLAN,
         Operation::ShowPlan => {
             let plan = state.world.plan.as_ref();
@@ -404,7 +287,15 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
         | Operation::AskTruncate(_)
         | Operation::Truncate(..)
         | Operation::Undo(_) => offline(),
-        Operation::Live(_) | Operation::AskLive(_) => live_actions::refusal(state, act),
+        Operation::AskLive(line) => match line.split_whitespace().next().unwrap_or_default() {
+            "mouse" => None,
+            "salvage" | "evacuate" => offline(),
+            "records" | "export" | "audit" | "jobs" | "quarantine" | "preflight" | "explain"
+            | "groups" | "transactions" => (state.setup.subject == Subject::Recording)
+                .then(|| "A recording does not hold this.".to_owned()),
+            _ => live_actions::refusal(state, act),
+        },
+        Operation::Live(_) => live_actions::refusal(state, act),
         Operation::Failover(request) => failover_actions::refusal(state, request),
         Operation::ShowPlan => {
             let text = "There is no plan yet. Press R, T, W or F to make one.";
@@ -467,7 +358,7 @@ fn cannot_recover(row: &LogRow) -> Option<String> {
         Verdict::Unreadable { cause } => format!("{name} cannot be read: {cause}"),
         Verdict::Skipped { why } => format!("{name} is skipped: {why}"),
         Verdict::Ask(_) => format!(
-            "{name} needs a decision, because Kafka would delete valid records. Press Enter on it to compare the repairs"
+            "{name} needs a decision, because Kafka would delete valid records. Press R to compare the repairs"
         ),
         _ => return None,
     };

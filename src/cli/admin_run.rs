@@ -26,7 +26,7 @@ use crate::plan::loss::LossAccount;
 use crate::plan::{AdminRequest, Class, LiveAction, LivePlan};
 use crate::present::admin::report::{changed_values, plan_effects, plan_title};
 use crate::present::command_line::short_hash;
-use crate::present::confirm::Phrase;
+use crate::present::confirm::Confirmation;
 use crate::present::next_step::NextStep;
 use crate::present::plan_line::{Tone, line};
 use crate::present::text::sentence;
@@ -90,7 +90,7 @@ pub(crate) struct AdminRun<'a> {
 pub(crate) trait Reviewed: Change {
     /// Stores a plan, and returns its hash.
     fn store(context: &Context, made: &AdminPlan<Self>) -> Result<String, OpError>;
-    fn phrase(&self, host: &str) -> Phrase;
+    fn confirmation(made: &AdminPlan<Self>, host: &str) -> Confirmation;
     /// Checks whether the cluster already is as the plan would leave it.
     fn is_idle(&self) -> bool;
     fn write(run: &mut AdminRun<'_>, hash: &str, made: &AdminPlan<Self>) -> Result<(), OpError>;
@@ -107,8 +107,8 @@ impl Reviewed for LivePlan {
         store_live_plan(context, made)
     }
 
-    fn phrase(&self, host: &str) -> Phrase {
-        Phrase::of_live(self, host)
+    fn confirmation(made: &AdminPlan, host: &str) -> Confirmation {
+        Confirmation::of_live(&made.plan, &made.loss, host)
     }
 
     fn is_idle(&self) -> bool {
@@ -190,16 +190,10 @@ impl AdminRun<'_> {
             );
         }
         self.out.flush()?;
-        let Phrase::Exactly(phrase) = plan.phrase(&self.context.host) else {
-            return confirm::ask_yes();
-        };
-        let question = format!("Type  {phrase}  to continue: ");
-        if plan.risk() != Class::C {
-            return confirm::ask_for(&question, &phrase);
-        }
-        let warning = account::plan_warning(&made.loss);
-        let warning = output::danger(warning.unwrap_or_else(|| admin::LOSES_RECORDS.to_owned()));
-        confirm::ask_for(&output::lines([warning.to_string(), question]), &phrase)
+        let warning = (plan.risk() == Class::C).then(|| {
+            account::plan_warning(&made.loss).unwrap_or_else(|| admin::LOSES_RECORDS.to_owned())
+        });
+        confirm::ask_for(&P::confirmation(made, &self.context.host), warning)
     }
 
     /// Reports why a plan was not applied, with the step that leads on from it.

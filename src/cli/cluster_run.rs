@@ -14,7 +14,7 @@ use crate::ops::leaders::route::{find_plan, store_plan};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{ClusterPlan, ClusterRequest};
 use crate::present::command_line::short_hash;
-use crate::present::confirm::Phrase;
+use crate::present::confirm::Confirmation;
 use crate::present::next_step::NextStep;
 use crate::present::plan_line::{Tone, line};
 use crate::present::text::{count, sentence};
@@ -82,8 +82,8 @@ impl Reviewed for ClusterPlan {
         store_plan(context, made)
     }
 
-    fn phrase(&self, _host: &str) -> Phrase {
-        leaders::phrase(self)
+    fn confirmation(made: &AdminPlan<Self>, _host: &str) -> Confirmation {
+        Confirmation::new(None, leaders::phrase(&made.plan))
     }
 
     fn is_idle(&self) -> bool {

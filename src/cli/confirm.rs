@@ -11,9 +11,9 @@ use super::output::{self, danger};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::loss::LossAccount;
-use crate::plan::{Class, PlanKind, RecoveryPlan};
+use crate::plan::{Class, RecoveryPlan};
 use crate::present::account;
-use crate::present::confirm::Phrase;
+use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::offline::review::Risk;
 
 const YES_OR_NO: &str = "Apply this plan? y/N ";
@@ -25,38 +25,24 @@ pub(super) fn can_ask() -> bool {
 
 /// Asks for the phrase that the risk of `plan` requires.
 pub(super) fn ask(plan: &RecoveryPlan, loss: &LossAccount, host: &str) -> Result<(), OpError> {
-    let phrase = Phrase::of(plan, host);
-    let question = match (&phrase, plan.class()) {
-        (Phrase::Yes, _) => format!("\n{YES_OR_NO}"),
-        (Phrase::Exactly(text), Some(Class::C)) => {
-            let meaning = if matches!(plan.act, PlanKind::Metadata(_) | PlanKind::Mend) {
-                ""
-            } else {
-                " (the host and the size)"
-            };
-            let risk = account::plan_warning(loss).unwrap_or_else(|| Risk::of(plan, loss).text());
-            output::lines([
-                "",
-                &danger(risk).to_string(),
-                &format!("Type \"{text}\"{meaning} to apply this plan: "),
-            ])
+    let warning = (plan.class() == Some(Class::C))
+        .then(|| account::plan_warning(loss).unwrap_or_else(|| Risk::of(plan, loss).text()));
+    writeln!(output::stderr())?;
+    ask_for(&Confirmation::of(plan, loss, host), warning)
+}
+
+/// Asks for the phrase of `confirmation`, after the `warning` about a loss.
+pub(super) fn ask_for(confirmation: &Confirmation, warning: Option<String>) -> Result<(), OpError> {
+    let question = match (&confirmation.shown, &confirmation.meaning) {
+        (Phrase::Yes, _) => YES_OR_NO.to_owned(),
+        (Phrase::Exactly(text), None) => format!("Type \"{text}\" to apply this plan: "),
+        (Phrase::Exactly(text), Some(meaning)) => {
+            format!("Type \"{text}\" ({meaning}) to apply this plan: ")
         }
-        (Phrase::Exactly(text), _) if text.parse::<u64>().is_ok() => {
-            format!("\nType \"{text}\" (the number of partitions) to apply this plan: ")
-        }
-        (Phrase::Exactly(text), _) => format!("\nType \"{text}\" to apply this plan: "),
     };
-    typed(&question, |typed| phrase.accepts(typed))
-}
-
-/// Asks for a yes.
-pub(super) fn ask_yes() -> Result<(), OpError> {
-    typed(YES_OR_NO, |typed| Phrase::Yes.accepts(typed))
-}
-
-/// Asks for exactly `phrase`.
-pub(super) fn ask_for(question: &str, phrase: &str) -> Result<(), OpError> {
-    ask_for_any(question, &[phrase])
+    let warning = warning.map(|it| danger(it).to_string());
+    let question = output::lines(warning.into_iter().chain([question]));
+    typed(&question, |typed| confirmation.accepts(typed))
 }
 
 /// Asks for one of `phrases`.

@@ -26,6 +26,10 @@ pub(super) fn read_bytes(path: PathBuf, position: Position) -> BytesView {
     if let Err(error) = fill(&mut view) {
         view.error = Some(error.message());
     }
+    // The bytes around a position in a segment can be a part of a record.
+    if crate::settings::record_view_ban().is_some() {
+        view.bytes.clear();
+    }
     view
 }
 

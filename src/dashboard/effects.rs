@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use crate::app::state::forms::query::Question;
+use crate::app::state::forms::{FormRequest, Query};
 use crate::app::{Effect, Event, Level};
 use crate::engine::Confirmed;
 use crate::ops::mirror::read_mirror;
@@ -280,6 +282,10 @@ impl Dashboard {
 fn affects_only_screen(effect: &Effect) -> bool {
     matches!(
         effect,
-        Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
+        Effect::ReadForm(FormRequest::Query(Query(Question::Copy(_))))
+            | Effect::SaveScreen
+            | Effect::DrainInput
+            | Effect::Log { .. }
+            | Effect::Quit
     )
 }

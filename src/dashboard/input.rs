@@ -5,7 +5,7 @@
 
 use std::io;
 
-use crossterm::event::{Event, KeyEvent, KeyEventKind, read};
+use crossterm::event::{Event, KeyEvent, KeyEventKind, MouseEvent, read};
 use rustix::event::{PollFd, PollFlags, poll};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
@@ -14,6 +14,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 pub(super) enum Input {
     /// A key was pressed.
     Key(KeyEvent),
+    /// A button or the wheel of the mouse was used.
+    Mouse(MouseEvent),
     /// The terminal was resized.
     Resized,
     /// The terminal was disconnected.
@@ -41,6 +43,7 @@ fn read_keys(to: &UnboundedSender<Input>) {
     loop {
         let input = match read() {
             Ok(Event::Key(key)) if key.kind != KeyEventKind::Release => Input::Key(key),
+            Ok(Event::Mouse(mouse)) => Input::Mouse(mouse),
             Ok(Event::Resize(..)) => Input::Resized,
             Ok(_) => continue,
             Err(_) => Input::Gone,

@@ -20,6 +20,7 @@ mod live;
 mod log_view;
 mod planning;
 mod preflight;
+mod query;
 mod replay;
 mod request;
 mod retention;

@@ -10,7 +10,9 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::{Offered, error_text, refused};
 use super::clock::now;
 use super::inspect::Message;
-use super::request::{arguments, cleanup_request, partition_of, request_of, unless_default};
+use super::request::{
+    arguments, cleanup_request, partition_of, request_of, rescue_request, unless_default,
+};
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
@@ -94,6 +96,7 @@ impl Worker {
             (Asked::Form(FormRequest::Evacuate(dir)), _) => Ok(Request::Evacuate(
                 EvacuationRequest::new(dir.clone(), Vec::new()),
             )),
+            (Asked::Form(FormRequest::Rescue(rescue)), _) => rescue_request(rescue),
             (Asked::Form(FormRequest::Cleanup(it)), _) => {
                 Ok(cleanup_request(inspection, &it.request, &it.rows))
             }

@@ -2,12 +2,14 @@
 
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::forms::PartitionDir;
+use crate::app::state::forms::query::{Rescue, RescueSubject};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
 use crate::ops::cleanup::dirs_of_volume;
 use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::check_dirs_offline;
-use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
 use crate::ops::{Context, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::{Choices, RowName};
@@ -67,6 +69,27 @@ pub(super) fn request_of(
     }))
 }
 
+pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
+    let (from, no_other_copy) = (rescue.from.clone(), rescue.no_other_copy);
+    Ok(match &rescue.subject {
+        RescueSubject::Partition(dir) => {
+            let partition = partition_of(dir)
+                .ok_or_else(|| OpError::usage("this directory is not a partition"))?;
+            let choices = SalvageChoices {
+                from,
+                no_other_copy,
+                ..SalvageChoices::default()
+            };
+            Request::Salvage(partition, choices)
+        }
+        RescueSubject::LogDir(dir, targets) => Request::Evacuate(EvacuationRequest {
+            from,
+            no_other_copy,
+            ..EvacuationRequest::new(dir.clone(), targets.clone())
+        }),
+    })
+}
+
 /// Returns the request for a cleanup with the `rows` that were selected in the form. A move needs a stopped broker.
 pub(super) fn cleanup_request(
     inspection: &Inspection,
@@ -106,9 +129,14 @@ pub(super) fn arguments(
     inspection: &Inspection,
     request: &Request,
 ) -> Vec<String> {
+    request.arguments(&naming_the_broker(context, inspection))
+}
+
+/// Returns the options of a command that selects the open broker.
+pub(super) fn naming_the_broker(context: &Context, inspection: &Inspection) -> Context {
     let mut context = context.clone();
     if let Some(path) = inspection.candidate.broker.path.clone() {
         context.settings.config = Some(Sourced::new(path, Source::Flag { name: "--config" }));
     }
-    request.arguments(&context)
+    context
 }

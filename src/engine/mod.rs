@@ -38,7 +38,7 @@ pub use error::EngineError;
 pub use event::{DirProgress, JobEvent, JobOutcome, LogState, Phase, Progress};
 pub(crate) use export::{
     ExportCheckpoints, ExportCounts, ExportFilter, ExportSink, ExportSource, ExportedRecord,
-    Isolation, RecordLines, SkipReason, Skipped,
+    Isolation, Part as ExportPart, RecordLines, SkipReason, Skipped,
 };
 pub(crate) use job::handle::set_job_log_file;
 pub use job::handle::{

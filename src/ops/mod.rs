@@ -21,6 +21,7 @@ pub(crate) mod next_step;
 pub(crate) mod offline;
 pub mod preflight;
 pub mod recording;
+pub(crate) mod records;
 pub(crate) mod rescue_pod;
 pub mod retention;
 pub(crate) mod scan;

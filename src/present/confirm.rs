@@ -6,7 +6,7 @@ use crate::plan::preflight::METADATA_LOG_DIR;
 
 use super::admin;
 use super::command_line::short_hash;
-use crate::plan::loss::{Cause, Count, LossAccount, RecordState};
+use crate::plan::loss::{Cause, Copies, Count, LossAccount, RecordState};
 use crate::present::text;
 
 /// The totals of a plan.
@@ -156,7 +156,7 @@ pub enum Phrase {
 }
 
 impl Phrase {
-    /// Returns the phrase that the command line asks for. It depends on the risk of `plan`.
+    /// Returns a phrase that always confirms `plan`. It depends on the risk alone.
     pub fn of(plan: &RecoveryPlan, host: &str) -> Self {
         let is_metadata = matches!(plan.act, PlanKind::Metadata(_));
         match plan.class() {
@@ -176,7 +176,7 @@ impl Phrase {
         }
     }
 
-    /// Returns the phrase that the command line asks for before it changes the running cluster.
+    /// Returns a phrase that always confirms this change of the running cluster.
     pub(crate) fn of_live(plan: &LivePlan, host: &str) -> Self {
         match plan.class() {
             Class::A => Self::Yes,
@@ -194,11 +194,13 @@ impl Phrase {
     }
 }
 
-/// The confirmation in the dashboard. It names the object and the loss, and also accepts the command line's phrase.
+/// The confirmation of a plan in both front ends. It names the loss, and also accepts the phrases of earlier releases.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Confirmation {
     pub(crate) shown: Phrase,
-    of_command_line: Phrase,
+    /// What the phrase stands for, if it is a bare number.
+    pub(crate) meaning: Option<String>,
+    released: Vec<Phrase>,
 }
 
 impl Confirmation {
@@ -212,7 +214,7 @@ impl Confirmation {
             Some(Class::C) if !names.is_empty() => {
                 let amount = match Count::total(deleted.clone()).number() {
                     Some(count) => records(count),
-                    None => text::bytes(deleted.map(|it| it.bytes).sum()),
+                    None => text::bytes(deleted.clone().map(|it| it.bytes).sum()),
                 };
                 Some(format!("{} {amount}", object(&names)))
             }
@@ -221,7 +223,32 @@ impl Confirmation {
                 .map(|names| object(&names)),
             _ => None,
         };
-        Self::new(text, Phrase::of(plan, host))
+        let long = Self::new(text, Phrase::of(plan, host));
+        let loses_nothing = loss.entries.iter().all(|it| {
+            it.other_copies == Copies::Proved
+                || !matches!(it.cause, Cause::Plan | Cause::AlreadyLost)
+        });
+        let count = Count::total(deleted).number();
+        match (plan.act, plan.class(), names.as_slice(), count) {
+            _ if plan.undoes.is_some() => long,
+            (PlanKind::Recover | PlanKind::Salvage, Some(Class::B), ..) if loses_nothing => {
+                long.shortened(Phrase::Yes, None)
+            }
+            // The operator has just chosen the partition, and the backup allows an undo.
+            (PlanKind::Truncate, Some(Class::C), [name], Some(count))
+                if plan.quarantine.is_some() =>
+            {
+                let meaning = format!("the number of records that {name} loses");
+                long.shortened(Phrase::Exactly(count.to_string()), Some(meaning))
+            }
+            _ => long,
+        }
+    }
+
+    fn shortened(mut self, shown: Phrase, meaning: Option<String>) -> Self {
+        self.released
+            .push(std::mem::replace(&mut self.shown, shown));
+        Self { meaning, ..self }
     }
 
     pub(crate) fn of_live(plan: &LivePlan, loss: &LossAccount, host: &str) -> Self {
@@ -242,18 +269,24 @@ impl Confirmation {
         Self::new(text, Phrase::of_live(plan, host))
     }
 
-    pub(crate) fn new(text: Option<String>, of_command_line: Phrase) -> Self {
+    pub(crate) fn new(text: Option<String>, released: Phrase) -> Self {
         Self {
-            shown: text.map_or_else(|| of_command_line.clone(), Phrase::Exactly),
-            of_command_line,
+            shown: text.map_or_else(|| released.clone(), Phrase::Exactly),
+            meaning: None,
+            released: vec![released],
         }
     }
 
-    /// Checks whether `typed` confirms the plan. Numbers may be typed with commas, as the dialog shows them.
+    /// Checks whether `typed` confirms the plan. Numbers may be typed with commas, as the plan shows them.
     pub(crate) fn accepts(&self, typed: &str) -> bool {
-        self.shown.accepts(typed)
-            || self.shown.accepts(&typed.replace(',', ""))
-            || self.of_command_line.accepts(typed)
+        let mut phrases = std::iter::once(&self.shown).chain(&self.released);
+        phrases.any(|it| it.accepts(typed) || it.accepts(&typed.replace(',', "")))
+    }
+
+    /// Checks whether `typed` begins the phrase of an earlier release.
+    pub(crate) fn begins_with(&self, typed: &str) -> bool {
+        let mut phrases = self.released.iter();
+        phrases.any(|it| matches!(it, Phrase::Exactly(text) if text.starts_with(typed)))
     }
 }
 

@@ -154,6 +154,13 @@ impl Row {
         self
     }
 
+    /// Returns the fields after the first `skipped` as text.
+    pub(crate) fn fields_text(&self, skipped: usize) -> String {
+        let fields = self.fields.iter().skip(skipped);
+        let fields = fields.map(|(name, value)| format!("{name} {value}"));
+        fields.collect::<Vec<_>>().join("  ")
+    }
+
     /// Adds the kind and the fields to a JSON object.
     pub(crate) fn serialize_entries<M: SerializeMap>(&self, map: &mut M) -> Result<(), M::Error> {
         map.serialize_entry("kind", self.kind)?;

@@ -24,6 +24,7 @@ pub(crate) mod next_step;
 pub(crate) mod offline;
 pub(crate) mod plan_line;
 pub mod recording;
+pub(crate) mod records;
 pub mod recovery;
 pub mod replicas;
 pub mod retention;

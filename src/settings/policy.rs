@@ -4,6 +4,7 @@
 //! read_only = true                      # nothing may be changed
 //! forbid_yes_to_all = true              # each plan must be shown, then confirmed by its hash or at the prompt
 //! forbid_like_kafka = true              # never delete valid records, even where Kafka would
+//! forbid_record_view = true             # the dashboard neither shows nor exports records
 //! forbid_classes = ["C"]                # of A, B, C
 //! state_dir = "/var/lib/krescue"
 //! quarantine_dir = "/srv/quarantine"
@@ -24,6 +25,7 @@ struct PolicyFile {
     read_only: Option<Spanned<bool>>,
     forbid_yes_to_all: Option<Spanned<bool>>,
     forbid_like_kafka: Option<Spanned<bool>>,
+    forbid_record_view: Option<Spanned<bool>>,
     #[serde(default)]
     forbid_classes: Vec<Spanned<Class>>,
     state_dir: Option<Spanned<PathBuf>>,
@@ -33,14 +35,37 @@ struct PolicyFile {
 /// Reads the policy in `dir`. An unreadable or invalid file yields a policy that forbids all changes and gives the
 /// reason.
 pub(super) fn read_policy(dir: &Path) -> Policy {
-    let mut policy = Policy::default();
-    if let Err(broken) = read_files(dir, &mut policy) {
-        policy.broken = Some(broken);
-    }
-    policy
+    read_rules(dir).policy
 }
 
-fn read_files(dir: &Path, policy: &mut Policy) -> Result<(), String> {
+/// The policy, and the rule for which its public type has no field.
+#[derive(Default)]
+struct Rules {
+    policy: Policy,
+    no_record_view: Option<Rule<()>>,
+}
+
+fn read_rules(dir: &Path) -> Rules {
+    let mut rules = Rules::default();
+    if let Err(broken) = read_files(dir, &mut rules) {
+        rules.policy.broken = Some(broken);
+    }
+    rules
+}
+
+/// Returns why the dashboard may not show records on this host. A policy that cannot be read may forbid it.
+pub(crate) fn record_view_ban() -> Option<String> {
+    let rules = read_rules(Path::new(super::SYSTEM_FILE).parent()?);
+    let unknown = (rules.policy.broken).map(|why| format!("the host's policy is unknown: {why}"));
+    unknown.or_else(|| {
+        let place = rules.no_record_view?.place;
+        Some(format!(
+            "the host's policy forbids the view of records ({place})"
+        ))
+    })
+}
+
+fn read_files(dir: &Path, rules: &mut Rules) -> Result<(), String> {
     let mut files = vec![dir.join("policy.toml")];
     let more = dir.join("policy.d");
     match std::fs::read_dir(&more) {
@@ -58,7 +83,7 @@ fn read_files(dir: &Path, policy: &mut Policy) -> Result<(), String> {
     files.sort();
     for path in files {
         match read_short_text(&path) {
-            Ok(text) => add(policy, &path, &text)?,
+            Ok(text) => add(rules, &path, &text)?,
             Err(error) if error.kind() == io::ErrorKind::NotFound && !path.is_symlink() => {}
             Err(error) => return Err(read_error(&path, &error)),
         }
@@ -70,8 +95,9 @@ fn read_error(path: &Path, error: &io::Error) -> String {
     format!("{} cannot be read: {error}", path.display())
 }
 
-/// Adds the rules of one file to `policy`.
-fn add(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
+/// Adds the rules of one file to `rules`.
+fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
+    let policy = &mut rules.policy;
     let line = |at: usize| {
         text.get(..at)
             .map_or(1, |before| before.matches('\n').count() + 1)
@@ -94,6 +120,8 @@ fn add(policy: &mut Policy, path: &Path, text: &str) -> Result<(), String> {
         }
     };
     first(&mut policy.read_only, on("read_only", file.read_only));
+    let record_view = on("forbid_record_view", file.forbid_record_view);
+    first(&mut rules.no_record_view, record_view);
     let yes_to_all = on("forbid_yes_to_all", file.forbid_yes_to_all);
     first(&mut policy.no_yes_to_all, yes_to_all);
     let like_kafka = on("forbid_like_kafka", file.forbid_like_kafka);

@@ -159,8 +159,9 @@ impl Settings {
         let policy_quarantine = from_policy(&policy.quarantine, asked)?;
         let ascii = match layers.parsed("ascii", parse_bool)? {
             Some(configured) => configured,
-            None => ascii_locale(&env),
+            None => linux_console(&env).unwrap_or_else(|| ascii_locale(&env)),
         };
+        layers.required("mouse", parse_bool)?;
         let path = |key: &str| layers.text(key).map(|text| text.map(PathBuf::from));
         let version = |text: &str| {
             text.parse()
@@ -204,7 +205,7 @@ impl Settings {
             },
             read_only,
             allow_write: switched("--allow-write", layers.required("allow.write", parse_bool)?),
-            theme: layers.required("theme", |text| Ok(text.to_owned()))?,
+            theme: layers.text("theme").unwrap_or_else(|| default_theme(&env)),
             ascii: switched("--ascii", ascii),
             color: if_set(first_set(&env, &["NO_COLOR"]), false),
             remote: if_set(first_set(&env, &["SSH_CONNECTION", "SSH_TTY"]), true),
@@ -236,6 +237,30 @@ fn if_set(variable: Option<Sourced<String>>, set: bool) -> Sourced<bool> {
     match variable {
         Some(found) => found.map(|_| set),
         None => Sourced::new(!set, Source::Default),
+    }
+}
+
+/// Returns the `mouse` setting, for which the public [`Settings`] have no field. [`Settings::read`] reports its errors.
+pub(crate) fn wants_mouse() -> bool {
+    let read = || {
+        let mut layers = Layers::defaults()?;
+        layers.add_file(Path::new(SYSTEM_FILE))?;
+        layers.add_env(&std::env::vars_os().collect());
+        layers.required("mouse", parse_bool)
+    };
+    read().is_ok_and(|it| it.value)
+}
+
+/// Returns `true` on the Linux console, whose font lacks most of the bars and arrows, and which has 16 colors.
+fn linux_console(env: &BTreeMap<OsString, OsString>) -> Option<Sourced<bool>> {
+    let term = first_set(env, &["TERM"]).filter(|term| term.value == "linux")?;
+    Some(term.map(|_| true))
+}
+
+fn default_theme(env: &BTreeMap<OsString, OsString>) -> Sourced<String> {
+    match linux_console(env) {
+        Some(console) => console.map(|_| "terminal".to_owned()),
+        None => Sourced::new("default".to_owned(), Source::Default),
     }
 }
 

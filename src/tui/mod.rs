@@ -7,6 +7,8 @@ pub mod canvas;
 mod chrome;
 mod compat;
 mod dialogs;
+mod drawn;
+mod input;
 pub mod keymap;
 mod kit;
 pub mod pane;

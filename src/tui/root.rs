@@ -9,23 +9,24 @@
 //!  R Recover  T Truncate  W Retention  F Free space  x Actions  ? Help  q Quit
 //! ```
 
-use crossterm::event::KeyEvent;
+use std::cell::RefCell;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Margin, Rect};
 use ratatui::widgets::{Clear, Widget as _};
 
-use crate::app::Action;
 use crate::app::state::State;
 
 use super::canvas::{strip_unprintable, to_ascii};
 use super::chrome::{footer, header};
+use super::dialogs;
+use super::drawn::{self, Drawn};
 use super::pane::{Pane, PaneId};
 use super::panes::{
     ClusterVolumesPane, LogPane, MirrorPane, OverviewPane, RecoveryPane, ReplicasPane,
-    SegmentsPane, VolumesPane,
+    SegmentsPane, ViewerPane, VolumesPane,
 };
 use super::theme::Theme;
-use super::{dialogs, keymap};
 
 /// The smallest screen that shows panes. A smaller one shows only the verdict.
 const MIN_WIDTH: u16 = 40;
@@ -63,6 +64,8 @@ pub struct Root {
     cluster_volumes: ClusterVolumesPane,
     replicas: ReplicasPane,
     log: LogPane,
+    viewer: ViewerPane,
+    pub(super) drawn: RefCell<Drawn>,
 }
 
 impl Root {
@@ -77,23 +80,10 @@ impl Root {
             cluster_volumes: ClusterVolumesPane::default(),
             replicas: ReplicasPane::default(),
             log: LogPane::new(look.log_times),
+            viewer: ViewerPane::default(),
+            drawn: RefCell::default(),
             appearance: look,
         }
-    }
-
-    /// Returns the action of a key.
-    pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
-        if let Some(overlay) = state.view.top() {
-            return dialogs::on_key(overlay, key).unwrap_or(Action::Nothing);
-        }
-        if keymap::is_interrupt(key) {
-            return Action::Quit;
-        }
-        self.pane(state)
-            .on_key(state, key)
-            .or_else(|| keymap::find(&keymap::FORMS, key, 1))
-            .or_else(|| keymap::find(&keymap::GLOBAL, key, 1))
-            .unwrap_or(Action::Nothing)
     }
 
     /// Draws the screen at any size.
@@ -104,13 +94,16 @@ impl Root {
         }
         Clear.render(area, buf);
         if area.width < MIN_WIDTH || area.height < MIN_HEIGHT {
+            self.drawn.take();
             let theme = &self.appearance.theme;
             let mut text = header::verdict(state, theme);
             let hint =
                 format!("Enlarge the terminal to {MIN_WIDTH}x{MIN_HEIGHT} to see the panes.");
             text.text(hint, theme.warn).render(area, buf);
         } else {
-            self.render_all(state, area, buf);
+            let resorts = self.drawn.take().resorts;
+            let drawn = drawn::record(resorts, || self.render_all(state, area, buf));
+            self.drawn.replace(drawn);
         }
         strip_unprintable(buf);
         if self.appearance.charset == Charset::Ascii {
@@ -145,12 +138,15 @@ impl Root {
         let bindings = self.pane(state).bindings(state);
         let screen = (tabs.union(pane), verdict_area.union(pane));
         for overlay in &state.view.overlays {
+            // Only the dialog on top takes input.
+            drawn::note(|drawn| *drawn = Drawn::default());
             dialogs::render(overlay, state, &theme, &bindings, screen, buf);
         }
     }
 
-    fn pane(&self, state: &State) -> &dyn Pane {
+    pub(super) fn pane(&self, state: &State) -> &dyn Pane {
         match state.view.pane {
+            _ if state.view.dialogs.viewer.is_some() => &self.viewer,
             PaneId::Overview => &self.overview,
             PaneId::Recovery => &self.recovery,
             PaneId::Segments => &self.segments,
@@ -164,6 +160,7 @@ impl Root {
 
     fn pane_mut(&mut self, state: &State) -> &mut dyn Pane {
         match state.view.pane {
+            _ if state.view.dialogs.viewer.is_some() => &mut self.viewer,
             PaneId::Overview => &mut self.overview,
             PaneId::Recovery => &mut self.recovery,
             PaneId::Segments => &mut self.segments,

@@ -1,21 +1,35 @@
 //! Puts the terminal into raw mode, and restores it on every exit, including a panic.
 
-use std::io::{self, IsTerminal as _, Stdout};
+use std::io::{self, IsTerminal as _, Stdout, Write as _};
 use std::sync::{Mutex, Once, PoisonError};
 use std::thread::ThreadId;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use crossterm::cursor::{Hide, Show};
 use crossterm::execute;
+use crossterm::style::Print;
 use crossterm::terminal::{
     Clear, ClearType, EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
 };
 use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
 
+/// Reports buttons and the wheel. crossterm's own command also reports every movement.
+const MOUSE_ON: &str = "\x1b[?1000h\x1b[?1006h";
+const MOUSE_OFF: &str = "\x1b[?1006l\x1b[?1000l";
+
+/// Asks the terminal to put `text` on the clipboard, with OSC 52. A terminal that cannot does not say so.
+pub(crate) fn copy(text: &str) {
+    let mut out = io::stdout();
+    let _ = write!(out, "\x1b]52;c;{}\x07", STANDARD.encode(text)).and_then(|()| out.flush());
+}
+
 /// The terminal in raw mode on its alternate screen. Dropping this restores the terminal.
 #[derive(Debug)]
 pub struct Screen {
     terminal: Terminal<CrosstermBackend<Stdout>>,
+    uses_mouse: bool,
 }
 
 impl Screen {
@@ -32,7 +46,18 @@ impl Screen {
         execute!(io::stdout(), EnterAlternateScreen, Hide)?;
         let terminal = Terminal::new(CrosstermBackend::new(io::stdout()))?;
         std::mem::forget(guard);
-        Ok(Self { terminal })
+        Ok(Self {
+            terminal,
+            uses_mouse: false,
+        })
+    }
+
+    /// Takes the mouse, or leaves it to the terminal.
+    pub(crate) fn use_mouse(&mut self, uses: bool) -> io::Result<()> {
+        if std::mem::replace(&mut self.uses_mouse, uses) == uses {
+            return Ok(());
+        }
+        execute!(io::stdout(), Print(if uses { MOUSE_ON } else { MOUSE_OFF }))
     }
 
     /// Returns the terminal to draw on.
@@ -67,6 +92,7 @@ fn restore() {
         // that was resized.
         let _ = execute!(
             io::stdout(),
+            Print(MOUSE_OFF),
             Clear(ClearType::All),
             LeaveAlternateScreen,
             Show

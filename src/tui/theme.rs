@@ -8,6 +8,7 @@ use crate::app::plan_text::Tone;
 use crate::log::Severity;
 use crate::present::urgency::Urgency;
 
+const DEFAULT: &str = include_str!("../../assets/themes/default.toml");
 const TERMINAL: &str = include_str!("../../assets/themes/terminal.toml");
 const MONO: &str = include_str!("../../assets/themes/mono.toml");
 
@@ -92,7 +93,8 @@ impl Theme {
     /// Returns the embedded theme of a name.
     pub fn named(name: &str) -> Option<Self> {
         match name {
-            "terminal" | "default" => Some(Self::built_in(true)),
+            "default" => Self::parse(DEFAULT).ok(),
+            "terminal" => Some(Self::built_in(true)),
             "mono" => Some(Self::built_in(false)),
             _ => None,
         }

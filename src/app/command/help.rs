@@ -46,7 +46,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("free", "[SIZE [DIR]]", "Free disk space"),
     help(
         "cleanup",
-        "leftovers|strays|past-retention [TOPIC..]",
+        "stale-files|strays|past-retention [TOPIC..]",
         "Delete stale files, strays or expired segments",
     ),
     help("balance", "", "Even out the log dirs"),
@@ -55,13 +55,17 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("log", "", "Show the Log pane"),
     help("scan", "", "Scan what Kafka checks at startup"),
     help("verify", "[DIR|PARTITION|marked]", "Check every segment"),
-    help("preflight", "", "Check for startup problems"),
+    help(
+        "preflight",
+        "[--stop|--fix]",
+        "Check whether it is safe to start or to stop the broker",
+    ),
     help(
         "recover",
         "[DIR|PARTITION|marked]",
         "Plan a recovery that deletes no valid records",
     ),
-    help("mend", "", "Fix startup problems"),
+    help("fix", "", "Fix startup problems"),
     help("metadata", "", "Repair the metadata log"),
     help("plan", "", "Show the newest plan"),
     help(
@@ -69,9 +73,13 @@ pub const COMMANDS: [CommandHelp; 50] = [
         "none|verify|clean",
         "Choose how much Kafka rechecks after a recovery",
     ),
-    help("salvage", "[PARTITION]", "Repair only the damaged batches"),
     help(
-        "kafkas-way",
+        "salvage",
+        "[PARTITION] [--from DIR|--bootstrap HOST:PORT|--no-other-copy]",
+        "Repair only the damaged batches, also from a donor",
+    ),
+    help(
+        "like-kafka",
         "[PARTITION]",
         "Repair a partition as Kafka would, losing records",
     ),
@@ -124,8 +132,8 @@ pub const COMMANDS: [CommandHelp; 50] = [
         "",
         "Stop the scan, or the job after its current step",
     ),
-    help("arm", "", "Enable changes until the next plan is applied"),
-    help("disarm", "", "Return to read-only"),
+    help("write", "", "Enable changes until the next plan is applied"),
+    help("no-write", "", "Return to read-only"),
     help("read-only", "", "Stay read-only until krescue ends"),
     help("sort", "COLUMN [asc|desc]", "Sort the table"),
     help(
@@ -138,28 +146,61 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("freeze", "", "Pause or resume the screen"),
     help("save", "", "Save the screen as text"),
     help("record", "[FILE]", "Start or stop a recording"),
-    help("lines", "", "Show this screen as shell commands"),
-    help("acts", "", "List all actions"),
+    help("commands", "", "Show this screen as shell commands"),
+    help("actions", "", "List the actions for the selected row"),
     help("help", "", "Show the help"),
-    help("q", "", "Quit"),
+    help("quit", "", "Quit"),
 ];
 
 /// The commands that [`COMMANDS`] cannot take, because its length is part of its public type.
-const MORE_COMMANDS: [CommandHelp; 3] = [
+const MORE_COMMANDS: [CommandHelp; 12] = [
+    help(
+        "records",
+        "[PARTITION [OFFSET|TIME]]",
+        "Show the records of a partition",
+    ),
+    help(
+        "export",
+        "[PARTITION]",
+        "Write the records of a partition to a file",
+    ),
     help(
         "elect",
-        "",
+        "[PARTITION..]",
         "Elect a leader for each partition that has none",
     ),
     help(
         "evacuate",
-        "",
-        "Copy the selected log dir off its failing disk",
+        "[DIR] [--to DIR] [--from DIR] [--no-other-copy]",
+        "Copy a log dir off its failing disk",
     ),
     help(
         "accept-loss",
         "",
         "Accept the loss of records that are gone already",
+    ),
+    help(
+        "groups",
+        "[--reset] [GROUP..]",
+        "Show consumer groups, or reset those that would skip records",
+    ),
+    help(
+        "transactions",
+        "[TOPIC..|--abort PARTITION OFFSET]",
+        "Find hanging transactions, or abort one",
+    ),
+    help("audit", "", "Show who applied, undid or purged what"),
+    help("jobs", "", "List running and finished jobs"),
+    help("quarantine", "", "List the backups that undo uses"),
+    help(
+        "explain",
+        "CODE",
+        "Explain the code of a finding or an error",
+    ),
+    help(
+        "mouse",
+        "",
+        "Turn the mouse off to select text, or on again",
     ),
 ];
 
@@ -168,16 +209,17 @@ pub(crate) fn all_commands() -> impl Iterator<Item = CommandHelp> {
     COMMANDS.into_iter().chain(MORE_COMMANDS)
 }
 
-/// Plainer names for some commands, each with the command that it stands for.
-pub(crate) const ALIASES: [(&str, &str); 8] = [
-    ("actions", "acts"),
+/// Released names that still work but are not listed, each with the command that it stands for.
+const ALIASES: [(&str, &str); 9] = [
+    ("acts", "actions"),
     ("after-recovery", "hand-over"),
-    ("commands", "lines"),
-    ("fix", "mend"),
-    ("like-kafka", "kafkas-way"),
-    ("quit", "q"),
+    ("arm", "write"),
+    ("disarm", "no-write"),
+    ("kafkas-way", "like-kafka"),
+    ("lines", "commands"),
+    ("mend", "fix"),
+    ("q", "quit"),
     ("refetch", "set-aside"),
-    ("write", "arm"),
 ];
 
 /// Returns the command that an alias stands for. Any other name is returned as it is.
@@ -190,4 +232,13 @@ pub(super) fn resolve(name: &str) -> &str {
 pub(crate) fn help_of(name: &str) -> Option<CommandHelp> {
     let name = resolve(name);
     all_commands().find(|command| command.name == name)
+}
+
+/// Returns a word without the dashes that it has on the command line. They are optional here.
+pub(super) fn without_dashes(word: &str) -> &str {
+    const OPTIONS: &str = "abort bootstrap fix from no-other-copy past-retention reset stale-files start-offset stop \
+                           strays to to-epoch to-high-watermark to-last-stable to-offset to-time";
+    let bare = word.strip_prefix("--");
+    bare.filter(|bare| OPTIONS.split(' ').any(|it| it == *bare))
+        .unwrap_or(word)
 }

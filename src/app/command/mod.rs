@@ -1,6 +1,7 @@
 //! Parses and completes the `:` commands.
 
 mod help;
+mod tasks;
 
 use std::path::PathBuf;
 
@@ -16,8 +17,9 @@ use super::{failover_actions, live_actions, operation};
 use crate::present::cleanup::parse_target;
 use crate::present::cleanup::request::{CleanupAsk, Copies};
 
-pub(crate) use self::help::{ALIASES, all_commands, help_of};
 pub use self::help::{COMMANDS, CommandHelp};
+pub(crate) use self::help::{all_commands, help_of};
+pub(crate) use self::tasks::{Task, parse_task};
 
 /// Returns the action of a command, or an error message.
 pub fn parse(line: &str, state: &State) -> Result<Action, String> {
@@ -27,7 +29,10 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
     if name == "filter" {
         return Ok(Action::SetFilter(rest.to_owned()));
     }
-    let words: Vec<&str> = rest.split_whitespace().collect();
+    if let Some(task) = parse_task(line, state) {
+        return task.map(|_| Action::Do(Operation::AskLive(line.to_owned())));
+    }
+    let words: Vec<&str> = rest.split_whitespace().map(help::without_dashes).collect();
     let action = match (name, words.as_slice()) {
         ("", []) => Action::Nothing,
         ("overview", []) => Action::ShowPane(PaneId::Overview),
@@ -41,7 +46,9 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("free", []) => free(None, None),
         ("free", [size]) => free(Some(parse_target(size)?), None),
         ("free", [size, dir]) => free(Some(parse_target(size)?), Some(log_dir(dir, state)?)),
-        ("cleanup", ["leftovers"]) => Action::Do(Operation::CleanUp(CleanupAsk::Leftovers)),
+        ("cleanup", ["stale-files" | "leftovers"]) => {
+            Action::Do(Operation::CleanUp(CleanupAsk::Leftovers))
+        }
         ("cleanup", ["strays"]) => Action::Do(Operation::CleanUp(CleanupAsk::Strays)),
         ("cleanup", ["past-retention", topics @ ..]) => {
             let topics = topics.iter().map(|topic| (*topic).to_owned()).collect();
@@ -64,7 +71,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("recover", []) => Action::Do(Operation::Recover(Target::All)),
         ("recover", ["marked"]) => Action::Do(Operation::Recover(Target::Marked)),
         ("recover", [of]) => Action::Do(Operation::Recover(target(of, state)?)),
-        ("mend", []) => Action::Do(Operation::Mend),
+        ("fix", []) | ("preflight", ["fix"]) => Action::Do(Operation::Mend),
         ("metadata", []) => Action::Do(Operation::RepairMetadata),
         ("accept-loss", []) => Action::OpenForm(FormKind::AcceptLoss),
         ("evacuate", []) => Action::OpenForm(FormKind::Evacuate),
@@ -73,7 +80,7 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("hand-over", [word]) => Action::SetHandOver(hand_over(word)?),
         ("balance", []) => Action::Do(Operation::Balance),
         ("salvage", words) => decide(words, OnLoss::Salvage, state)?,
-        ("kafkas-way", words) => decide(words, OnLoss::LikeKafka, state)?,
+        ("like-kafka", words) => decide(words, OnLoss::LikeKafka, state)?,
         ("set-aside", words) => decide(words, OnLoss::SetAside, state)?,
         ("cut-here", words) => decide(words, OnLoss::CutHere, state)?,
         ("keep", words) => decide(words, OnLoss::Leave, state)?,
@@ -88,8 +95,8 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("undo", [hash]) => Action::Do(Operation::Undo(plan_hash(hash)?)),
         ("leave", words) => Action::Do(Operation::Leave(log(words, state)?)),
         ("stop", []) => Action::Do(Operation::Stop),
-        ("arm", []) => Action::Do(Operation::Arm),
-        ("disarm", []) => Action::Do(Operation::Disarm),
+        ("write", []) => Action::Do(Operation::Arm),
+        ("no-write", []) => Action::Do(Operation::Disarm),
         ("read-only", []) => Action::Do(Operation::ReadOnly),
         ("sort", [column]) => sort(state, column, None)?,
         ("sort", [column, "asc"]) => sort(state, column, Some(false))?,
@@ -99,10 +106,10 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
         ("save", []) => Action::SaveScreen,
         ("record", []) => Action::Record(None),
         ("record", _) => Action::Record(Some(rest.into())),
-        ("lines", []) => Action::OpenLines,
-        ("acts", []) => Action::OpenActs,
+        ("commands", []) => Action::OpenLines,
+        ("actions", []) => Action::OpenActs,
         ("help", []) => Action::OpenHelp,
-        ("q", []) => Action::Quit,
+        ("quit", []) => Action::Quit,
         (name, words)
             if let Some(request) = live_actions::parse(name, words, state).transpose()? =>
         {
@@ -132,7 +139,6 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
     };
     let Some((command, part)) = line.split_once(' ') else {
         let commands = all_commands().map(|command| command.name);
-        let commands = commands.chain(ALIASES.map(|(alias, _)| alias));
         let fits = |name: &&str| name.starts_with(line);
         // An empty line lists only the commands.
         let jumps = logs().filter(|_| !line.is_empty());
@@ -142,11 +148,14 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
     let mut dirs = state.world.logs.dirs.iter().map(|dir| dir.label.as_str());
     match help::resolve(command) {
         "recover" | "verify" => with(command, &mut dirs.chain(["marked"]).chain(logs()), part),
-        "salvage" | "kafkas-way" | "set-aside" | "cut-here" | "keep" | "leave" => {
+        "salvage" | "like-kafka" | "set-aside" | "cut-here" | "keep" | "leave" => {
             let asks = state.world.logs.rows();
             let asks = asks.filter(|row| row.open_ask().is_some());
             with(command, &mut asks.map(|row| row.dir_name.as_str()), part)
         }
+        "records" | "export" => with(command, &mut logs(), part),
+        "evacuate" => with(command, &mut dirs, part),
+        "preflight" => with(command, &mut ["--stop", "--fix"].into_iter(), part),
         "truncate" => match part.split_once(' ') {
             None => with(command, &mut logs(), part),
             Some((name, to)) => {
@@ -155,7 +164,7 @@ pub fn complete(line: &str, state: &State) -> Vec<String> {
             }
         },
         "cleanup" => {
-            let asks = ["leftovers", "strays", "past-retention"];
+            let asks = ["stale-files", "strays", "past-retention"];
             with(command, &mut asks.into_iter(), part)
         }
         "free" => match part.split_once(' ') {
@@ -225,6 +234,21 @@ fn sort_columns(state: &State) -> Vec<String> {
     }
 }
 
+/// Returns the action that sorts the table of the pane in front by the column with this title.
+pub(crate) fn sort_by_title(state: &State, title: &str) -> Option<Action> {
+    let is_of_files = state.view.volumes.open.is_some();
+    let name = match (state.view.pane, title) {
+        (PaneId::Volumes, "LOG DIR") => "name",
+        (PaneId::Volumes, "OTHER") => "foreign",
+        (PaneId::Volumes, "SIZE") if is_of_files => "length",
+        (PaneId::Volumes, _) if is_of_files && title.ends_with("DISK") => "bytes",
+        (PaneId::Volumes, _) if title.ends_with("WRITE") => "written",
+        _ => title,
+    };
+    let hyphenated = || sort(state, &name.replace(' ', "-"), None);
+    sort(state, name, None).or_else(|_| hyphenated()).ok()
+}
+
 /// Parses `:sort`. Without `descending`, the column is sorted in its natural direction.
 fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, String> {
     let unknown = |name: &str| {
@@ -244,6 +268,7 @@ fn sort(state: &State, name: &str, descending: Option<bool>) -> Result<Action, S
             let direction = direction(column.descends());
             Ok(Action::SortVolumes { column, direction })
         }
+        PaneId::Segments => Err("Press < or > to sort this table, and o to reverse it.".to_owned()),
         PaneId::Replicas => {
             let column = ReplicaColumn::parse(name).ok_or_else(|| unknown(name))?;
             let direction = direction(column.descends());
@@ -327,8 +352,12 @@ fn decide(words: &[&str], on_loss: OnLoss, state: &State) -> Result<Action, Stri
 
 fn log(words: &[&str], state: &State) -> Result<super::state::LogId, String> {
     match words {
-        [] => state
-            .selected_log()
+        [] => super::menu::selected_partition(state)
+            .or_else(|| {
+                state
+                    .selected_log()
+                    .filter(|_| state.view.pane == PaneId::Overview)
+            })
             .map(|row| row.id)
             .ok_or_else(|| "No partition is selected. Type its name after the command.".to_owned()),
         [name] => {

@@ -17,6 +17,7 @@ pub(crate) mod replicas;
 pub(crate) mod segments;
 pub(crate) mod table;
 mod view;
+pub(crate) mod viewer;
 pub(crate) mod volume_items;
 pub(crate) mod volumes;
 pub(crate) mod work;

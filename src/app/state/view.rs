@@ -201,6 +201,12 @@ impl View {
         self.overlays.last_mut()
     }
 
+    /// Returns the open dialogs, and those that wait under the record viewer.
+    pub(crate) fn all_overlays(&self) -> impl Iterator<Item = &Overlay> {
+        let covered = self.dialogs.viewer.iter().flat_map(|it| &it.covered);
+        covered.chain(&self.overlays)
+    }
+
     /// Shows a notice.
     pub fn tell(&mut self, level: Level, text: impl Into<String>, at: Timestamp) {
         self.notice = Some(Notice {

@@ -72,7 +72,7 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
         CheckEvent::Started => {
             world.logs.on_check_started();
             // A recovery must not reuse a plan that is older than the check.
-            if state.view.overlays.is_empty() {
+            if state.view.all_overlays().next().is_none() {
                 world.plan.take_if(|shown| !shown.applied);
             }
         }

@@ -360,6 +360,7 @@ fn submit(state: &mut State, effects: &mut Vec<Effect>) {
         if rows.is_empty() {
             acts::clean_up(state, request, effects);
         } else {
+            state.view.dialogs.origin = state.view.overlays.pop();
             forms::plan_cleanup(state, CleanupSelection { request, rows }, effects);
         }
     }

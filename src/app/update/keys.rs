@@ -4,12 +4,13 @@ use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::recording::known;
-use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State};
+use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State, UsageKey};
 use crate::app::{command, lines, operation};
+use crate::present::records::Grain;
 
 use super::{
     acts, forms, free_space, leaders, live, mirror, notify, overlays, recovery, replicas, segments,
-    sorting, volumes,
+    sorting, tasks, viewer, volumes,
 };
 
 /// Handles an action. An open dialog gets it first.
@@ -21,19 +22,23 @@ pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Vec<Eff
 
 /// Handles an action without regard to open dialogs.
 pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
-    let is_handled = match state.view.pane {
-        PaneId::Overview => on_overview(state, &action, effects),
-        PaneId::Recovery => recovery::on_action(state, &action, effects),
-        PaneId::Segments => segments::on_action(state, &action, effects),
-        PaneId::Volumes => volumes::on_action(state, &action, effects),
-        PaneId::Replicas => replicas::on_action(state, &action, effects),
-        PaneId::Mirror => mirror::on_action(state, &action, effects),
-        PaneId::Log => false,
-    };
+    let is_handled = viewer::on_action(state, &action, effects)
+        || match state.view.pane {
+            _ if state.view.dialogs.viewer.is_some() => false,
+            PaneId::Overview => on_overview(state, &action, effects),
+            PaneId::Recovery => recovery::on_action(state, &action, effects),
+            PaneId::Segments => segments::on_action(state, &action, effects),
+            PaneId::Volumes => volumes::on_action(state, &action, effects),
+            PaneId::Replicas => replicas::on_action(state, &action, effects),
+            PaneId::Mirror => mirror::on_action(state, &action, effects),
+            PaneId::Log => false,
+        };
     if is_handled {
         return;
     }
     match action {
+        Action::Choose('V') => viewer::open_selected(state, effects),
+        Action::Choose('M') => tasks::run(state, command::Task::Mouse, effects),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),
         Action::BesidePane(step) => show(state, state.view.pane.beside(step), effects),
@@ -60,10 +65,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Vec<Effe
         Action::SetFilter(text) => set_filter(state, &text),
         Action::OpenFilter => open_filter(state, effects),
         Action::OpenCommand => open_command(state),
-        Action::OpenHelp => state.view.overlays.push(Overlay::Help {
-            input: tui_input::Input::default(),
-            scroll: 0,
-        }),
+        Action::OpenHelp => open_help(state),
         Action::OpenActs => {
             let items = operation::menu(state);
             state.view.overlays.push(Overlay::Acts {
@@ -72,14 +74,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Vec<Effe
                 refused: None,
             });
         }
-        Action::OpenLines => {
-            let lines = lines::lines(state);
-            state.view.overlays.push(Overlay::Lines {
-                title: "This screen as commands".to_owned(),
-                lines,
-                scroll: 0,
-            });
-        }
+        Action::OpenLines => forms::open_commands(state, lines::lines(state), effects),
         Action::OpenSettings => segments::open_settings(state),
         Action::ClusterVolumes => volumes::toggle_cluster(state),
         Action::Refresh if super::shows_cluster(state) && state.view.pane != PaneId::Overview => {
@@ -89,7 +84,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Vec<Effe
         Action::Refresh if state.view.pane == PaneId::Mirror => mirror::read(state, effects),
         Action::Refresh => refresh(state, effects),
         Action::Freeze => freeze(state),
-        Action::SaveScreen => effects.push(Effect::SaveScreen),
+        Action::SaveScreen => save_screen(state, effects),
         Action::Record(file) => effects.push(Effect::Record {
             file,
             known: known(&state.world),
@@ -106,7 +101,7 @@ fn on_overview(state: &mut State, action: &Action, effects: &mut Vec<Effect>) ->
         Action::BesidePane(steps) | Action::MoveBy(steps) => state.view.focus.step(steps),
         Action::First => state.view.focus.set(PaneId::Recovery),
         Action::Last => state.view.focus.set(PaneId::Replicas),
-        Action::Enter => show(state, state.view.focus.pane(), effects),
+        Action::Enter | Action::Choose('d') => show(state, state.view.focus.pane(), effects),
         _ => return false,
     }
     true
@@ -159,7 +154,7 @@ fn open_filter(state: &mut State, effects: &mut Vec<Effect>) {
     }
     match state.view.pane {
         PaneId::Log => {
-            let text = "The log has no text filter. Use ← and → to choose the levels.";
+            let text = "The log has no text filter. Press v to choose the levels.";
             return state.view.tell(Level::Note, text, state.now);
         }
         PaneId::Recovery => state.view.detail = None,
@@ -171,6 +166,22 @@ fn open_filter(state: &mut State, effects: &mut Vec<Effect>) {
         input: tui_input::Input::default(),
         before,
     });
+}
+
+pub(super) fn open_help(state: &mut State) {
+    state.view.overlays.push(Overlay::Help {
+        input: tui_input::Input::default(),
+        scroll: 0,
+    });
+}
+
+/// Saves the screen, unless the viewer's records are on it.
+pub(super) fn save_screen(state: &mut State, effects: &mut Vec<Effect>) {
+    if state.view.dialogs.viewer.is_none() {
+        return effects.push(Effect::SaveScreen);
+    }
+    let text = "A saved screen never holds records. Press E in the viewer to export them.";
+    state.view.tell(Level::Warn, text, state.now);
 }
 
 /// Opens the command line.
@@ -315,8 +326,15 @@ pub(super) fn read_bytes(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 fn enter(state: &mut State, effects: &mut Vec<Effect>) {
+    if viewer::open_row(state, Grain::Batches, effects) {
+        return;
+    }
     match state.view.pane {
         PaneId::Segments => segments::enter(state),
+        // Below the files of a partition are its records.
+        PaneId::Volumes if matches!(state.view.volumes.path.last(), Some(UsageKey::Log(_))) => {
+            viewer::open_selected(state, effects);
+        }
         PaneId::Volumes => volumes::enter(state, effects),
         PaneId::Recovery if state.view.detail.is_none() => {
             state.view.detail = state.view.table.selected().map(Detail::new);

@@ -14,6 +14,7 @@ use crate::plan::{LiveAction, LivePlan};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
 use crate::present::confirm::Confirmation;
+use crate::present::facts::Presence;
 
 use super::acts::review;
 use super::{mirror, notify, segments};
@@ -156,6 +157,11 @@ pub(super) fn on_applied(
         None => state.view.tell(level, text, state.now),
     }
     effects.push(Effect::AskCluster);
+    // The verdict on a stopped broker depends on the leaders.
+    let is_election = (state.view.dialogs.cluster_plan.as_ref()).is_some_and(|it| it.hash == hash);
+    if is_election && state.world.presence() == Some(&Presence::Down) {
+        effects.push(Effect::List);
+    }
     if state.view.pane == PaneId::Mirror && state.world.mirror.is_some() {
         mirror::read(state, effects);
     }

@@ -55,7 +55,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
             }
         }
         (Action::Choose('f'), _) => failover(state, effects),
-        (Action::Choose('l'), MirrorPage::Flows) => {
+        (Action::Choose('n'), MirrorPage::Flows) => {
             if let Some(Ok(world)) = state.shown().mirror.clone() {
                 state.view.mirror.toggle_findings(&world);
             }

@@ -14,6 +14,8 @@ mod recovery;
 mod replicas;
 mod segments;
 mod sorting;
+mod tasks;
+mod viewer;
 mod volumes;
 mod work;
 
@@ -112,6 +114,7 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
             keys::read_bytes(state, &mut effects);
         }
     }
+    viewer::after_event(state, &mut effects);
     forms::after_event(state, &mut effects);
     let is_watching = watches_cluster(state);
     if is_watching != was_watching {

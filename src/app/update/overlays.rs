@@ -13,7 +13,7 @@ use super::acts::{self, review};
 use super::{forms, free_space, keys, segments};
 
 /// The help has fewer paragraphs than this.
-const MAX_HELP_LINES: usize = 130;
+const MAX_HELP_LINES: usize = 200;
 
 /// Gives `action` to the dialog on top. Returns it if no dialog is open.
 pub(super) fn on_action(
@@ -25,6 +25,7 @@ pub(super) fn on_action(
         return Some(action);
     };
     match (top, &action) {
+        (_, Action::OpenHelp) => keys::open_help(state),
         (Overlay::Plan(_) | Overlay::Live(_), _) => review::on_action(state, &action, effects),
         (Overlay::Quit, _) => on_quit(state, &action, effects),
         (_, Action::Quit) | (Overlay::Chooser { .. }, Action::Choose('q')) => {
@@ -47,7 +48,7 @@ pub(super) fn on_action(
             state.view.overlays.pop();
             keys::dispatch(state, action, effects);
         }
-        (_, Action::SaveScreen) => effects.push(Effect::SaveScreen),
+        (_, Action::SaveScreen) => keys::save_screen(state, effects),
         (Overlay::Command(line), _) => on_command(state, line.clone(), &action, effects),
         (Overlay::Acts { .. }, Action::Enter | Action::Choose(_)) => {
             choose_action(state, &action, effects);
@@ -187,6 +188,16 @@ fn on_command(
             suggest(&mut line, state);
         }
         Action::Complete(step) => complete(&mut line, *step, state),
+        Action::MoveBy(rows) => {
+            // Unlike Tab, this stops at both ends of the list.
+            let (from, last) = (
+                line.picked.map_or(-1, usize::cast_signed),
+                line.candidates.len().cast_signed() - 1,
+            );
+            let step = (from + rows).min(last).max(0);
+            line.picked = Some(0);
+            complete(&mut line, step, state);
+        }
         _ => {}
     }
     if let Some(top) = state.view.top_mut() {

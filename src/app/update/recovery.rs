@@ -5,12 +5,12 @@ use crate::app::state::table::Page;
 use crate::app::state::table::digest::Entry;
 use crate::app::{Action, Effect, State};
 
-use super::{forms, keys};
+use super::keys;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
 pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
     if state.view.detail.is_some() {
-        return on_detail(state, action, effects);
+        return on_detail(state, action);
     }
     let table = &mut state.view.table;
     match (action, table.page) {
@@ -22,18 +22,17 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
         (Action::Enter | Action::Last | Action::ToggleMark, Some(_)) => {}
         (Action::Choose('b'), _) => table.open(Page::Broker),
         (Action::Choose('z'), None) => table.toggle_fold(),
-        (Action::Choose('i'), None) => open_selected(state, effects),
+        (Action::Choose('d'), None) => open_selected(state, effects),
         (Action::Enter, None) => {
             if table.selected_entry() == Some(Entry::Healthy) {
                 table.toggle_fold();
-            } else if !open_repair(state, effects) {
+            } else {
                 open_selected(state, effects);
             }
         }
-        // A new order is read from its top, so the cursor does not follow its row down the table.
         (Action::SortBeside(_) | Action::SortBy { .. } | Action::TurnOrder, _) => {
             table.page = None;
-            table.select_top();
+            table.move_by(0);
             return false;
         }
         (Action::OpenFilter | Action::SetFilter(_), _) => {
@@ -46,12 +45,11 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
 }
 
 /// Handles an action while a partition is open.
-fn on_detail(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
+fn on_detail(state: &mut State, action: &Action) -> bool {
     let scroll = &mut state.view.table.scroll;
     match action {
         Action::Choose('J') => *scroll += 1,
         Action::Choose('K') => *scroll = scroll.saturating_sub(1),
-        Action::Enter => return open_repair(state, effects),
         Action::MoveBy(_) | Action::First | Action::Last => {
             *scroll = 0;
             return false;
@@ -59,15 +57,6 @@ fn on_detail(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> b
         _ => return false,
     }
     true
-}
-
-/// Opens the repair options if the selected partition needs a decision.
-fn open_repair(state: &mut State, effects: &mut Vec<Effect>) -> bool {
-    let row = state.selected_log().filter(|row| row.open_ask().is_some());
-    let Some(id) = row.filter(|row| row.boot.is_none()).map(|row| row.id) else {
-        return false;
-    };
-    forms::open_repair(state, id, effects)
 }
 
 /// Opens the detail of the selected partition, or the whole text of any other row.

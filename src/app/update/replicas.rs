@@ -55,8 +55,12 @@ pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Vec<E
             view.open_list();
             return false;
         }
-        // A sample must not change the subject of a command while it is typed.
-        Action::OpenCommand | Action::OpenActs => {
+        // A sample must not change the subject of a command while it is typed, and a new order keeps the selection.
+        Action::OpenCommand
+        | Action::OpenActs
+        | Action::SortBeside(_)
+        | Action::SortReplicas { .. }
+        | Action::TurnOrder => {
             view.pin(&world.cluster);
             return false;
         }

@@ -254,7 +254,7 @@ pub(super) fn toggle_mark(state: &mut State) {
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
 pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Vec<Effect>) -> bool {
-    if *action != Action::Choose('i') {
+    if *action != Action::Choose('d') || cluster_volumes::is_in_front(state) {
         return false;
     }
     let details = details(state);

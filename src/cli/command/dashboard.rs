@@ -145,7 +145,7 @@ fn theme_file(path: &str) -> Result<Theme, OpError> {
     let wrong = |error: &dyn std::error::Error| {
         OpError::usage(format!("the theme {path} cannot be used"))
             .because(error)
-            .hint("Embedded themes: terminal, mono.")
+            .hint("Embedded themes: default, terminal, mono.")
     };
     let text = read_short_text(path.as_ref()).map_err(|error| wrong(&error))?;
     Theme::parse(&text).map_err(|error| wrong(&error))

@@ -5,6 +5,7 @@ mod check;
 mod check_scan;
 mod messages;
 mod requests;
+mod signals;
 
 use std::io;
 use std::path::PathBuf;
@@ -13,7 +14,6 @@ use std::time::Duration;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
@@ -34,6 +34,7 @@ use self::changes::Changes;
 use self::check::AutoCheck;
 pub(super) use self::check_scan::ScanMessage;
 use self::messages::Inspections;
+use self::signals::Signals;
 use super::advice::Offered;
 use super::boot::BootObserver;
 use super::clock::now;
@@ -123,6 +124,7 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
         dashboard.start(opening.show);
         dashboard.state.view.hint = start.hint;
+        dashboard.state.view.dialogs.is_mouse_off = !crate::settings::wants_mouse();
         if let Some(pane) = start.pane {
             let (action, at) = (Action::ShowPane(pane), dashboard.now());
             dashboard.update(Event::Action { action, at });
@@ -151,6 +153,8 @@ pub(super) struct Dashboard {
     planning: Option<Task>,
     /// The worker of the open form.
     form: Option<Task>,
+    /// The worker that reads records for the viewer.
+    pub(super) reading: Option<Task>,
     /// The step that leads on from the newest refusal.
     offered: Option<Box<Offered>>,
     /// How far the newest preflight is.
@@ -247,6 +251,7 @@ impl Dashboard {
             scan: None,
             planning: None,
             form: None,
+            reading: None,
             offered: None,
             preflight: Arc::default(),
             job: None,
@@ -364,7 +369,7 @@ impl Dashboard {
         loop {
             while let Ok(event) = input.try_recv() {
                 // Keys that were typed before a question appeared must not answer it.
-                if !(self.flags.drain && matches!(event, Input::Key(_))) {
+                if !(self.flags.drain && matches!(event, Input::Key(_) | Input::Mouse(_))) {
                     self.on_input(&event);
                 }
             }
@@ -386,6 +391,12 @@ impl Dashboard {
                 let action = self.root.on_key(&self.state, *key);
                 let at = self.now();
                 self.update(Event::Action { action, at });
+            }
+            Input::Mouse(mouse) => {
+                if let Some(action) = self.root.on_mouse(&self.state, *mouse) {
+                    let at = self.now();
+                    self.update(Event::Action { action, at });
+                }
             }
             Input::Resized => self.flags.draw = true,
             // A job continues without its terminal.
@@ -429,6 +440,7 @@ impl Dashboard {
         self.state.view.event_clock.observe(wall, shown);
         self.state.refresh();
         let (root, state, drawn) = (&mut self.root, &self.state, &mut self.drawn);
+        screen.use_mouse(!state.view.dialogs.is_mouse_off)?;
         screen.terminal().draw(|frame| {
             let area = frame.area();
             root.render(state, area, frame.buffer_mut());
@@ -437,34 +449,6 @@ impl Dashboard {
         self.flags.draw = false;
         self.drawn_at = Instant::now();
         Ok(())
-    }
-}
-
-/// The signals that the loop handles. A job is a separate process and outlives them.
-struct Signals {
-    resize: Signal,
-    terminate: Signal,
-    hang_up: Signal,
-    interrupt: Signal,
-}
-
-impl Signals {
-    fn new() -> io::Result<Self> {
-        Ok(Self {
-            resize: signal(SignalKind::window_change())?,
-            terminate: signal(SignalKind::terminate())?,
-            hang_up: signal(SignalKind::hangup())?,
-            interrupt: signal(SignalKind::interrupt())?,
-        })
-    }
-
-    async fn recv(&mut self) -> Wake {
-        tokio::select! {
-            _ = self.resize.recv() => Wake::Resize,
-            _ = self.terminate.recv() => Wake::End,
-            _ = self.hang_up.recv() => Wake::End,
-            _ = self.interrupt.recv() => Wake::End,
-        }
     }
 }
 

@@ -43,10 +43,13 @@ impl Dashboard {
 
     /// Cancels the previous request of a form, and answers `request` with an [`Event::FormRead`].
     pub(in crate::dashboard) fn read_form(&mut self, request: FormRequest) {
+        if let FormRequest::Query(query) = request {
+            return self.answer_query(query.0);
+        }
         self.form = None;
         let advised = self.check.advised.as_deref();
         let step = match &request {
-            FormRequest::Cancel => return,
+            FormRequest::Cancel | FormRequest::Query(_) => return,
             FormRequest::UseVersion(version) => return self.use_version(*version),
             &FormRequest::Balance { broker, throttle } => {
                 let candidate = self.candidates.get(self.chosen).cloned();
@@ -70,6 +73,7 @@ impl Dashboard {
             FormRequest::Truncation { .. }
             | FormRequest::Cleanup(_)
             | FormRequest::AcceptLoss
+            | FormRequest::Rescue(_)
             | FormRequest::Evacuate(_) => None,
         };
         let step = step.map(|it| it.step.clone());
@@ -84,6 +88,9 @@ impl Dashboard {
         let mut context = with_current_time(step.as_ref().map_or(&self.context, |it| &it.context));
         // A step is chosen as a command of its own, which does not inherit `--read-only`.
         context.settings.policy = self.context.settings.policy.clone();
+        if let Asked::Form(FormRequest::Rescue(rescue)) = &asked {
+            context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
+        }
         let mut step = step.map(|it| it.request);
         if let Some(Request::Recover(recovery)) = &mut step
             && recovery.partitions.is_empty()

@@ -1,5 +1,6 @@
 //! Streams the records of a partition from its files, past any damage.
 
+mod browse;
 mod files;
 mod lines;
 mod reader;
@@ -14,7 +15,8 @@ use serde::Serialize;
 
 pub(crate) use self::files::{ExportCheckpoints, ExportSource};
 pub(crate) use self::lines::RecordLines;
-use self::reader::{Part, Reader};
+pub(crate) use self::reader::Part;
+use self::reader::Reader;
 use self::transactions::{Excluded, Lookahead, Uncommitted, is_transactional_data};
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::format::legacy_message::{LegacyHeader, MessageSet};

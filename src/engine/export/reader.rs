@@ -4,6 +4,7 @@ use std::io;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+use super::browse::entry_before;
 use super::files::{ExportSource, Piece, PieceKind};
 use super::{SkipReason, Skipped};
 use crate::disk::{DiskError, ReadRateLimiter, Storage};
@@ -23,7 +24,7 @@ const STEP: u64 = 256 << 10;
 const MARKER_LEN: u64 = 78;
 
 /// What a [`Reader`] finds.
-pub(super) enum Part<'a> {
+pub(crate) enum Part<'a> {
     Batch {
         header: &'a BatchHeader,
         position: u64,
@@ -40,7 +41,8 @@ pub(super) enum Part<'a> {
         /// Whether a transaction marker may be among what is lost.
         may_hide_marker: bool,
     },
-    /// The offsets between two backups. Compaction may have removed them, or the plan left them in the log dir.
+    /// Offsets that are not read: those before a seek, or between two backups. Compaction may have removed the latter,
+    /// or the plan left them in the log dir.
     Gap,
     /// This many more bytes were read.
     Progress(u64),
@@ -81,6 +83,8 @@ pub(super) struct Reader<'a> {
     is_dense: bool,
     /// The number of swap files and backups, which may hold the same batches as another piece.
     overlapping: usize,
+    /// The offset shortly before which the next piece is entered, instead of at its start.
+    pub(super) seek: Option<Offset>,
 }
 
 impl<'a> Reader<'a> {
@@ -112,6 +116,7 @@ impl<'a> Reader<'a> {
                 .iter()
                 .filter(|it| it.kind != PieceKind::Segment)
                 .count(),
+            seek: None,
         }
     }
 
@@ -173,6 +178,7 @@ impl<'a> Reader<'a> {
         next_base: Option<Offset>,
         visit: &mut Visit<'_>,
     ) -> Result<(), Stop> {
+        let seek = self.seek.take();
         let already_read = self.next_offset.filter(|_| self.overlapping > 0);
         let is_new = |last_offset: Offset| already_read.is_none_or(|it| last_offset >= it);
         match self.missing_before(piece.base_offset) {
@@ -196,6 +202,11 @@ impl<'a> Reader<'a> {
         let mut file = SegmentFile::open(self.storage, &piece.path, piece.len)?;
         let mut walk = BatchWalk::new(&segment);
         let mut reported = 0;
+        if let Some((position, base)) = seek.and_then(|it| entry_before(&segment, &mut file, it)) {
+            walk.resume(position, base);
+            (reported, self.next_offset) = (position, Some(base));
+            pass(visit, Part::Gap)?;
+        }
         while let Some(found) = walk.next(&mut file) {
             file.check()?;
             let end = match found {

@@ -81,6 +81,11 @@ impl<'a> BatchWalk<'a> {
         self.position = position;
     }
 
+    /// Skips to a batch that the index names and whose base offset is trusted.
+    pub(crate) fn resume(&mut self, position: u64, base_offset: Offset) {
+        (self.position, self.next_offset) = (position, base_offset);
+    }
+
     /// Returns the next part; `None` at the end of the file. The parts cover the file without gaps or overlaps.
     pub(crate) fn next(&mut self, source: &mut impl SegmentSource) -> Option<Found> {
         let (position, len) = (self.position, self.segment.len);

@@ -5,7 +5,7 @@ use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, LossAccount, RecordState};
 use crate::plan::{
-    Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, TruncationTarget, Verdict,
+    Class, OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, TruncationTarget, Verdict,
 };
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
@@ -137,6 +137,11 @@ impl Risk {
                 Tone::Warn,
                 "No valid record is deleted, but the damage stays in the partition.",
             ),
+            (Some(Class::B), _) if any(|log| log.verdict.salvage().is_some()) => (
+                "Keeps all valid records",
+                Tone::Good,
+                "The damaged bytes are repaired. Only bytes that Kafka would remove too are trimmed.",
+            ),
             (Some(Class::B), _) => (
                 like_kafka,
                 Tone::Warn,
@@ -242,6 +247,10 @@ fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
             Tone::Plain,
             "None. To undo the move, move the partition back.".to_owned(),
         ),
+        Some(_) if plan.act == PlanKind::CleanUp && !keeps_a_file(plan) => (
+            Tone::Plain,
+            "None is needed. Stale files are deleted without a copy.".to_owned(),
+        ),
         Some(dir) => (
             Tone::Plain,
             format!("In {}, so the plan can be undone.", dir.display()),
@@ -250,6 +259,11 @@ fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
         _ => (Tone::Plain, NO_BACKUP.to_owned()),
     };
     Some(line("Backup", tone, text))
+}
+
+fn keeps_a_file(plan: &RecoveryPlan) -> bool {
+    let mut steps = plan.partitions().flat_map(|log| &log.steps);
+    steps.any(|step| step.quarantine == Quarantine::Keep)
 }
 
 const NO_BACKUP: &str = "None. The plan cannot be undone.";

@@ -7,7 +7,7 @@ use ratatui::widgets::Widget as _;
 
 use super::header::with_keys;
 use crate::app::State;
-use crate::tui::kit::{Prose, key_lines};
+use crate::tui::kit::{Prose, clickable_keys, key_lines};
 use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
 
@@ -18,7 +18,7 @@ const GLOBAL: [KeyHint; 8] = [
     KeyHint::new("W", "Retention"),
     KeyHint::new("F", "Free space"),
     KeyHint::new("U", "Undo"),
-    KeyHint::new("x", "All actions"),
+    KeyHint::new("x", "Actions"),
     KeyHint::new("/", "Filter"),
     KeyHint::new(":", "Command"),
 ];
@@ -30,7 +30,8 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     let view = &state.view;
     // A hint describes the host as it was at launch.
-    let is_hint_current = view.overlays.is_empty() && state.world.ended.is_none();
+    let is_hint_current =
+        view.overlays.is_empty() && view.dialogs.viewer.is_none() && state.world.ended.is_none();
     if let Some(notice) = &view.notice {
         text.text(&notice.text, theme.level(notice.level));
     } else if let Some(hint) = view.hint.as_ref().filter(|_| is_hint_current) {
@@ -49,6 +50,14 @@ pub(crate) fn render_keys(
     buf: &mut Buffer,
 ) {
     if !state.view.overlays.is_empty() {
+        return;
+    }
+    let viewer = state.view.dialogs.viewer.as_ref();
+    if viewer.is_some_and(|it| it.input.is_some()) {
+        for line in key_lines(of_pane, area.width, theme).into_iter().take(1) {
+            clickable_keys(&line, area);
+            line.render(area, buf);
+        }
         return;
     }
     let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
@@ -74,6 +83,7 @@ pub(crate) fn render_keys(
         .find(|lines| lines.len() == 1)
         .and_then(|mut lines| lines.pop())
     {
+        clickable_keys(&line, area);
         line.render(area, buf);
     }
     if state.session.is_armed() {

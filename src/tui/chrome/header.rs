@@ -1,16 +1,18 @@
 //! The header: which broker this is, the verdict with the next step, and the tabs.
 
+use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 use ratatui::widgets::Widget as _;
 
-use crate::app::PaneId;
 use crate::app::state::{State, Subject};
 use crate::app::verdict::{HostVerdict, broker_state};
+use crate::app::{Action, PaneId};
 use crate::plan::version_source::is_guessed;
 use crate::present::text;
 use crate::tui::canvas::{cut_middle, fill};
+use crate::tui::drawn::{Target, clickable};
 use crate::tui::kit::{Prose, cells};
 use crate::tui::theme::Theme;
 
@@ -108,6 +110,9 @@ pub(crate) fn verdict(state: &State, theme: &Theme) -> Prose {
     if !verdict.next.text.is_empty() {
         let label = Span::styled("Next: ", theme.title);
         text.hanging(vec![label], with_keys(&verdict.next.text, theme));
+        if let Some(key) = verdict.next.key {
+            text.clickable(Target::Key(KeyCode::Char(key)));
+        }
     }
     text
 }
@@ -130,7 +135,7 @@ pub(crate) fn with_keys(text: &str, theme: &Theme) -> Vec<Span<'static>> {
 
 /// Draws the tabs. A narrow screen names only the pane in front.
 pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
-    let line = |names_all: bool| -> Line<'static> {
+    let tabs = |names_all: bool| {
         let tab = |pane: PaneId| {
             let (digit, title) = (pane.digit(), pane.title());
             if pane == state.view.pane {
@@ -145,7 +150,14 @@ pub(crate) fn render_tabs(state: &State, theme: &Theme, area: Rect, buf: &mut Bu
                 vec![digit, Span::styled(title, theme.text)]
             }
         };
-        PaneId::ALL.into_iter().flat_map(tab).collect()
+        PaneId::ALL.map(|pane| (pane, Line::from(tab(pane))))
     };
-    line(cells(line(true).width()) <= area.width).render(area, buf);
+    let full_width: usize = tabs(true).iter().map(|(_, tab)| tab.width()).sum();
+    let mut x = area.x;
+    for (pane, tab) in tabs(cells(full_width) <= area.width) {
+        let place = Rect::new(x, area.y, cells(tab.width()), 1).intersection(area);
+        clickable(place, Target::Act(Action::ShowPane(pane)));
+        tab.render(place, buf);
+        x = place.right();
+    }
 }

@@ -3,14 +3,16 @@
 use ratatui::text::Span;
 use tui_input::Input;
 
-use crate::app::action::PaneId;
+use crate::app::action::{Action, PaneId};
 use crate::app::command::help_of;
+use crate::app::state::forms::CommandsPage;
 use crate::app::state::{CommandLine, State};
+use crate::tui::drawn::Target;
 use crate::tui::kit::{Anchor, Dialog};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
-use super::{CANCEL, input_spans, row_mark};
+use super::{BACK, CANCEL, input_spans, row_mark};
 
 const NAME_WIDTH: usize = 16;
 
@@ -28,7 +30,10 @@ pub(super) fn command(line: &CommandLine, theme: &Theme) -> Dialog {
                     .hanging(vec![mark, name, Span::raw(" ")], vec![does])
             }
             None => dialog.body.hanging(vec![mark], vec![name]),
-        };
+        }
+        .clickable(Target::Row(
+            index.cast_signed() - line.picked.map_or(-1, usize::cast_signed),
+        ));
     }
     dialog.keep_visible = line.picked;
     let name = line.input.value().split_whitespace().next();
@@ -69,5 +74,33 @@ pub(super) fn filter(input: &Input, state: &State, theme: &Theme) -> Dialog {
         dialog.pinned.text(error, theme.warn);
     }
     dialog.keys = vec![KeyHint::new("Enter", "Keep the filter"), CANCEL];
+    dialog
+}
+
+pub(super) fn commands(page: &CommandsPage, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new("", 0);
+    dialog.anchor = Anchor::Bare;
+    for (index, (heading, command)) in page.commands.iter().enumerate() {
+        if let Some(heading) = heading {
+            dialog.body.text(heading, theme.dim);
+        }
+        let (_, style) = row_mark(index == page.selected, theme);
+        if index == page.selected {
+            dialog.keep_visible = Some(dialog.body.len());
+        }
+        let step = index.cast_signed() - page.selected.cast_signed();
+        dialog
+            .body
+            .text(command, style)
+            .clickable(Target::Act(Action::MoveBy(step)));
+    }
+    let text = "The highlighted command is on the clipboard, if the terminal allows that.";
+    dialog.pinned.text(text, theme.text);
+    dialog
+        .keys
+        .extend((page.commands.len() > 1).then_some(KeyHint::new("↑↓", "Copy another")));
+    dialog
+        .keys
+        .extend([KeyHint::new("M", "Mouse off or on"), BACK]);
     dialog
 }

@@ -34,12 +34,15 @@ use crate::present::confirm::class_word;
 use crate::present::facts::Presence;
 use crate::present::{cleanup as words, text};
 use crate::tui::canvas::{cut_middle, width};
+use crate::tui::drawn::Target;
 use crate::tui::keymap;
 use crate::tui::kit::{Dialog, Prose, field_spans};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
 const MAX_WIDTH: u16 = 116;
+/// The fields above the rows.
+const FIELD_COUNT: usize = 3;
 /// The rows that a page key moves.
 const PAGE: u16 = 10;
 /// The lines of the form that are not used for the rows of the list.
@@ -55,6 +58,7 @@ pub(super) fn on_key(dialog: &FreeDialog, key: KeyEvent) -> Option<Action> {
     let moves = || keymap::find(&keymap::MOVES, key, PAGE);
     match key.code {
         KeyCode::Esc => Some(Action::Choose(CANCEL)),
+        KeyCode::Char('?') => Some(Action::OpenHelp),
         KeyCode::Char('W') => Some(Action::OpenForm(FormKind::Retention)),
         KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown => moves(),
         KeyCode::Enter | KeyCode::Tab | KeyCode::BackTab => keymap::edit(key),
@@ -174,6 +178,7 @@ impl Page<'_> {
         let (form, theme) = (self.form, self.theme);
         let focus = form.fields.focus;
         self.entry("Volume", focus == FreeFocus::Volume, self.volume());
+        self.clickable_field(0, FreeFocus::Volume);
         let mut amount = field_spans(&form.fields.amount, focus == FreeFocus::Amount, theme);
         if focus == FreeFocus::Amount {
             let hint = "  type to replace it, such as 500k or 1.5 GiB";
@@ -187,7 +192,32 @@ impl Page<'_> {
             amount.push(Span::styled(hint, theme.dim));
         }
         self.entry("Amount", focus == FreeFocus::Amount, amount);
+        self.clickable_field(1, FreeFocus::Amount);
         self.entry("Backup", focus == FreeFocus::Backup, self.backup());
+        self.clickable_field(2, FreeFocus::Backup);
+    }
+
+    /// Returns the place of the focus among the fields, the rows and the notes.
+    fn place(&self) -> usize {
+        match self.form.fields.focus {
+            FreeFocus::Volume => 0,
+            FreeFocus::Amount => 1,
+            FreeFocus::Backup => 2,
+            FreeFocus::Lines | FreeFocus::Way(_) => {
+                FIELD_COUNT + self.form.focused_row().unwrap_or(0)
+            }
+            FreeFocus::Note(index) => FIELD_COUNT + self.form.row_count() + index,
+        }
+    }
+
+    /// Makes a click select a field, or change the selected one.
+    fn clickable_field(&mut self, place: usize, field: FreeFocus) {
+        let target = if self.form.fields.focus == field {
+            Target::Key(KeyCode::Right)
+        } else {
+            Target::row(place, self.place())
+        };
+        self.dialog.body.clickable(target);
     }
 
     fn volume(&self) -> Vec<Span<'static>> {
@@ -274,7 +304,11 @@ impl Page<'_> {
         for (index, row) in all.iter().enumerate().skip(first) {
             if shown.contains(&index) {
                 let spans = self.row(&list, *row, focused == Some(index), available);
-                self.dialog.body.line(spans);
+                let target = match focused {
+                    Some(at) if at == index => Target::Key(KeyCode::Char(' ')),
+                    _ => Target::row(FIELD_COUNT + index, self.place()),
+                };
+                self.dialog.body.line(spans).clickable(target);
             } else {
                 hidden.push(*row);
             }

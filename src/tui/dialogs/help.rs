@@ -3,7 +3,8 @@
 use ratatui::text::Span;
 use tui_input::Input;
 
-use crate::app::command::{ALIASES, all_commands};
+use crate::app::command::all_commands;
+use crate::app::state::{Overlay, State};
 use crate::tui::keymap::{self, Binding};
 use crate::tui::kit::{Dialog, Prose};
 use crate::tui::pane::KeyHint;
@@ -13,15 +14,17 @@ use super::{CLOSE, input_spans};
 
 const TERM_WIDTH: usize = 18;
 
-const PLAN_KEYS: [(&str, &str); 5] = [
+const PLAN_KEYS: [(&str, &str); 7] = [
     ("w", "Enable changes and go to the confirmation"),
     ("Enter a", "Go to the confirmation if changes are enabled"),
+    ("V", "Show the records that are lost"),
     ("d", "Show or hide the file operations"),
-    ("y", "Show the plan as a shell command"),
+    ("c", "Show the plan as a shell command, and copy it"),
     (
-        "h",
+        "A",
         "Choose how much Kafka rechecks at startup after a recovery",
     ),
+    ("Esc", "Return to the form, with its values"),
 ];
 
 const GLOSSARY: [(&str, &str); 10] = [
@@ -35,7 +38,7 @@ const GLOSSARY: [(&str, &str); 10] = [
     ),
     (
         "Needs a decision",
-        "Kafka would delete valid records at startup. Enter on the partition compares the repairs.",
+        "Kafka would delete valid records at startup. R compares the repairs.",
     ),
     (
         "No data loss",
@@ -43,11 +46,11 @@ const GLOSSARY: [(&str, &str); 10] = [
     ),
     (
         "Same as Kafka",
-        "Kafka would delete this data too (class B). You type the partition or their number.",
+        "Kafka would delete this data too (class B). If a record may be lost, you type what is asked.",
     ),
     (
         "DATA LOSS",
-        "Valid records are deleted (class C). You type the partition and the loss.",
+        "Valid records are deleted (class C). You type the loss.",
     ),
     (
         "Quarantine",
@@ -64,7 +67,13 @@ const GLOSSARY: [(&str, &str); 10] = [
     ),
 ];
 
-pub(super) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], theme: &Theme) -> Dialog {
+pub(super) fn dialog(
+    input: &Input,
+    scroll: usize,
+    of_pane: &[&Binding],
+    state: &State,
+    theme: &Theme,
+) -> Dialog {
     let entry = |(term, text): (&str, &str)| (term.to_owned(), text.to_owned());
     let key = |binding: &Binding| entry((binding.shown, binding.words));
     let commands = all_commands().map(|command| {
@@ -77,17 +86,21 @@ pub(super) fn dialog(input: &Input, scroll: usize, of_pane: &[&Binding], theme: 
             format!("{}{usage}", command.does),
         )
     });
-    let aliases = ALIASES.iter();
-    let aliases =
-        aliases.map(|(alias, name)| (format!(":{alias}"), format!("The same as :{name}")));
-    let sections: [(_, Vec<_>); 6] = [
+    let everywhere = keymap::ROW
+        .iter()
+        .chain(&keymap::SORT)
+        .chain(&keymap::GLOBAL);
+    let mut sections: [(_, Vec<_>); 6] = [
         ("Actions", keymap::FORMS.iter().map(key).collect()),
         ("This pane", of_pane.iter().copied().map(key).collect()),
-        ("Everywhere", keymap::GLOBAL.iter().map(key).collect()),
+        ("Everywhere", everywhere.map(key).collect()),
         ("In a plan", PLAN_KEYS.map(entry).into()),
         ("Glossary", GLOSSARY.map(entry).into()),
-        ("Commands", commands.chain(aliases).collect()),
+        ("Commands", commands.collect()),
     ];
+    if state.view.overlays.iter().any(Overlay::is_plan) {
+        sections[..4].rotate_right(1);
+    }
     let mut dialog = Dialog::new("Help", 100);
     let wanted = input.value().to_lowercase();
     for (title, mut entries) in sections {

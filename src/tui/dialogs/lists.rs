@@ -6,12 +6,14 @@ use ratatui::text::Span;
 use crate::app::live_actions::change_of;
 use crate::app::operation::MenuItem;
 use crate::app::state::State;
+use crate::app::{Action, menu};
 use crate::present::admin;
 use crate::present::command_line::short_hash;
 use crate::present::facts::{BackupFacts, BrokerChoice};
 use crate::present::loss::names_text;
 use crate::present::text;
 use crate::present::text::with_period;
+use crate::tui::drawn::Target;
 use crate::tui::kit::Dialog;
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
@@ -21,13 +23,18 @@ use super::{CANCEL, CHOOSE, CLOSE, fit, row_mark};
 const NOT_AVAILABLE: &str = "Not available";
 
 pub(super) fn actions(
-    items: &[MenuItem],
-    cursor: usize,
+    (items, cursor): (&[MenuItem], usize),
     refused: Option<&str>,
+    state: &State,
     theme: &Theme,
     screen: Rect,
 ) -> Dialog {
-    let mut dialog = Dialog::new("All actions", 96);
+    let mut dialog = Dialog::new(format!("Actions for {}", menu::subject(state)), 96);
+    if items.is_empty() {
+        dialog.body.text("This row has no actions.", theme.text);
+        dialog.keys = vec![CLOSE];
+        return dialog;
+    }
     let risks = items.iter().map(|item| item.class.len());
     let risk_width = risks.fold(NOT_AVAILABLE.len(), usize::max);
     let text_width = usize::from(dialog.inner_width(screen)).saturating_sub(9 + risk_width);
@@ -43,12 +50,15 @@ pub(super) fn actions(
         let styled =
             |text: String, own| Span::styled(text, if index == cursor { style } else { own });
         let text_style = item.refused.as_ref().map_or(theme.text, |_| theme.dim);
-        dialog.body.line(vec![
-            mark,
-            styled(format!("{:<5}", item.letter), theme.key.patch(theme.title)),
-            styled(fit(&item.text, text_width) + "  ", text_style),
-            styled(fit(risk, risk_width), risk_style),
-        ]);
+        dialog
+            .body
+            .line(vec![
+                mark,
+                styled(format!("{:<5}", item.letter), theme.key.patch(theme.title)),
+                styled(fit(&item.text, text_width) + "  ", text_style),
+                styled(fit(risk, risk_width), risk_style),
+            ])
+            .clickable(Target::Act(Action::Choose(item.letter)));
     }
     dialog.keep_visible = Some(cursor + 1);
     if let Some(item) = items.get(cursor) {
@@ -59,12 +69,7 @@ pub(super) fn actions(
             dialog.pinned.text(why, theme.warn);
         }
     }
-    dialog.keys = vec![
-        CHOOSE,
-        KeyHint::new("Enter", "Start"),
-        KeyHint::new("R T W F U", "Forms"),
-        CLOSE,
-    ];
+    dialog.keys = vec![CHOOSE, KeyHint::new("Enter", "Start"), CLOSE];
     dialog
 }
 
@@ -95,7 +100,10 @@ pub(super) fn applied_plans(
             None => (title(item, state), text::bytes(item.bytes)),
         };
         let text = row(&title, &when, &backup, can_undo);
-        dialog.body.line(vec![mark, Span::styled(text, style)]);
+        dialog
+            .body
+            .line(vec![mark, Span::styled(text, style)])
+            .clickable(Target::row(index, cursor));
     }
     dialog.keep_visible = Some(cursor + 1);
     dialog.keys = vec![CHOOSE, CANCEL];
@@ -152,7 +160,10 @@ pub(super) fn brokers(choices: &[BrokerChoice], cursor: usize, theme: &Theme) ->
     for (index, choice) in choices.iter().enumerate() {
         let (mark, style) = row_mark(index == cursor, theme);
         let label = Span::styled(choice.label.clone(), theme.title.patch(style));
-        dialog.body.hanging(vec![mark], vec![label]);
+        dialog
+            .body
+            .hanging(vec![mark], vec![label])
+            .clickable(Target::row(index, cursor));
         let dirs = choice.log_dirs.iter().map(|dir| dir.display().to_string());
         let dirs = dirs.collect::<Vec<_>>().join(", ");
         let facts = format!("Found through {}. Log dirs: {dirs}", choice.source);

@@ -33,6 +33,7 @@ use super::theme::Theme;
 /// The number of rows that a page key moves in a dialog.
 const PAGE: u16 = 10;
 const CANCEL: KeyHint = KeyHint::new("Esc", "Cancel");
+const BACK: KeyHint = KeyHint::new("Esc", "Back");
 const CLOSE: KeyHint = KeyHint::new("Esc", "Close");
 const CHOOSE: KeyHint = KeyHint::new("↑↓", "Choose");
 
@@ -45,7 +46,7 @@ pub(super) fn on_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
         Overlay::Command(_) => match key.code {
             KeyCode::Down => Some(Action::Complete(1)),
             KeyCode::Up => Some(Action::Complete(-1)),
-            _ => keymap::edit(key),
+            _ => text_key(key),
         },
         Overlay::FreeSpace(dialog) => free_space::on_key(dialog, key),
         Overlay::WhatIf => retention::on_key(key),
@@ -54,12 +55,14 @@ pub(super) fn on_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
         Overlay::Live(dialog) if dialog.prompt.is_some() => text_key(key),
         Overlay::Form(form) => match (&form.0, key.code) {
             (OpenForm::Truncate(_) | OpenForm::Version(_), _) => text_key(key),
-            (_, KeyCode::Left | KeyCode::Backspace) => Some(Action::Complete(-1)),
+            (OpenForm::Commands(_), _) => viewer_key(key),
+            (_, KeyCode::Backspace) => Some(Action::Complete(-1)),
             _ => list_key(key),
         },
         Overlay::Plan(_) | Overlay::Live(_) => viewer_key(key),
         Overlay::Lines { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| viewer_key(key)),
         Overlay::Acts { .. } => keymap::find(&keymap::FORMS, key, 1).or_else(|| list_key(key)),
+        Overlay::Quit if key.code == KeyCode::Char('l') => Some(Action::Choose('l')),
         Overlay::Chooser { .. } | Overlay::Kept { .. } | Overlay::Quit => list_key(key),
     }
 }
@@ -82,9 +85,11 @@ fn viewer_key(key: KeyEvent) -> Option<Action> {
 }
 
 fn list_key(key: KeyEvent) -> Option<Action> {
+    let key = keymap::level_key(key);
     keymap::find(&keymap::MOVES, key, PAGE).or(match key.code {
         KeyCode::Esc => Some(Action::Back),
         KeyCode::Enter => Some(Action::Enter),
+        KeyCode::Char('?') => Some(Action::OpenHelp),
         KeyCode::Char(letter) => Some(Action::Choose(letter)),
         _ => None,
     })
@@ -108,14 +113,14 @@ pub(super) fn render(
         }
         Overlay::WhatIf => return retention::render(state, theme, screen, buf),
         Overlay::Chooser { cursor } => lists::brokers(&state.world.choices, *cursor, theme),
-        Overlay::Help { input, scroll } => help::dialog(input, *scroll, bindings, theme),
+        Overlay::Help { input, scroll } => help::dialog(input, *scroll, bindings, state, theme),
         Overlay::Command(line) => command::command(line, theme),
         Overlay::Filter { input, .. } => command::filter(input, state, theme),
         Overlay::Acts {
             items,
             cursor,
             refused,
-        } => lists::actions(items, *cursor, refused.as_deref(), theme, screen),
+        } => lists::actions((items, *cursor), refused.as_deref(), state, theme, screen),
         Overlay::Kept {
             items,
             cursor,
@@ -134,6 +139,7 @@ pub(super) fn render(
             OpenForm::Recover(form) => recover::dialog(form, state, theme, screen),
             OpenForm::Truncate(form) => truncate::dialog(form, state, theme),
             OpenForm::Version(form) => next_step::version(form, state, theme),
+            OpenForm::Commands(page) => command::commands(page, theme),
             OpenForm::Refused(refused) => next_step::refused(refused, theme),
         },
         Overlay::Quit => quit(state, theme),

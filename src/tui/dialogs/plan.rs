@@ -7,8 +7,8 @@
 //! │                                                                             │
 //! │ ▸ 12 file operations in plan 7f3a91c2                                       │
 //! │                                                                             │
-//! │ To confirm, type:  orders-1 165 records                                     │
-//! │ > ▏                                                                         │
+//! │ To confirm, type:  165                                                      │
+//! │ > ▏  (the number of records that orders-1 loses)                            │
 //! │                                                                             │
 //! │ Enter Apply  Esc Cancel                                                     │
 //! └─────────────────────────────────────────────────────────────────────────────┘
@@ -26,7 +26,7 @@ use crate::tui::kit::Dialog;
 use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
 
-use super::{CANCEL, CLOSE, add_aligned, add_labelled, input_spans};
+use super::{BACK, CANCEL, CLOSE, add_aligned, add_labelled, input_spans};
 
 const WIDTH: u16 = 100;
 /// Only this many details before and after the scroll position are formatted. A plan can have 100,000.
@@ -119,7 +119,7 @@ impl PlanView<'_> {
         dialog.border = (text.risk_tone == Tone::Danger).then_some(style);
         self.add_body(&mut dialog, review);
         match self.prompt {
-            Some(prompt) => self.add_prompt(&mut dialog, prompt),
+            Some(prompt) => self.add_prompt(&mut dialog, prompt, review),
             None => self.add_keys(&mut dialog, review),
         }
         dialog
@@ -151,9 +151,6 @@ impl PlanView<'_> {
         dialog.scroll = self.scroll;
         match review.unfolded {
             Unfolded::Nothing => {}
-            Unfolded::Command => {
-                body.blank().text(&review.command, theme.title);
-            }
             Unfolded::Details => {
                 let skipped = self.scroll.saturating_sub(body.len() + DETAILS_MARGIN);
                 for line in review.details.iter().skip(skipped).take(2 * DETAILS_MARGIN) {
@@ -168,13 +165,14 @@ impl PlanView<'_> {
         if let Some(why) = self.refused {
             dialog.pinned.text(why, self.theme.warn);
         }
-        let label = |part, shows, hides| {
-            if review.unfolded == part {
-                hides
-            } else {
-                shows
-            }
+        let details = match review.unfolded {
+            Unfolded::Nothing => "Details",
+            Unfolded::Details => "Hide",
         };
+        let has_records = self
+            .state
+            .plan_loss()
+            .is_some_and(|it| it.entries.iter().any(|it| it.first_offset.is_some()));
         let proceed = if self.state.session.is_armed() {
             KeyHint::new("Enter", "Continue")
         } else {
@@ -188,24 +186,21 @@ impl PlanView<'_> {
         let keys = [
             can_proceed.then_some(proceed),
             self.has_next_step.then_some(NEXT_STEP),
-            Some(KeyHint::new(
-                "d",
-                label(Unfolded::Details, "Details", "Hide"),
-            )),
-            Some(KeyHint::new(
-                "c",
-                label(Unfolded::Command, "Show command", "Hide command"),
-            )),
-            review
-                .is_recovery
-                .then_some(KeyHint::new("h", "After recovery")),
+            has_records.then_some(KeyHint::new("V", "Records")),
+            Some(KeyHint::new("d", details)),
+            Some(KeyHint::new("c", "Show command")),
+            review.is_recovery.then_some(KeyHint::new("A", "Recheck")),
             is_balance.then_some(KeyHint::new("t", "Throttle")),
-            Some(if can_proceed { CANCEL } else { CLOSE }),
+            Some(match (&self.state.view.dialogs.origin, can_proceed) {
+                (Some(_), _) => BACK,
+                (None, true) => CANCEL,
+                (None, false) => CLOSE,
+            }),
         ];
         dialog.keys = keys.into_iter().flatten().collect();
     }
 
-    fn add_prompt(&self, dialog: &mut Dialog, prompt: &Prompt) {
+    fn add_prompt(&self, dialog: &mut Dialog, prompt: &Prompt, review: &Review) {
         let theme = self.theme;
         let is_deaf = prompt.is_deaf(self.state.now);
         let wait = Span::styled(if is_deaf { " (wait)" } else { "" }, theme.dim);
@@ -213,7 +208,11 @@ impl PlanView<'_> {
         dialog.title.push_str(&wait.content);
         let Phrase::Exactly(phrase) = &prompt.phrase else {
             let question = Span::styled("Apply this plan? y/N", theme.title);
-            dialog.pinned.line(vec![question, wait]);
+            dialog.pinned.line(vec![
+                question,
+                wait,
+                Span::raw(format!(" {}", prompt.input.value())),
+            ]);
             dialog.keys = vec![KeyHint::new("y", "Apply"), CANCEL];
             return;
         };
@@ -222,6 +221,14 @@ impl PlanView<'_> {
         dialog.pinned.hanging(vec![label], vec![phrase]);
         let mut typed = input_spans(&prompt.input, theme);
         typed.push(wait);
+        if let Some(meaning) = review
+            .confirmation
+            .meaning
+            .as_ref()
+            .filter(|_| !prompt.wrong)
+        {
+            typed.push(Span::styled(format!("  ({meaning})"), theme.text));
+        }
         if prompt.wrong {
             let text = " That does not match. Nothing was changed.";
             typed.push(Span::styled(text, theme.danger));

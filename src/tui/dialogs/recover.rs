@@ -17,11 +17,12 @@ use crate::plan::OnLoss;
 use crate::plan::loss::Count;
 use crate::present::offline::options::Repair;
 use crate::present::text;
+use crate::tui::drawn::Target;
 use crate::tui::kit::{Dialog, Prose, gauge};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
-use super::{CANCEL, CHOOSE, fit, row_mark};
+use super::{BACK, CANCEL, CHOOSE, fit, row_mark};
 
 const TITLE: &str = "Recover the broker";
 const LABEL_WIDTH: usize = 41;
@@ -107,8 +108,9 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
         Some(CHOOSE),
         is_available.then_some(KeyHint::new("Enter", enter)),
         (is_available && !is_last).then_some(KeyHint::new("a", "Best option for the rest")),
-        (index > 0).then_some(KeyHint::new("←", "Back")),
-        Some(CANCEL),
+        Some(KeyHint::new("V", "Records")),
+        Some(KeyHint::new("f", "From a donor")),
+        Some(if index > 0 { BACK } else { CANCEL }),
     ];
     dialog.keys = keys.into_iter().flatten().collect();
     dialog
@@ -149,13 +151,16 @@ fn add_option(
         Ok(text) => Span::styled(text.clone(), theme.text),
         Err(why) => Span::styled(format!("Not available: {why}"), theme.warn),
     };
+    let target = Target::row(position, choice.selected);
     if is_wide {
         row.push(Span::raw("  "));
         body.hanging(row, vec![outcome]);
     } else {
         body.line(row)
+            .clickable(target.clone())
             .hanging(vec![Span::raw("    ")], vec![outcome]);
     }
+    body.clickable(target);
 }
 
 fn lost_text(option: &Repair) -> String {

@@ -15,10 +15,10 @@ use crate::present::facts::Presence;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
 use crate::present::text;
 use crate::tui::chrome::header::with_keys;
-use crate::tui::keymap;
 use crate::tui::kit::{Anchor, Dialog, Prose, field_spans};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
+use crate::tui::{drawn, keymap};
 
 /// The width of the labels, and the least width of the values.
 const LABEL_WIDTH: usize = 16;
@@ -83,6 +83,8 @@ pub(super) fn render(state: &State, theme: &Theme, screen: Rect, buf: &mut Buffe
     // The height of the form may not depend on how many lines the header takes.
     let from_top = Rect::new(screen.x, 0, screen.width, screen.bottom());
     dialog.render(theme, from_top, buf);
+    // The form scrolls by single paragraphs, and a step of 1 would change its scope.
+    drawn::note(|drawn| drawn.paging = None);
 }
 
 struct FormView<'a> {

@@ -15,6 +15,7 @@ use ratatui::text::Span;
 use crate::app::state::forms::truncate::{TruncateEffect, TruncateField, TruncateForm};
 use crate::app::state::{Field, State};
 use crate::present::text;
+use crate::tui::drawn::Target;
 use crate::tui::kit::{Dialog, Prose, field_spans};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
@@ -27,6 +28,8 @@ const LISTED_NAMES: usize = 6;
 
 pub(super) fn dialog(form: &TruncateForm, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new("Truncate a partition", 88);
+    // The arrow keys move between the fields.
+    dialog.keep_visible = Some(0);
     let body = &mut dialog.body;
     let is_choosing = form.focus == TruncateField::Partition;
     add_field(body, "Partition", &form.partition, is_choosing, theme);
@@ -77,6 +80,7 @@ fn add_names(body: &mut Prose, form: &TruncateForm, theme: &Theme) {
     for (index, name) in names.skip(first).take(LISTED_NAMES) {
         let (_, style) = row_mark(index == form.selected, theme);
         add_note(body, vec![Span::styled(name.clone(), style)]);
+        body.clickable(Target::row(index, form.selected));
     }
     let more = form.matches.len().saturating_sub(first + LISTED_NAMES);
     if more > 0 {

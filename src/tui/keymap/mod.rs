@@ -2,8 +2,8 @@
 
 mod panes;
 
-pub(super) use panes::FOCUS;
 pub use panes::{CLUSTER_VOLUMES, DETAIL, MIRROR, OVERVIEW, REPLICAS, SEGMENTS, TABLE, VOLUMES};
+pub(super) use panes::{FOCUS, SORT};
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 use tui_input::InputRequest;
@@ -33,7 +33,7 @@ pub struct Binding {
     pub does: KeyEffect,
 }
 
-const fn binding(
+pub(super) const fn binding(
     keys: &'static [KeyCode],
     shown: &'static str,
     words: &'static str,
@@ -47,7 +47,7 @@ const fn binding(
     }
 }
 
-const fn act(action: Action) -> KeyEffect {
+pub(super) const fn act(action: Action) -> KeyEffect {
     KeyEffect::Act(action)
 }
 
@@ -86,7 +86,7 @@ pub static GLOBAL: [Binding; 19] = [
     binding(
         &[Char('x')],
         "x",
-        "List all actions for the selected row",
+        "List the actions for the selected row",
         act(Action::OpenActs),
     ),
     binding(
@@ -97,9 +97,9 @@ pub static GLOBAL: [Binding; 19] = [
     ),
     binding(&[Char('?')], "?", "Show this help", act(Action::OpenHelp)),
     binding(
-        &[Char('y')],
-        "y",
-        "Show the equivalent shell commands",
+        &[Char('c'), Char('y')],
+        "c",
+        "Show this screen as shell commands, and copy one",
         act(Action::OpenLines),
     ),
     binding(
@@ -177,8 +177,8 @@ pub static GLOBAL: [Binding; 19] = [
     ),
     binding(
         &[Esc],
-        "Esc",
-        "Cancel or go back; never quits",
+        "Esc ← h",
+        "Go one step back; never quits",
         act(Action::Back),
     ),
     binding(
@@ -228,6 +228,44 @@ pub(super) static FORMS: [Binding; 6] = [
         act(Action::OpenForm(FormKind::Undo)),
     ),
 ];
+
+/// More keys that mean the same on every pane. The length of [`GLOBAL`] is part of its public type.
+pub(super) static ROW: [Binding; 4] = [
+    binding(
+        &[Enter],
+        "Enter → l",
+        "Go one level down",
+        act(Action::Enter),
+    ),
+    binding(
+        &[Char('d')],
+        "d",
+        "Show the details of the selected row",
+        act(Action::Choose('d')),
+    ),
+    binding(
+        &[Char('V')],
+        "V",
+        "Show the records of the selected row",
+        act(Action::Choose('V')),
+    ),
+    binding(
+        &[Char('M')],
+        "M",
+        "Turn the mouse off to select text, or on again",
+        act(Action::Choose('M')),
+    ),
+];
+
+/// Returns Enter for → and `l`, Esc for ← and `h`, and any other key as it is.
+pub(super) fn level_key(key: KeyEvent) -> KeyEvent {
+    match key.code {
+        _ if !key.modifiers.is_empty() => key,
+        KeyCode::Right | Char('l') => Enter.into(),
+        KeyCode::Left | Char('h') => Esc.into(),
+        _ => key,
+    }
+}
 
 /// Returns the action of a key in `bindings`. `page` is the number of rows on a page.
 pub fn find(bindings: &[Binding], key: KeyEvent, page: u16) -> Option<Action> {

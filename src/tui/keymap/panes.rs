@@ -1,6 +1,6 @@
 //! The keys of single panes.
 
-use crossterm::event::KeyCode::{self, BackTab, Char, Down, Enter, Esc, Tab, Up};
+use crossterm::event::KeyCode::{BackTab, Char, Down, Enter, Esc, Tab, Up};
 
 use super::{Binding, act, binding};
 use crate::app::action::Action;
@@ -25,6 +25,7 @@ const REVERSE_ORDER: Binding = binding(
     "Reverse the order",
     act(Action::TurnOrder),
 );
+pub(crate) static SORT: [Binding; 3] = [NEXT_COLUMN, PREVIOUS_COLUMN, REVERSE_ORDER];
 const QUERY_BROKERS: Binding = binding(
     &[Char('r')],
     "r",
@@ -37,7 +38,7 @@ pub static TABLE: [Binding; 7] = [
     binding(
         &[Enter],
         "Enter",
-        "Open the partition, or its repair options",
+        "Show the findings and segments of the partition",
         act(Action::Enter),
     ),
     binding(
@@ -68,7 +69,7 @@ pub static SEGMENTS: [Binding; 6] = [
     binding(
         &[Enter],
         "Enter",
-        "Open the topic or the partition",
+        "Open the topic, the partition or the segment",
         act(Action::Enter),
     ),
     binding(
@@ -198,7 +199,7 @@ pub static OVERVIEW: [Binding; 1] = [binding(
 )];
 
 /// The keys that move the focus of the overview.
-pub(crate) static FOCUS: [Binding; 4] = [
+pub(crate) static FOCUS: [Binding; 2] = [
     binding(
         &[Tab, Down],
         "Tab ↓",
@@ -210,18 +211,6 @@ pub(crate) static FOCUS: [Binding; 4] = [
         "Shift-Tab ↑",
         "Focus the previous pane",
         act(Action::BesidePane(-1)),
-    ),
-    binding(
-        &[KeyCode::Right],
-        "→",
-        "Focus the other column",
-        act(Action::BesidePane(2)),
-    ),
-    binding(
-        &[KeyCode::Left],
-        "←",
-        "Focus the other column",
-        act(Action::BesidePane(-2)),
     ),
 ];
 

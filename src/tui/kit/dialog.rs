@@ -19,14 +19,17 @@ use ratatui::widgets::{
     Widget as _,
 };
 
-use super::{PaneFrame, Prose, cells, key_lines};
+use super::{PaneFrame, Prose, cells, clickable_keys, key_lines};
 use crate::app::state::Field;
 use crate::tui::canvas::put_right;
+use crate::tui::drawn::{self, Paging};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
 /// Fewer lines than this around a dialog are cleared, because they would show only pieces of frames.
 const MIN_BACKDROP: u16 = 8;
+/// A page key moves a cursor by at most this many rows.
+const MAX_CURSOR_PAGE: usize = 10;
 
 /// Where a dialog is placed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -36,6 +39,8 @@ pub(crate) enum Anchor {
     Center,
     /// Across the bottom; the pane keeps its colors, because it shows the effect of what is typed.
     Bottom,
+    /// Over all panes and without borders, so that the terminal can select its text.
+    Bare,
 }
 
 /// A dialog. Its text wraps, and its body scrolls.
@@ -72,13 +77,16 @@ impl Dialog {
 
     /// Returns the width of the text on `screen`, for bars and tables in the body.
     pub(crate) fn inner_width(&self, screen: Rect) -> u16 {
-        PaneFrame::inner_width(self.outer_width(screen))
+        match self.anchor {
+            Anchor::Bare => screen.width,
+            _ => PaneFrame::inner_width(self.outer_width(screen)),
+        }
     }
 
     fn outer_width(&self, screen: Rect) -> u16 {
         match self.anchor {
             Anchor::Center => self.max_width.min(screen.width),
-            Anchor::Bottom => screen.width,
+            Anchor::Bottom | Anchor::Bare => screen.width,
         }
     }
 
@@ -96,7 +104,7 @@ impl Dialog {
         let screen = screen.intersection(buf.area);
         let width = self.inner_width(screen);
         let available = usize::from(match self.anchor {
-            Anchor::Center => screen.height.saturating_sub(2),
+            Anchor::Center | Anchor::Bare => screen.height.saturating_sub(2),
             Anchor::Bottom => (screen.height.saturating_mul(2) / 3).saturating_sub(2),
         });
         let foot = self.foot(width, available, theme);
@@ -106,13 +114,26 @@ impl Dialog {
         let mut lines: Vec<Line<'static>> = body.take(body_height + 1).collect();
         let has_more = lines.len() > body_height;
         lines.truncate(body_height);
+        let shown_height = cells(lines.len());
         lines.extend(foot);
 
         let area = self.place(cells(lines.len()).saturating_add(2), screen, buf);
         let frame = PaneFrame::titled(&self.title)
             .headline(self.badge.clone())
             .border(self.border.unwrap_or(theme.key));
-        let inner = frame.render(theme, area, buf);
+        let inner = match self.anchor {
+            Anchor::Bare => area.inner(Margin::new(0, 1)),
+            _ => frame.render(theme, area, buf),
+        };
+        let key_count = key_lines(&self.keys, width, theme).len();
+        let rows = lines.iter().zip(inner.rows());
+        for (line, row) in rows.skip(lines.len().saturating_sub(key_count)) {
+            clickable_keys(line, row);
+        }
+        let height = shown_height.min(inner.height);
+        self.body.record_targets(first, Rect { height, ..inner });
+        let paging = self.paging(first, width, body_height);
+        drawn::note(|drawn| drawn.paging = Some(paging));
         Paragraph::new(lines).render(inner, buf);
         if first > 0 || has_more {
             self.show_position(first, has_more, theme, area, buf);
@@ -126,7 +147,7 @@ impl Dialog {
             key_lines(&self.keys, width, theme),
         ];
         let needed: usize = parts.iter().map(Vec::len).sum();
-        let is_spacious = self.anchor == Anchor::Center && needed + 2 <= available * 2 / 3;
+        let is_spacious = self.anchor != Anchor::Bottom && needed + 2 <= available * 2 / 3;
         let mut lines = Vec::new();
         for part in parts.into_iter().filter(|part| !part.is_empty()) {
             if is_spacious && !(self.body.is_empty() && lines.is_empty()) {
@@ -137,24 +158,58 @@ impl Dialog {
         lines
     }
 
+    /// Returns the earliest start from which the paragraphs before `end` all fit into `height` lines.
+    fn start_for(&self, end: usize, width: u16, height: usize) -> usize {
+        let mut used = 0;
+        let fits = |&index: &usize| {
+            let lines = self.body.paragraphs(index, width).next();
+            used += lines.map_or(0, |lines| lines.len());
+            used <= height
+        };
+        let start = (0..end).rev().take_while(fits).last();
+        start.unwrap_or(end.saturating_sub(1))
+    }
+
     /// Returns the first paragraph to show in a body of `height` lines.
     fn first_shown(&self, width: u16, height: usize) -> usize {
-        // The earliest start from which the paragraphs before `end` all fit.
-        let start_for = |end: usize| {
-            let mut used = 0;
-            let fits = |&index: &usize| {
-                let lines = self.body.paragraphs(index, width).next();
-                used += lines.map_or(0, |lines| lines.len());
-                used <= height
-            };
-            let start = (0..end).rev().take_while(fits).last();
-            start.unwrap_or(end.saturating_sub(1))
-        };
-        let first = self.scroll.min(start_for(self.body.len()));
+        let first = self
+            .scroll
+            .min(self.start_for(self.body.len(), width, height));
         match self.keep_visible.filter(|&index| index < self.body.len()) {
-            Some(index) => first.max(start_for(index + 1)).min(index),
+            Some(index) => first
+                .max(self.start_for(index + 1, width, height))
+                .min(index),
             None => first,
         }
+    }
+
+    fn paging(&self, first: usize, width: u16, height: usize) -> Paging {
+        let mut used = 0;
+        let whole = self.body.paragraphs(first, width).take_while(|lines| {
+            used += lines.len();
+            used <= height
+        });
+        let whole = whole.count().max(1);
+        if self.keep_visible.is_some() || self.has_cursor() {
+            let page = whole.min(MAX_CURSOR_PAGE).cast_signed();
+            return Paging {
+                up: -page,
+                down: page,
+                end: None,
+            };
+        }
+        let step = |to: usize| to.cast_signed() - self.scroll.cast_signed();
+        let last = self.start_for(self.body.len(), width, height);
+        Paging {
+            up: step(self.start_for(first, width, height)),
+            down: step(last.min(first + whole)),
+            end: Some(step(last)),
+        }
+    }
+
+    /// Checks whether the arrow keys move a cursor, and do not scroll.
+    fn has_cursor(&self) -> bool {
+        self.anchor == Anchor::Bottom || self.keys.iter().any(|hint| hint.key == "↑↓")
     }
 
     /// Clears the rows of the dialog from edge to edge, so that no scraps of text stay beside it.
@@ -170,6 +225,10 @@ impl Dialog {
                 screen.y + (screen.height - height) / 2
             }
             Anchor::Bottom => screen.bottom() - height,
+            Anchor::Bare => {
+                Clear.render(screen, buf);
+                screen.y
+            }
         };
         Clear.render(
             Rect {

@@ -1,7 +1,11 @@
 //! Key hints as text: `Enter Apply  Esc Cancel`.
 
+use crossterm::event::KeyCode;
+use ratatui::layout::Rect;
 use ratatui::text::{Line, Span};
 
+use super::cells;
+use crate::tui::drawn::{Target, clickable};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
@@ -22,4 +26,39 @@ pub(crate) fn key_lines(hints: &[KeyHint], width: u16, theme: &Theme) -> Vec<Lin
         }
     }
     lines
+}
+
+/// Makes each hint of one of [`key_lines`] clickable. Of several keys, a click on the label presses the last.
+pub(crate) fn clickable_keys(line: &Line<'_>, area: Rect) {
+    let mut x = area.x;
+    // Each hint is a key and a label, and a gap follows all but the last.
+    for hint in line.spans.chunks(3) {
+        let [key, label, ..] = hint else { return };
+        let hint_end = x.saturating_add(cells(key.width() + label.width()));
+        let names = key.content.split_inclusive([' ', '↑', '←']);
+        for name in names {
+            if let Some(code) = key_code(name.trim()) {
+                let place = Rect::new(x, area.y, hint_end.saturating_sub(x), 1);
+                clickable(place.intersection(area), Target::Key(code));
+            }
+            x = x.saturating_add(cells(name.chars().count()));
+        }
+        x = hint_end.saturating_add(cells(GAP.len()));
+    }
+}
+
+fn key_code(name: &str) -> Option<KeyCode> {
+    Some(match name {
+        "Enter" => KeyCode::Enter,
+        "Esc" => KeyCode::Esc,
+        "Tab" => KeyCode::Tab,
+        "Space" => KeyCode::Char(' '),
+        "PgUp" => KeyCode::PageUp,
+        "PgDn" => KeyCode::PageDown,
+        "↑" => KeyCode::Up,
+        "↓" => KeyCode::Down,
+        "←" => KeyCode::Left,
+        "→" => KeyCode::Right,
+        letter => KeyCode::Char(letter.parse().ok()?),
+    })
 }

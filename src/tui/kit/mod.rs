@@ -4,13 +4,14 @@ mod bars;
 mod dialog;
 mod frame;
 mod keys;
+mod order;
 mod prose;
 mod table;
 
 pub(super) use bars::{gauge, sparkline, stacked_bar};
 pub(super) use dialog::{Anchor, Dialog, field_spans};
 pub(super) use frame::PaneFrame;
-pub(super) use keys::key_lines;
+pub(super) use keys::{clickable_keys, key_lines};
 pub(super) use prose::Prose;
 pub(super) use table::{Cell, Column, DataTable, Row, Rows, SortOrder};
 

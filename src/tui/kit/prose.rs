@@ -8,6 +8,7 @@ use ratatui::widgets::{Paragraph, Widget as _};
 use unicode_width::UnicodeWidthChar as _;
 
 use super::cells;
+use crate::tui::drawn::{Target, clickable};
 
 /// The width of the label column of [`Prose::labelled`], gap included.
 const LABEL_WIDTH: usize = 11;
@@ -19,6 +20,7 @@ const MIN_TEXT_WIDTH: usize = 16;
 struct Entry {
     prefix: Vec<Span<'static>>,
     body: Vec<Span<'static>>,
+    target: Option<Target>,
 }
 
 /// A list of paragraphs.
@@ -44,7 +46,11 @@ impl Prose {
         prefix: Vec<Span<'static>>,
         body: Vec<Span<'static>>,
     ) -> &mut Self {
-        self.entries.push(Entry { prefix, body });
+        self.entries.push(Entry {
+            prefix,
+            body,
+            target: None,
+        });
         self
     }
 
@@ -52,6 +58,37 @@ impl Prose {
     pub(crate) fn labelled(&mut self, label: Span<'static>, body: Span<'static>) -> &mut Self {
         let padded = format!("{:<LABEL_WIDTH$}", format!("{label}  "));
         self.hanging(vec![label.content(padded)], vec![body])
+    }
+
+    /// Says what a click on the last paragraph does.
+    pub(crate) fn clickable(&mut self, target: Target) -> &mut Self {
+        if let Some(entry) = self.entries.last_mut() {
+            entry.target = Some(target);
+        }
+        self
+    }
+
+    /// Records the clickable paragraphs that `area` shows from paragraph `first` on.
+    pub(super) fn record_targets(&self, first: usize, area: Rect) {
+        if self.entries.iter().all(|it| it.target.is_none()) {
+            return;
+        }
+        let mut y = area.y;
+        for (entry, lines) in self
+            .entries
+            .iter()
+            .skip(first)
+            .zip(self.paragraphs(first, area.width))
+        {
+            if y >= area.bottom() {
+                return;
+            }
+            let place = Rect::new(area.x, y, area.width, cells(lines.len())).intersection(area);
+            if let Some(target) = &entry.target {
+                clickable(place, target.clone());
+            }
+            y = place.bottom();
+        }
     }
 
     pub(crate) fn blank(&mut self) -> &mut Self {
@@ -89,6 +126,7 @@ impl Prose {
 
     /// Draws the text at the top of `area` and returns the area below it. The caller reserves [`Prose::height`].
     pub(crate) fn render(&self, area: Rect, buf: &mut Buffer) -> Rect {
+        self.record_targets(0, area);
         let lines = self.lines(area.width);
         let used = cells(lines.len()).min(area.height);
         Paragraph::new(lines).render(area, buf);

@@ -9,7 +9,9 @@ use ratatui::widgets::{
 };
 
 use super::cells;
+use super::order::{self, Sort, SortColumn};
 use crate::tui::canvas::{cut, cut_middle, put, width};
+use crate::tui::drawn::{self, DrawnTable, Target, clickable};
 use crate::tui::theme::Theme;
 
 /// The spaces between two columns.
@@ -43,6 +45,9 @@ pub(crate) struct Column {
     kind: Kind,
     /// Optional columns are dropped in descending order of this; 0 is never dropped.
     drop_order: u8,
+    /// Whether the state orders the rows. If no column says so, the table sorts itself.
+    is_ordered: bool,
+    arrow: Option<SortOrder>,
 }
 
 impl Column {
@@ -71,6 +76,8 @@ impl Column {
             title,
             kind,
             drop_order: 0,
+            is_ordered: false,
+            arrow: None,
         }
     }
 
@@ -82,12 +89,25 @@ impl Column {
 
     /// Adds an arrow to the title if the table is sorted by this column.
     pub(crate) fn sorted(mut self, direction: Option<SortOrder>) -> Self {
-        match direction {
-            Some(SortOrder::Ascending) => self.title.push('▲'),
-            Some(SortOrder::Descending) => self.title.push('▼'),
-            None => {}
-        }
+        (self.is_ordered, self.arrow) = (true, direction);
         self
+    }
+
+    /// Returns the title with its arrow, which takes the place of any padding.
+    fn heading(&self) -> String {
+        let arrow = match self.arrow {
+            Some(SortOrder::Ascending) => '▲',
+            Some(SortOrder::Descending) => '▼',
+            None => return self.title.clone(),
+        };
+        let (title, len) = (
+            format!("{}{arrow}", self.title.trim()),
+            self.title.chars().count(),
+        );
+        match self.kind {
+            Kind::Number => format!("{title:>len$}"),
+            _ => format!("{title:len$}"),
+        }
     }
 }
 
@@ -130,6 +150,8 @@ impl<'a> Cell<'a> {
 pub(crate) struct Row<'a> {
     cells: Vec<Cell<'a>>,
     is_marked: bool,
+    /// Text across all columns, in place of the cells.
+    banner: Option<Span<'static>>,
 }
 
 impl<'a> Row<'a> {
@@ -137,6 +159,14 @@ impl<'a> Row<'a> {
         Self {
             cells,
             is_marked: false,
+            banner: None,
+        }
+    }
+
+    pub(crate) fn banner(text: Span<'static>) -> Self {
+        Self {
+            banner: Some(text),
+            ..Self::new(Vec::new())
         }
     }
 
@@ -162,12 +192,56 @@ pub(crate) struct Rows<'a, F> {
 pub(crate) struct DataTable {
     offset: usize,
     page: u16,
+    /// The order of a table that sorts itself.
+    sort: Option<Sort>,
 }
 
 impl DataTable {
     /// Returns how many rows fitted at the last frame.
     pub(crate) fn page(&self) -> u16 {
         self.page
+    }
+
+    /// Returns the line of the table on which the last frame drew a row.
+    pub(crate) fn line_of(&self, row: usize) -> usize {
+        row.saturating_sub(self.offset)
+    }
+
+    /// Scrolls so that a row is on this line of the table.
+    pub(crate) fn place(&mut self, row: usize, line: usize) {
+        self.offset = row.saturating_sub(line);
+    }
+
+    /// Applies the sort keys since the last frame, and returns the index of each row in its order. It is empty for the state's order.
+    fn sort<'a>(
+        &mut self,
+        content: &Rows<'_, impl Fn(usize) -> Row<'a>>,
+        columns: &mut [Column],
+    ) -> Vec<usize> {
+        let sortable = columns.iter().enumerate().filter_map(|(index, column)| {
+            let is_shown =
+                !column.title.is_empty() && !matches!(column.kind, Kind::Flexible { .. });
+            is_shown.then_some((index, column.kind == Kind::Number))
+        });
+        let sortable: Vec<SortColumn> = sortable.collect();
+        drawn::note(|drawn| {
+            for change in drawn.resorts.drain(..) {
+                self.sort = order::changed(self.sort, change, &sortable);
+            }
+        });
+        let sorted = self
+            .sort
+            .and_then(|(index, order)| Some((index, order, columns.get_mut(index)?)));
+        let Some((index, direction, column)) = sorted else {
+            return Vec::new();
+        };
+        (column.arrow, column.drop_order) = (Some(direction), 0);
+        let text = |row: usize| match (content.row)(row).cells.get(index) {
+            Some(Cell::Text(span)) => span.content.to_string(),
+            _ => String::new(),
+        };
+        let texts: Vec<String> = (0..content.len).map(text).collect();
+        order::sorted(&texts, column.kind == Kind::Number, direction)
     }
 
     /// Draws the header and the rows around the cursor. The scrollbar is drawn on the frame, two cells right of `area`.
@@ -179,11 +253,22 @@ impl DataTable {
         buf: &mut Buffer,
     ) {
         let area = area.intersection(buf.area);
-        let columns = content.columns;
+        let mut columns = content.columns.to_vec();
+        let sorts_itself = content.cursor.is_some() && !columns.iter().any(|it| it.is_ordered);
+        let order = if sorts_itself {
+            self.sort(content, &mut columns)
+        } else {
+            Vec::new()
+        };
+        let columns = columns.as_slice();
+        let index_at = |place: usize| order.get(place).copied().unwrap_or(place);
+        let place = (content.cursor)
+            .map(|cursor| order.iter().position(|it| *it == cursor).unwrap_or(cursor));
         let header = u16::from(columns.iter().any(|column| !column.title.is_empty()));
         self.page = area.height.saturating_sub(header);
-        self.scroll_to(content.len, content.cursor);
+        self.scroll_to(content.len, place);
         let shown = self.offset..content.len.min(self.offset + usize::from(self.page));
+        let shown = shown.map(index_at);
         let rows: Vec<Row<'a>> = shown.clone().map(&content.row).collect();
 
         let gutter = if content.cursor.is_some() { 2 } else { 0 }.min(area.width);
@@ -204,7 +289,7 @@ impl DataTable {
             .column_spacing(GAP)
             .flex(Flex::Start);
         if header > 0 {
-            let title = |column: &Column| Cell::text(column.title.clone(), theme.heading());
+            let title = |column: &Column| Cell::text(column.heading(), theme.heading());
             let titles: Vec<_> = columns.iter().map(title).collect();
             table = table.header(widgets::Row::new(lines(&titles)));
         }
@@ -212,19 +297,52 @@ impl DataTable {
 
         let first_width = widths.iter().flatten().next().copied().unwrap_or(0);
         for ((index, row), y) in shown.zip(&rows).zip(header..) {
+            if let Some(cursor) = content.cursor {
+                clickable(
+                    Rect::new(area.x, area.y + y, area.width, 1),
+                    Target::row(index, cursor),
+                );
+            }
+            if let Some(banner) = &row.banner {
+                put(
+                    buf,
+                    table_area,
+                    (0, y),
+                    &cut(&banner.content, table_area.width),
+                    banner.style,
+                );
+            }
             if row.is_marked && gutter > 0 {
                 put(buf, area, (1, y), "●", theme.marked);
             }
             if content.cursor == Some(index) {
                 put(buf, area, (0, y), "›", theme.key.patch(theme.title));
                 // Only the name is inverted: inverted bars and maps would swap their meaning.
-                let name = Rect::new(table_area.x, area.y + y, first_width, 1);
+                let name_width = row
+                    .banner
+                    .as_ref()
+                    .map_or(first_width, |it| cells(it.width()));
+                let name = Rect::new(table_area.x, area.y + y, name_width, 1);
                 let style = theme.selected.add_modifier(Modifier::BOLD);
                 buf.set_style(name.intersection(area), style);
             }
         }
-        if content.cursor.is_some() {
+        if let Some(place) = place {
             self.scrollbar(content.len, theme, area, buf);
+            clickable_titles(
+                columns,
+                &widths,
+                Rect {
+                    height: header.min(area.height),
+                    ..table_area
+                },
+            );
+            let table = if sorts_itself {
+                DrawnTable::SelfSorting { order, place }
+            } else {
+                DrawnTable::Ordered(columns.iter().position(|it| it.arrow.is_some()))
+            };
+            drawn::note(|drawn| drawn.table = Some(table));
         }
     }
 
@@ -257,11 +375,22 @@ impl DataTable {
     }
 }
 
+fn clickable_titles(columns: &[Column], widths: &[Option<u16>], header: Rect) {
+    let mut x = header.x;
+    for (index, (column, width)) in columns.iter().zip(widths).enumerate() {
+        if let Some(width) = *width {
+            let target = Target::Column(index, column.title.trim().to_owned());
+            clickable(Rect { x, width, ..header }.intersection(header), target);
+            x = x.saturating_add(width).saturating_add(GAP);
+        }
+    }
+}
+
 /// Returns the width of each column, or `None` for a dropped one.
 fn fit(columns: &[Column], rows: &[Row<'_>], available: u16) -> Vec<Option<u16>> {
     let limits = |(index, column): (usize, &Column)| {
         let cells = rows.iter().filter_map(|row| row.cells.get(index));
-        let title = width(&column.title);
+        let title = width(&column.heading());
         let content = cells.map(Cell::width).fold(title, u16::max);
         Some(match column.kind {
             Kind::Name => (content.min(MIN_NAME_WIDTH.max(title)), content),

@@ -7,7 +7,7 @@ use jiff::tz::TimeZone;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::text::{Line, Span};
-use ratatui::widgets::Widget as _;
+use ratatui::widgets::Widget;
 use tui_logger::{
     ExtLogRecord, LevelFilter, LogFormatter, TuiLoggerTargetWidget, TuiLoggerWidget,
     TuiWidgetEvent, TuiWidgetState,
@@ -24,12 +24,11 @@ use crate::tui::pane::{KeyHint, Pane, PaneId};
 use crate::tui::theme::Theme;
 
 /// The keys for the help. The pane passes them on to tui-logger, so they have no action.
-static KEYS: [Binding; 5] = [
-    key("h", "Hide or show the sources"),
-    key("↑ ↓", "Select a source"),
-    key("← →", "Show fewer or more levels of the source"),
-    key("- +", "Record fewer or more levels of the source"),
-    key("PgUp PgDn Esc", "Scroll back, forward, or to the end"),
+static KEYS: [Binding; 4] = [
+    key("v", "Show or hide the sources and their levels"),
+    key("↑ ↓", "Scroll, or select a source"),
+    key("- +", "Show fewer or more levels of the selected source"),
+    key("PgUp PgDn End", "Scroll back, forward, or to the end"),
 ];
 
 const fn key(shown: &'static str, words: &'static str) -> Binding {
@@ -79,10 +78,10 @@ impl LogPane {
     /// Returns a pane at the log's end; `times` decides whether lines begin with their time.
     pub fn new(times: bool) -> Self {
         Self {
-            widget: TuiWidgetState::new(),
+            widget: TuiWidgetState::new().set_default_display_level(LevelFilter::Info),
             times,
             position: Cell::new(Position {
-                targets: Targets::Shown,
+                targets: Targets::Hidden,
                 place: LogPlace::End,
             }),
         }
@@ -94,7 +93,7 @@ impl LogPane {
         let levels = TuiWidgetState::new()
             .set_default_display_level(LevelFilter::Info)
             .set_level_for_target("audit", LevelFilter::Warn);
-        format.widget().state(&levels).render(area, buf);
+        render_clipped(format.widget().state(&levels), area, buf);
     }
 }
 
@@ -171,6 +170,20 @@ fn first_sentences(message: &str, room: u16) -> String {
     fitting.map_or_else(|| cut(message, room), str::to_owned)
 }
 
+/// Draws a widget of tui-logger, which writes long names past the end of its area.
+fn render_clipped(widget: impl Widget, area: Rect, buf: &mut Buffer) {
+    let area = area.intersection(buf.area);
+    if !area.is_empty() {
+        let mut clipped = Buffer::empty(area);
+        widget.render(area, &mut clipped);
+        for cell in area.positions() {
+            if let (Some(to), Some(from)) = (buf.cell_mut(cell), clipped.cell(cell)) {
+                to.clone_from(from);
+            }
+        }
+    }
+}
+
 impl Pane for LogPane {
     fn render(&mut self, state: &State, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let sources_width = match self.position.get().targets {
@@ -182,23 +195,16 @@ impl Pane for LogPane {
         let events = PaneFrame::of(PaneId::Log)
             .border(theme.key)
             .render(theme, events, buf);
-        if !events.is_empty() {
-            EventFormat::new(self.times, Length::Whole, state, theme)
-                .widget()
-                .state(&self.widget)
-                .render(events, buf);
-        }
+        let format = EventFormat::new(self.times, Length::Whole, state, theme);
+        render_clipped(format.widget().state(&self.widget), events, buf);
         let sources = PaneFrame::titled("Levels by source").render(theme, sources, buf);
-        if !sources.is_empty() {
-            TuiLoggerTargetWidget::default()
-                .highlight_style(theme.selected)
-                .style(theme.text)
-                .style_show(theme.text)
-                .style_hide(theme.dim)
-                .style_off(theme.dim)
-                .state(&self.widget)
-                .render(sources, buf);
-        }
+        let levels = TuiLoggerTargetWidget::default()
+            .highlight_style(theme.selected)
+            .style(theme.text)
+            .style_show(theme.text)
+            .style_hide(theme.dim)
+            .style_off(theme.dim);
+        render_clipped(levels.state(&self.widget), sources, buf);
     }
 
     fn on_key(&self, _state: &State, key: KeyEvent) -> Option<Action> {
@@ -206,8 +212,9 @@ impl Pane for LogPane {
             return None;
         }
         let mut position = self.position.get();
+        let has_sources = position.targets == Targets::Shown;
         let event = match key.code {
-            KeyCode::Char('h') => {
+            KeyCode::Char('v') => {
                 position.targets = match position.targets {
                     Targets::Shown => Targets::Hidden,
                     Targets::Hidden => Targets::Shown,
@@ -215,18 +222,18 @@ impl Pane for LogPane {
                 self.position.set(position);
                 return Some(Action::Nothing);
             }
-            KeyCode::Char('+') => TuiWidgetEvent::PlusKey,
-            KeyCode::Char('-') => TuiWidgetEvent::MinusKey,
-            KeyCode::Up | KeyCode::Char('k') => TuiWidgetEvent::UpKey,
-            KeyCode::Down | KeyCode::Char('j') => TuiWidgetEvent::DownKey,
-            KeyCode::Left => TuiWidgetEvent::LeftKey,
-            KeyCode::Right => TuiWidgetEvent::RightKey,
-            KeyCode::PageUp => {
+            KeyCode::Char('+') if has_sources => TuiWidgetEvent::RightKey,
+            KeyCode::Char('-') if has_sources => TuiWidgetEvent::LeftKey,
+            KeyCode::Up | KeyCode::Char('k') if has_sources => TuiWidgetEvent::UpKey,
+            KeyCode::Down | KeyCode::Char('j') if has_sources => TuiWidgetEvent::DownKey,
+            KeyCode::PageUp | KeyCode::Up | KeyCode::Char('k') => {
                 position.place = LogPlace::Back;
                 TuiWidgetEvent::PrevPageKey
             }
-            KeyCode::PageDown => TuiWidgetEvent::NextPageKey,
-            KeyCode::Esc if position.place == LogPlace::Back => {
+            KeyCode::PageDown | KeyCode::Down | KeyCode::Char('j') => TuiWidgetEvent::NextPageKey,
+            KeyCode::Esc | KeyCode::End | KeyCode::Char('G')
+                if position.place == LogPlace::Back =>
+            {
                 position.place = LogPlace::End;
                 TuiWidgetEvent::EscapeKey
             }
@@ -242,12 +249,18 @@ impl Pane for LogPane {
     }
 
     fn key_hints(&self, _state: &State) -> Vec<KeyHint> {
-        vec![
-            KeyHint::new("PgUp PgDn", "Scroll"),
-            KeyHint::new("↑↓", "Source"),
-            KeyHint::new("←→", "Levels"),
-            KeyHint::new("h", "Hide sources"),
-            KeyHint::new("Esc", "Back"),
-        ]
+        let mut hints = match self.position.get().targets {
+            Targets::Hidden => vec![
+                KeyHint::new("PgUp PgDn", "Scroll"),
+                KeyHint::new("v", "Levels"),
+            ],
+            Targets::Shown => vec![
+                KeyHint::new("↑↓", "Source"),
+                KeyHint::new("- +", "Levels"),
+                KeyHint::new("v", "Hide sources"),
+            ],
+        };
+        hints.push(KeyHint::new("Esc", "Back"));
+        hints
     }
 }

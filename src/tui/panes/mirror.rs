@@ -43,10 +43,10 @@ static KEYS: [Binding; 3] = [
         does: KeyEffect::Act(Action::Choose('f')),
     },
     Binding {
-        keys: &[KeyCode::Char('l')],
-        shown: "l",
+        keys: &[KeyCode::Char('n')],
+        shown: "n",
         words: "Go to the findings, or back to the flows",
-        does: KeyEffect::Act(Action::Choose('l')),
+        does: KeyEffect::Act(Action::Choose('n')),
     },
     notes::DETAILS,
 ];
@@ -134,11 +134,11 @@ impl Pane for MirrorPane {
         let view = &state.view.mirror;
         let hints: &[_] = match (&view.page, view.section()) {
             _ if !matches!(state.shown().mirror, Some(Ok(_))) => &[("r", "Read"), BACK],
-            (_, Section::Findings) => &[PLAN, ("l", "Flows"), ("d", "Details"), ("/", "Filter")],
+            (_, Section::Findings) => &[PLAN, ("n", "Flows"), ("d", "Details"), ("/", "Filter")],
             (MirrorPage::Flows, _) => &[
                 PLAN,
                 ("Enter", "Partitions"),
-                ("l", "Findings"),
+                ("n", "Findings"),
                 ("/", "Filter"),
             ],
             (MirrorPage::Partitions(_), _) => &[PLAN, ("Enter", "Groups"), BACK, ("< >", "Sort")],

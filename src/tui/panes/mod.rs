@@ -10,6 +10,7 @@ mod overview;
 mod recovery;
 mod replicas;
 mod segments;
+mod viewer;
 mod volumes;
 
 pub use cluster_volumes::ClusterVolumesPane;
@@ -19,4 +20,5 @@ pub use overview::OverviewPane;
 pub use recovery::RecoveryPane;
 pub use replicas::ReplicasPane;
 pub use segments::SegmentsPane;
+pub(super) use viewer::ViewerPane;
 pub use volumes::VolumesPane;

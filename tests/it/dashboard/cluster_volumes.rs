@@ -74,7 +74,7 @@ fn an_action_uses_the_selected_dir_after_the_order_changes() {
     session.type_keys("j");
     session.event(sample(1));
     session.take();
-    session.type_keys("xh");
+    session.type_keys("xC");
     let wish = AdminRequest::Cordon {
         broker: 2,
         dir: "/var/lib/k1".to_owned(),

@@ -40,7 +40,7 @@ fn prompt(session: &Session) -> bool {
 fn a_recovery_is_planned_confirmed_applied_and_checked_again() {
     let mut session = listed();
     session.take();
-    session.type_keys("2xa");
+    session.type_keys("xa");
     assert_eq!(
         requests(&mut session),
         [Effect::Plan(PlanRequest::default())]
@@ -182,7 +182,8 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
         at: NOW,
     });
     session.type_keys("y");
-    assert_eq!(requests(&mut session), []);
+    let is_apply = |it: &Effect| matches!(it, Effect::Apply { .. });
+    assert!(!requests(&mut session).iter().any(is_apply));
 }
 
 #[test]
@@ -231,7 +232,7 @@ fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
 #[test]
 fn the_menu_decides_on_the_open_partition() {
     let mut session = with_plan(plan());
-    session.type_keys(":payments-1\nxf");
+    session.type_keys(":payments-1\nxK");
     let [Effect::ReadBytes { .. }, Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
@@ -239,7 +240,7 @@ fn the_menu_decides_on_the_open_partition() {
     let alone = vec![(dirs()[0].clone(), "payments-1".to_owned())];
     assert_eq!(request.scope, Scope::Logs(alone));
     let mut session = with_plan(plan());
-    session.type_keys(":payments-1\nxl");
+    session.type_keys(":payments-1\n:leave\n");
     assert_eq!(session.state.selected_log().unwrap().choice, Choice::Leave);
     assert!(session.screen(120, 32).contains("DO NOT START"));
 }
@@ -247,10 +248,10 @@ fn the_menu_decides_on_the_open_partition() {
 #[test]
 fn each_repair_has_its_letter_and_its_command() {
     for (letter, command, way) in [
-        ('V', "salvage", OnLoss::Salvage),
-        ('c', "cut-here", OnLoss::CutHere),
+        ('s', "salvage", OnLoss::Salvage),
+        ('u', "cut-here", OnLoss::CutHere),
         ('e', "keep", OnLoss::Leave),
-        ('f', "kafkas-way", OnLoss::LikeKafka),
+        ('K', "kafkas-way", OnLoss::LikeKafka),
     ] {
         for keys in [format!("x{letter}"), format!(":{command}\n")] {
             let mut session = with_plan(plan());
@@ -310,7 +311,7 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
         _ => None,
     };
     let mut session = with_plan(plan());
-    session.type_keys("2xu");
+    session.type_keys("xu");
     assert!(requests(&mut session).contains(&Effect::ListKept));
     session.event(Event::Kept(kept()));
     session.press(KeyCode::Down);
@@ -357,7 +358,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
         ("to-last-stable", TruncationTarget::LastStable),
     ] {
         let mut session = with_plan(plan());
-        session.type_keys(&format!(":audit-0\nxn{words}\n"));
+        session.type_keys(&format!(":audit-0\nxt{words}\n"));
         let acts = requests(&mut session);
         let Some(Effect::Plan(request)) = acts.last() else {
             panic!("{words}: {acts:?}");
@@ -379,7 +380,7 @@ fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
 #[test]
 fn a_hand_over_is_chosen_in_the_plan() {
     let mut session = with_plan(plan_of_cuts());
-    session.type_keys(":plan\nh");
+    session.type_keys(":plan\nA");
     let [Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };
@@ -450,7 +451,7 @@ fn the_marked_partitions_are_recovered_together() {
     let mut session = with_plan(plan());
     session.type_keys("2/audit\n /click\n ");
     session.press(KeyCode::Esc);
-    session.type_keys("xm");
+    session.type_keys("gxa");
     let [Effect::Plan(request)] = &requests(&mut session)[..] else {
         panic!("not a plan");
     };

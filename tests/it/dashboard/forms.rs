@@ -205,6 +205,8 @@ fn the_choices_lead_to_one_plan_for_the_host_and_one_confirmation() {
     keep("recover-plan", session);
     session.type_keys("y");
     session.assert_readable("recover --apply --yes c0c0c0c0");
+    session.press(KeyCode::Esc);
+    session.take();
     session.type_keys("w");
     session.assert_readable("To confirm, type: 2 partitions 208 records");
     session.later(PROMPT_GUARD_MS);
@@ -239,7 +241,7 @@ fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
         &["R"][..],
         &["R", "j\n"],
         &["R", "j\n", "w"],
-        &["R", "\n", "h"],
+        &["R", "\n", "A"],
     ] {
         let mut host = Host::with_isr(&[2, 3]);
         let before = host.session.screen(120, 32);
@@ -257,9 +259,18 @@ fn escape_at_any_step_of_a_recovery_leaves_no_trace() {
 }
 
 #[test]
+fn escape_in_a_plan_returns_to_the_choice() {
+    let mut host = Host::with_isr(&[2, 3]);
+    host.press("R");
+    host.press("jj\n");
+    host.session.press(KeyCode::Esc);
+    host.line("› Truncate only the damaged segment");
+}
+
+#[test]
 fn another_startup_mode_keeps_the_choices() {
     let mut host = Host::with_isr(&[2, 3]);
-    for keys in ["R", "jj\n", "h"] {
+    for keys in ["R", "jj\n", "A"] {
         host.press(keys);
     }
     host.session
@@ -511,9 +522,10 @@ fn the_help_lists_the_forms_and_explains_the_terms() {
     session.type_keys("?quarantine");
     session.assert_readable("The folder with the backups that make undo possible.");
     session.press(KeyCode::Esc);
-    session.type_keys("?");
-    (0..20).for_each(|_| session.press(KeyCode::PageDown));
-    assert!(session.screen(80, 24).contains("The same as :arm"));
+    session.type_keys(":plan\n?");
+    session.assert_readable("Return to the form, with its values");
+    session.press(KeyCode::Esc);
+    assert!(matches!(session.state.view.top(), Some(Overlay::Plan(_))));
 }
 
 #[test]

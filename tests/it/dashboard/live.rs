@@ -118,7 +118,7 @@ fn the_menu_lists_the_actions_of_the_selected_replica() {
     session.type_keys("x");
     keep("live-acts", &mut session);
     // An action that is not available only shows its reason.
-    session.type_keys("o");
+    session.type_keys("O");
     assert_eq!(session.take_acts(), []);
     assert!(matches!(
         session.state.view.top(),
@@ -282,6 +282,8 @@ fn a_deletion_names_its_risks_and_is_confirmed_by_partition_and_records() {
     }
     session.type_keys("y");
     session.assert_readable("kafka-delete-records.sh --bootstrap-server kafka-07:9092");
+    session.press(KeyCode::Esc);
+    session.take();
     session.type_keys("w");
     session.assert_readable("To confirm, type: orders-7 11448000 records");
     session.later(PROMPT_GUARD_MS);
@@ -307,7 +309,7 @@ fn a_temporary_change_is_shown_until_it_is_restored() {
         since: Timestamp(NOW.0 - 7_200_000),
     }]));
     keep("live-in-force", &mut session);
-    session.type_keys("xo");
+    session.type_keys("xO");
     let wish = AdminRequest::Restore {
         topic: "orders".to_owned(),
     };

@@ -94,7 +94,7 @@ fn enter_leads_from_a_flow_to_its_partitions_and_groups() {
 
     let mut session = read();
     keep("mirror-flows", &mut session);
-    session.type_keys("l");
+    session.type_keys("n");
     keep("mirror-lint", &mut session);
     session.type_keys("g\n");
     keep("mirror-partitions", &mut session);
@@ -342,7 +342,7 @@ fn every_finding_and_its_remedy_are_shown_in_full() {
     let lints = world().lints;
     assert!(lints.len() > 3);
     let mut session = read();
-    session.type_keys("l");
+    session.type_keys("n");
     let longest = lints.iter().map(|it| it.text.len() + it.next.len()).max();
     for lint in lints {
         let screen = session.screen(80, 24);
@@ -371,7 +371,7 @@ fn f_opens_the_failover_plan_and_esc_returns_to_the_flows() {
 #[test]
 fn no_page_panics_at_any_size() {
     let mut session = read();
-    for keys in ["", "l", "l\n", "\n", "f"] {
+    for keys in ["", "n", "n\n", "\n", "f"] {
         session.type_keys(keys);
         for width in [0, 40, 41, 149, 150, 300] {
             for height in 0..32 {

@@ -5,6 +5,7 @@ mod cluster_volumes;
 mod fixtures;
 mod flow;
 mod forms;
+mod keys;
 mod live;
 mod mirror;
 mod overview;

@@ -92,11 +92,15 @@ fn healthy_partitions_are_folded_and_stay_reachable() {
 }
 
 #[test]
-fn a_new_order_starts_at_its_top() {
+fn a_new_order_keeps_the_selection() {
     let mut session = scanned();
-    session.type_keys("jj:sort size\n");
+    session.type_keys(":sort size\n");
+    assert_eq!(selected(&mut session), "payments-1");
+    session.type_keys("g");
     assert_eq!(selected(&mut session), "notifications-0");
     session.type_keys("o");
+    assert_eq!(selected(&mut session), "notifications-0");
+    session.type_keys("g");
     assert_eq!(selected(&mut session), "users-0");
 }
 

@@ -479,7 +479,7 @@ fn lagging_rows_stay_in_view_under_every_order() {
     let mut session = sampled(lagging(healthy(200), |it| (it == 117).then_some(9)));
     session.type_keys("\n");
     for _ in 0..9 {
-        for keys in ["G>", "Go"] {
+        for keys in [">g", "og"] {
             session.type_keys(keys);
             assert_shows(&mut session, (80, 24), &["› orders-117"]);
         }

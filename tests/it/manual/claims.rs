@@ -220,17 +220,6 @@ fn the_dashboard_has_exactly_the_listed_commands() {
     use krescue::app::State;
     use krescue::app::state::{Setup, Subject};
 
-    /// Each of these is listed by another name.
-    const ALIASES: [&str; 8] = [
-        "acts",
-        "arm",
-        "hand-over",
-        "kafkas-way",
-        "lines",
-        "mend",
-        "q",
-        "refetch",
-    ];
     let state = State::new(Setup {
         host: "kafka-01".to_owned(),
         zone: jiff::tz::TimeZone::UTC,
@@ -242,6 +231,6 @@ fn the_dashboard_has_exactly_the_listed_commands() {
     let offered = krescue::app::command::complete("", &state);
     let offered: BTreeSet<&str> = offered.iter().map(String::as_str).collect();
     let listed = inline_code(COMMANDS).filter_map(|code| code.strip_prefix(':'));
-    let listed = listed.filter(|name| !name.is_empty()).chain(ALIASES);
+    let listed = listed.filter(|name| !name.is_empty());
     assert_eq!(listed.collect::<BTreeSet<_>>(), offered);
 }

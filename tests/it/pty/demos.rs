@@ -94,9 +94,9 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
     terminal.see("DO NOT START");
     terminal.type_keys("7");
     let screen = terminal.wait_for("a log line", |it| {
-        it.contains("┌ 7 Log") && it.contains("Scanning 19 partitions")
+        it.contains("┌ 7 Log") && it.contains("checked 19 partitions")
     });
-    let line = screen.lines().find(|it| it.contains("Scanning 19"));
+    let line = screen.lines().find(|it| it.contains("checked 19"));
     assert!(line.unwrap().contains(" 15:3"), "{screen}");
     quit(terminal);
 }

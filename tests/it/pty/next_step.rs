@@ -311,9 +311,7 @@ fn the_choices_outlast_the_question_for_the_version() {
     let home = sole_replicas();
     let mut terminal = open(home.path(), &[]);
     terminal.see("Next: press R");
-    terminal.type_keys(":payments-1\r\r");
-    terminal.see("› Salvage the damaged batches (best)");
-    terminal.type_keys("j\r");
+    terminal.type_keys(":cut-here payments-1\r");
     let loss = "72 records of payments-1";
     let screen = terminal.see("The broker's Kafka version is unknown.");
     assert!(

@@ -1,4 +1,4 @@
-//! The common tasks, each within its budget of key presses. Typed values and confirmation phrases are not counted.
+//! The common tasks, each within its budget of key presses. Every key is counted, also those of values and phrases.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -39,6 +39,7 @@ impl User {
     fn type_value(&mut self, label: &str, value: &str) {
         self.terminal.see(label);
         self.terminal.type_keys(value);
+        self.presses += value.len();
     }
 
     /// Applies the plan on screen. Returns the phrase, if one had to be typed.
@@ -47,7 +48,7 @@ impl User {
         let phrase = confirmation_phrase(&mut self.terminal);
         match &phrase {
             Some(phrase) => {
-                self.terminal.type_keys(phrase);
+                self.type_value("To confirm", phrase);
                 self.follow("Enter Apply", ENTER);
             }
             None => self.follow("y Apply", "y"),
@@ -144,7 +145,7 @@ fn the_first_screen_answers_four_questions_without_a_key() {
 }
 
 #[test]
-fn recovering_takes_at_most_12_keys() {
+fn recovering_takes_at_most_8_keys() {
     let mut user = User::launch(&["demo"]);
     user.recover();
     let config = user.broker().join("server.properties");
@@ -157,11 +158,11 @@ fn recovering_takes_at_most_12_keys() {
     ];
     let preflight = crate::support::program::run(user.temp.path(), &words);
     assert!(preflight.out.contains("SAFE TO START"), "{}", preflight.out);
-    user.finish_within(12);
+    user.finish_within(8);
 }
 
 #[test]
-fn truncating_takes_at_most_10_keys() {
+fn truncating_takes_at_most_15_keys() {
     let mut user = User::launch(&["demo"]);
     let end = |user: &User| {
         let segments = user.segments();
@@ -173,9 +174,11 @@ fn truncating_takes_at_most_10_keys() {
             .max()
             .unwrap()
     };
-    assert!(end(&user) > 1000);
+    let before = end(&user);
+    assert!(before > 1000);
     user.follow("T Truncate", "T");
-    user.type_value("Truncate a partition", "orders-1");
+    user.type_value("Truncate a partition", "o");
+    user.follow("orders-1", "\x1b[B");
     user.follow("Tab Complete", "\t");
     user.type_value("› Offset", "100");
     user.terminal.see("Deletes");
@@ -183,19 +186,16 @@ fn truncating_takes_at_most_10_keys() {
     user.terminal.see("w Enable changes");
     user.terminal.see_wrapped("Offset 100 is inside a batch");
     let phrase = user.apply().unwrap();
-    assert!(
-        phrase.starts_with("orders-1 ") && phrase.ends_with(" records"),
-        "{phrase}"
-    );
     user.terminal
         .see_wrapped("The log end offset of orders-1 is now");
     // Kafka truncates at the start of the batch that holds the offset.
     assert!((80..=100).contains(&end(&user)), "{}", end(&user));
-    user.finish_within(10);
+    assert_eq!(phrase, (before - end(&user)).to_string());
+    user.finish_within(15);
 }
 
 #[test]
-fn freeing_500_kib_takes_at_most_8_keys() {
+fn freeing_500_kib_takes_at_most_15_keys() {
     use std::os::unix::fs::MetadataExt as _;
     let mut user = User::launch(&["demo", "full-disk"]);
     let allocated = |user: &User| -> u64 {
@@ -213,7 +213,7 @@ fn freeing_500_kib_takes_at_most_8_keys() {
     user.apply();
     user.terminal.see("Freed ");
     assert!(before - allocated(&user) >= 500 * 1024);
-    user.finish_within(8);
+    user.finish_within(15);
 }
 
 #[test]

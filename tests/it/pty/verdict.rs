@@ -189,21 +189,19 @@ fn a_recovery_uses_the_plan_of_the_check() {
     edit(&host.last_segment("orders-1"), |bytes| {
         bytes.extend_from_within(..70);
     });
-    let mut terminal = host.dashboard(&[]);
+    let log = host.path("krescue.log");
+    let mut terminal = host.dashboard(&["--log-file", log.to_str().unwrap()]);
     terminal.see("START WITH CARE");
     terminal.type_keys(":recover\r");
     // Esc in the progress dialog would stop the planning.
     terminal.see("d Details");
     terminal.cancel_dialog();
-    terminal.type_keys("7");
-    // The engine logs each scan when it begins, and the log keeps its order.
-    let log = terminal.wait_for("log", |screen| {
-        screen.contains("Stored plan") && screen.contains("Quit")
-    });
+    quit(terminal);
+    // The engine logs each scan when it begins.
+    let log = std::fs::read_to_string(log).unwrap();
     // The plan reads at most the damaged partition again.
     let again = log.matches("Scanning 1 partition ").count();
     assert_eq!(log.matches("Scanning ").count() - again, 1, "{log}");
-    quit(terminal);
 }
 
 /// Returns a log dir whose scan takes far longer than a test: it has 2 TiB of holes to read.

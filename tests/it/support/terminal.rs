@@ -111,6 +111,17 @@ impl Terminal {
         self.type_keys("\x1b[27u");
     }
 
+    /// Waits for `text`, and clicks on the first cell of its last occurrence.
+    pub(crate) fn click(&mut self, text: &str) {
+        self.see(text);
+        let screen = self.screen.screen();
+        let rows: Vec<String> = screen.rows(0, u16::MAX).collect();
+        let row = rows.iter().rposition(|it| it.contains(text)).unwrap();
+        let column = rows[row].split(text).next().unwrap().chars().count();
+        let cell = format!("{};{}", column + 1, row + 1);
+        self.type_keys(&format!("\x1b[<0;{cell}M\x1b[<0;{cell}m"));
+    }
+
     /// Waits for a dialog that Esc cancels, and returns the screen.
     pub(crate) fn see_dialog(&mut self) -> String {
         self.wait_for("dialog", has_dialog)
@@ -190,6 +201,7 @@ impl Terminal {
         }
         let screen = self.screen.screen();
         assert!(!screen.alternate_screen(), "the alternate screen is left");
+        assert_eq!(screen.mouse_protocol_mode(), vt100::MouseProtocolMode::None);
         assert!(!screen.hide_cursor(), "the cursor is shown again");
         status.success()
     }

@@ -1,6 +1,7 @@
 //! The forms that lead to a plan, and the facts that they ask for.
 
 pub(crate) mod admin;
+pub(crate) mod query;
 pub(crate) mod recover;
 pub(crate) mod review;
 pub(crate) mod truncate;
@@ -16,12 +17,14 @@ use crate::present::cleanup::request::CleanupRequest;
 use crate::terms::KafkaVersion;
 
 pub use self::admin::{AdminCheck, BrokerResults, ClusterChange, ClusterReview};
+pub use self::query::{Query, QueryAnswer, Rescue};
 use self::recover::RecoverForm;
 use self::review::Review;
 use self::truncate::TruncateForm;
 use self::version::VersionForm;
-use super::ShownPlan;
 use super::advice::{Offer, PlanFacts, Refused, RepairChoices};
+use super::viewer::Viewer;
+use super::{LogRow, Logs, Overlay, ShownPlan};
 
 /// A form that is open.
 #[derive(Debug, Clone)]
@@ -36,6 +39,15 @@ pub(crate) enum OpenForm {
     Version(VersionForm),
     /// No plan could be made, but another request leads on.
     Refused(Refused),
+    Commands(CommandsPage),
+}
+
+/// Shell commands, of which the selected one is copied.
+#[derive(Debug, Clone)]
+pub(crate) struct CommandsPage {
+    /// Each command, and the heading above it.
+    pub(crate) commands: Vec<(Option<String>, String)>,
+    pub(crate) selected: usize,
 }
 
 /// The state that the action dialogs share.
@@ -59,6 +71,13 @@ pub struct DialogsView {
     pub(crate) cluster_plan: Option<Arc<ClusterReview>>,
     /// What those plans have freed, by hash.
     pub(crate) broker_results: HashMap<String, Vec<BrokerResult>>,
+    /// The form that led to the open plan, to which Esc returns.
+    pub(crate) origin: Option<Overlay>,
+    pub(crate) viewer: Option<Viewer>,
+    /// The id of the viewer's newest read.
+    pub(crate) last_read: u64,
+    /// Whether the mouse is left to the terminal.
+    pub(crate) is_mouse_off: bool,
 }
 
 impl DialogsView {
@@ -87,6 +106,15 @@ pub struct PartitionDir {
     pub log_dir: PathBuf,
     /// The name of the partition dir.
     pub name: String,
+}
+
+impl PartitionDir {
+    pub(crate) fn of_row(logs: &Logs, row: &LogRow) -> Option<Self> {
+        Some(Self {
+            log_dir: logs.dir_of(row)?.path.clone(),
+            name: row.dir_name.clone(),
+        })
+    }
 }
 
 /// What is selected in the form that frees space.
@@ -144,6 +172,10 @@ pub enum FormRequest {
     ApplyCluster(String),
     /// Makes all later checks and plans for this Kafka version. It has no answer.
     UseVersion(KafkaVersion),
+    /// Plans a salvage or an evacuation with options.
+    Rescue(Rescue),
+    /// Reads records or a report.
+    Query(Query),
 }
 
 /// The facts that were read for the dialogs.
@@ -171,6 +203,8 @@ pub enum FormReply {
     Cluster(Arc<ClusterReview>),
     /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.
     Freed(BrokerResults),
+    /// A [`FormRequest::Query`] has an answer.
+    Query(QueryAnswer),
 }
 
 /// The result of a [`FormRequest`].

@@ -34,14 +34,13 @@ pub(crate) enum Blocker {
 pub(crate) enum Unfolded {
     Nothing,
     Details,
-    Command,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum EnabledBy {
     /// `w` enables write mode for one confirmation.
     Key,
-    /// `:arm` enables it until the dialog closes.
+    /// `:write` enables it until the dialog closes.
     Command,
 }
 
@@ -60,7 +59,6 @@ impl Review {
         let unfolded = match self.unfolded {
             Unfolded::Nothing => 0,
             Unfolded::Details => self.details.len(),
-            Unfolded::Command => 2,
         };
         // A blank line and the heading of the details come between them.
         self.summary_len() + 2 + unfolded

@@ -6,7 +6,7 @@ use crate::app::command;
 use crate::app::plan_text::{PlanLine, Tone, line};
 use crate::app::state::{Field, LogId, State};
 use crate::log::FindingCode;
-use crate::plan::loss::LossAccount;
+use crate::plan::loss::{Copies, LossAccount};
 use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
 use crate::present::account;
 use crate::present::offline::effect::rounding;
@@ -137,6 +137,17 @@ impl TruncateEffect {
             }
         }
         let mut lines = account::record_lines(loss);
+        // The preview does not ask the other brokers, so the plan may say the opposite.
+        if loss
+            .entries
+            .iter()
+            .any(|it| it.other_copies == Copies::Unknown)
+        {
+            for line in lines.iter_mut().filter(|it| it.label == "Replicas") {
+                "The plan shows whether another replica has them.".clone_into(&mut line.text);
+                line.tone = Tone::Plain;
+            }
+        }
         if lines.is_empty() {
             lines.push(line("Deletes", Tone::Good, "No record."));
         }

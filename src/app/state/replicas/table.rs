@@ -82,8 +82,6 @@ pub struct ReplicaTable {
     order: Vec<usize>,
     /// On the page of brokers: the order of each broker's rows, so that moving the cursor sorts nothing.
     orders_by_broker: BTreeMap<i32, Vec<usize>>,
-    /// The order that `order` was built with.
-    sorted_by: (ReplicaColumn, Direction),
     worst: Vec<usize>,
     history: History,
     summary: ClusterSummary,
@@ -104,7 +102,6 @@ impl Default for ReplicaTable {
             place: 0,
             order: Vec::new(),
             orders_by_broker: BTreeMap::new(),
-            sorted_by: (ReplicaColumn::Note, Direction::Natural),
             worst: Vec::new(),
             history: History::default(),
             summary: ClusterSummary::default(),
@@ -269,16 +266,14 @@ impl ReplicaTable {
 
     /// Keeps the cursor on the replica that the user selected, and otherwise at the top, where the lagging rows are.
     fn place_cursor(&mut self, facts: &ClusterFacts) {
-        let sorted_by = (self.sort, self.direction);
-        let is_resorted = std::mem::replace(&mut self.sorted_by, sorted_by) != sorted_by;
         let rows = self.order.iter().filter_map(|&it| facts.rows.get(it));
         let found = self.pinned.as_ref().and_then(|(partition, broker)| {
             let mut rows = rows.enumerate();
             rows.find(|(_, row)| row.broker == *broker && row.partition == *partition)
         });
         match found {
-            Some((place, row)) if !is_resorted || is_behind(row) => self.place = place,
-            _ => self.unpin(),
+            Some((place, _)) => self.place = place,
+            None => self.unpin(),
         }
         if self.page() == ReplicaPage::Brokers {
             self.unpin();

@@ -252,12 +252,6 @@ impl LogTable {
         self.selected = self.entries.get(index).or(self.entries.last()).copied();
     }
 
-    /// Keeps the cursor on the first row from now on.
-    pub(crate) fn select_top(&mut self) {
-        self.anchor = Anchor::Top;
-        self.touch();
-    }
-
     /// Opens a page at its first line.
     pub(crate) fn open(&mut self, page: Page) {
         if page == Page::Selected {
@@ -294,7 +288,7 @@ fn sort<'a, K: Ord>(rows: &mut [&'a LogRow], direction: Direction, key: impl Fn(
 }
 
 /// Compares names so that `orders-9` comes before `orders-10`.
-pub(super) fn natural(a: &str, b: &str) -> Ordering {
+pub(crate) fn natural(a: &str, b: &str) -> Ordering {
     split(a).cmp(&split(b)).then_with(|| a.cmp(b))
 }
 

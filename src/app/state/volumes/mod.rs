@@ -98,8 +98,6 @@ pub struct VolumesView {
     dir_selected: Option<PathBuf>,
     selected: Option<UsageKey>,
     marks: BTreeMap<(PathBuf, Vec<UsageKey>), u64>,
-    /// The order of the log dirs and of the items at the last refresh.
-    sorted_by: [VolumeSort; 2],
     dirs: Vec<usize>,
     items: Vec<UsageItem>,
     item_data: Vec<ItemData>,
@@ -114,8 +112,8 @@ pub struct VolumesView {
 
 impl Default for VolumesView {
     fn default() -> Self {
-        let sorted_by = [VolumeColumn::Name, VolumeColumn::Bytes].map(VolumeSort::natural);
-        let [of_dirs, of_items] = sorted_by;
+        let [of_dirs, of_items] =
+            [VolumeColumn::Name, VolumeColumn::Bytes].map(VolumeSort::natural);
         Self {
             open: None,
             path: Vec::new(),
@@ -133,7 +131,6 @@ impl Default for VolumesView {
             dir_selected: None,
             selected: None,
             marks: BTreeMap::new(),
-            sorted_by,
             dirs: Vec::new(),
             items: Vec::new(),
             item_data: Vec::new(),
@@ -258,10 +255,6 @@ impl VolumesView {
             self.volumes.clear();
             return;
         };
-        // A new order shows its top rows, instead of following the cursor down the list.
-        let [dirs, items] = std::mem::replace(&mut self.sorted_by, [self.of_dirs, self.of_items]);
-        self.dir_selected.take_if(|_| dirs != self.of_dirs);
-        self.selected.take_if(|_| items != self.of_items);
         if outdated == Outdated::Everything {
             self.volumes = Volume::all(report);
             self.refresh_items(report);

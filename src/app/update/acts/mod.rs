@@ -19,7 +19,7 @@ use crate::present::facts::{BackupFacts, Presence};
 use crate::present::offline::effect::startup_text;
 use crate::terms::Order;
 
-use super::{forms, free_space, keys, live, notify};
+use super::{forms, free_space, keys, live, notify, tasks};
 
 /// Starts an action, or reports why it is not available.
 pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Vec<Effect>) {
@@ -62,7 +62,7 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Vec<
         }
         Operation::Live(request) => live::plan(state, Effect::PlanLive(request), effects),
         Operation::Failover(request) => live::plan(state, Effect::PlanFailover(request), effects),
-        Operation::AskLive(line) => ask_for_values(state, line, effects),
+        Operation::AskLive(line) => run_command(state, line, effects),
         Operation::ListKept => {
             state.view.pending = Pending::ShowKept;
             let text = "Reading the applied plans…";
@@ -134,10 +134,10 @@ pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
     effects.push(Effect::Plan(request));
 }
 
-/// Opens the form for the values of a command, or else the command line with the start of the command.
-fn ask_for_values(state: &mut State, line: String, effects: &mut Vec<Effect>) {
-    if line == "elect" {
-        return keys::dispatch(state, Action::OpenForm(FormKind::Elect), effects);
+/// Runs a command. If it lacks values, opens their form, or else the command line with the start of the command.
+fn run_command(state: &mut State, line: String, effects: &mut Vec<Effect>) {
+    if let Some(Ok(task)) = command::parse_task(&line, state) {
+        return tasks::run(state, task, effects);
     }
     // The retention form works on this host's segments. The Replicas pane also lists topics that are not on this host.
     if line.starts_with("retention ") && state.view.pane == PaneId::Segments {

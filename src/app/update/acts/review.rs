@@ -11,7 +11,7 @@ use crate::app::state::advice::{Offer, Refused};
 use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
-use crate::app::update::{forms, keys, leaders, live, notify};
+use crate::app::update::{forms, keys, leaders, live, notify, viewer};
 use crate::app::{lines, operation};
 use crate::plan::{HandOver, PlanKind};
 use crate::present::confirm::{Confirmation, Phrase};
@@ -55,6 +55,10 @@ pub(in crate::app::update) fn open(
 ) {
     forget(state);
     let view = &mut state.view;
+    if let Some(viewer) = &mut view.dialogs.viewer {
+        // Only one plan is open at a time.
+        (viewer.covered, viewer.plan_loss) = (Vec::new(), None);
+    }
     view.overlays
         .retain(|overlay| !overlay.is_plan() && !matches!(overlay, Overlay::Form(_)));
     view.overlays.push(dialog);
@@ -92,8 +96,11 @@ pub(in crate::app::update) fn on_action(
     }
     match action {
         Action::Quit => keys::quit(state, effects),
-        Action::Back => close(state),
-        Action::Enter if is_applied => close(state),
+        Action::Back | Action::Enter if is_applied => close(state),
+        Action::Back => {
+            close(state);
+            forms::step_back(state);
+        }
         Action::Enter | Action::Choose('a') => ask(state, effects),
         Action::Choose('w') => {
             if obstacle(state).is_none() {
@@ -101,12 +108,22 @@ pub(in crate::app::update) fn on_action(
             }
             ask(state, effects);
         }
-        Action::Choose('d') => toggle(state, Unfolded::Details),
-        Action::Choose('c' | 'y') => toggle(state, Unfolded::Command),
+        Action::Choose('d') => toggle_details(state),
+        Action::Choose('c' | 'y') if !is_applied => {
+            let command = state
+                .view
+                .dialogs
+                .review
+                .iter()
+                .map(|it| it.command.clone());
+            let lines = std::iter::once("# Apply this plan".to_owned()).chain(command);
+            forms::open_commands(state, lines.collect(), effects);
+        }
+        Action::Choose('V' | 'v') => viewer::open_plan(state, effects),
         Action::Choose('t') => live::next_throttle(state, effects),
-        Action::Choose('h') if leaders::shown(state).is_none() => next_hand_over(state, effects),
+        Action::Choose('A') if leaders::shown(state).is_none() => next_hand_over(state, effects),
         Action::OpenCommand => keys::open_command(state),
-        Action::SaveScreen => effects.push(Effect::SaveScreen),
+        Action::SaveScreen => keys::save_screen(state, effects),
         _ => scroll(state, action),
     }
 }
@@ -124,14 +141,14 @@ fn scroll(state: &mut State, action: &Action) {
     }
 }
 
-fn toggle(state: &mut State, part: Unfolded) {
+fn toggle_details(state: &mut State) {
     let Some(review) = &mut state.view.dialogs.review else {
         return;
     };
-    let (unfolded, scroll) = if review.unfolded == part {
+    let (unfolded, scroll) = if review.unfolded == Unfolded::Details {
         (Unfolded::Nothing, 0)
     } else {
-        (part, review.summary_len() + 1)
+        (Unfolded::Details, review.summary_len() + 1)
     };
     review.unfolded = unfolded;
     if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {
@@ -161,7 +178,7 @@ fn enable(state: &mut State, by: EnabledBy) {
     }
 }
 
-/// Enables write mode for `:arm`.
+/// Enables write mode for `:write`.
 pub(super) fn enable_by_command(state: &mut State, effects: &mut Vec<Effect>) {
     enable(state, EnabledBy::Command);
     let review = state.view.dialogs.review.as_ref();
@@ -296,13 +313,20 @@ fn on_prompt(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
 
 /// Takes a key of the confirmation. The default is No, and Esc is always No.
 fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> Answer {
+    let typed = prompt.input.value().to_owned();
     match (&prompt.phrase, action) {
-        (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) => Answer::Yes,
-        (_, Action::Back | Action::Quit)
-        | (Phrase::Yes, Action::Edit(InputRequest::InsertChar(_)) | Action::Enter) => Answer::No,
-        (Phrase::Exactly(_), Action::Enter) if confirmation.accepts(prompt.input.value()) => {
+        (Phrase::Yes, Action::Edit(InputRequest::InsertChar('y' | 'Y'))) if typed.is_empty() => {
             Answer::Yes
         }
+        (Phrase::Yes, Action::Edit(request @ InputRequest::InsertChar(letter)))
+            if confirmation.begins_with(&format!("{typed}{letter}")) =>
+        {
+            prompt.input.handle(*request);
+            Answer::Typing
+        }
+        (_, Action::Enter) if confirmation.accepts(&typed) => Answer::Yes,
+        (_, Action::Back | Action::Quit)
+        | (Phrase::Yes, Action::Edit(InputRequest::InsertChar(_)) | Action::Enter) => Answer::No,
         (Phrase::Exactly(_), Action::Enter) => {
             prompt.wrong = true;
             Answer::Typing
@@ -326,6 +350,8 @@ fn apply(state: &mut State, effects: &mut Vec<Effect>) {
         return;
     }
     state.session.disarm();
+    state.view.dialogs.origin = None;
+    viewer::close(state, effects);
     if matches!(state.view.top(), Some(Overlay::Live(_))) {
         return live::apply(state, effects);
     }

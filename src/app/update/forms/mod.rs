@@ -1,5 +1,6 @@
 //! Opens the forms and handles their keys.
 
+mod commands;
 mod next_step;
 mod recover;
 mod truncate;
@@ -17,13 +18,14 @@ use crate::app::verdict::sentence;
 use crate::app::{Action, Effect, State};
 
 use super::acts::{self, review};
-use super::{notify, segments};
+use super::{notify, segments, tasks};
 
+pub(super) use commands::open_commands;
 pub(super) use next_step::{
     after_refusal, on_advised, open_accept_loss, open_evacuation, open_recover,
 };
-pub(super) use recover::{on_scanned, open_repair, plan_choices_again};
-pub(super) use truncate::open_truncate;
+pub(super) use recover::{on_scanned, plan, plan_choices_again};
+pub(super) use truncate::{open_truncate, open_truncate_at};
 
 /// Opens the list of plans that can be undone.
 pub(super) fn open_undo(state: &mut State, effects: &mut Vec<Effect>) {
@@ -36,7 +38,7 @@ pub(super) fn plan_cleanup(
     selection: CleanupSelection,
     effects: &mut Vec<Effect>,
 ) {
-    recover::plan(state, FormRequest::Cleanup(selection), effects);
+    plan(state, FormRequest::Cleanup(selection), effects);
 }
 
 /// Opens a form in place of all dialogs.
@@ -52,6 +54,21 @@ fn push(state: &mut State, form: OpenForm, effects: &mut Vec<Effect>) {
         .overlays
         .push(Overlay::Form(Box::new(Form(form))));
     effects.push(Effect::DrainInput);
+}
+
+/// Remembers the form that asks for a plan, so that Esc in that plan returns to it.
+fn leave(state: &mut State, form: OpenForm) {
+    state.view.dialogs.origin = Some(Overlay::Form(Box::new(Form(form))));
+}
+
+/// Returns to the form that led to the dialog that was just closed.
+pub(super) fn step_back(state: &mut State) {
+    if state.view.overlays.is_empty() {
+        match state.view.dialogs.origin.take() {
+            Some(Overlay::WhatIf) => segments::reopen_form(state),
+            form => state.view.overlays.extend(form),
+        }
+    }
 }
 
 /// Returns the open form. The quit question may cover it.
@@ -102,7 +119,10 @@ fn waits_for_plan(form: &OpenForm) -> bool {
     match form {
         OpenForm::Planning => true,
         OpenForm::Recover(form) => form.step == Step::Scanning,
-        OpenForm::Truncate(_) | OpenForm::Version(_) | OpenForm::Refused(_) => false,
+        OpenForm::Truncate(_)
+        | OpenForm::Version(_)
+        | OpenForm::Refused(_)
+        | OpenForm::Commands(_) => false,
     }
 }
 
@@ -112,14 +132,21 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
         return;
     };
     match form {
+        OpenForm::Recover(form) if matches!(form.step, Step::Choosing(1..)) => {
+            recover::on_action(state, form, action, effects);
+        }
         form if *action == Action::Back => {
             if waits_for_plan(&form) {
                 state.view.pending = Pending::Nothing;
                 effects.push(Effect::CancelPlan);
             }
             close(state);
+            if !matches!(form, OpenForm::Commands(_)) {
+                step_back(state);
+            }
         }
         OpenForm::Planning => {}
+        OpenForm::Commands(page) => commands::on_action(state, page, action, effects),
         OpenForm::Recover(form) => recover::on_action(state, form, action, effects),
         OpenForm::Truncate(form) => truncate::on_action(state, form, action, effects),
         OpenForm::Version(form) => next_step::on_version_action(state, form, action, effects),
@@ -145,6 +172,7 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
             dialogs.broker_results.insert(results.hash, results.brokers);
             return;
         }
+        FormReply::Query(answer) => return tasks::on_answer(state, answer.0),
         FormReply::PlanFacts(facts) => return dialogs.facts = Some(facts),
         FormReply::Planning { done, total } => return dialogs.progress = Some((done, total)),
         FormReply::Refused(refused) => return on_refused(state, refused, effects),
@@ -188,12 +216,18 @@ pub(super) fn after_event(state: &mut State, effects: &mut Vec<Effect>) {
     if is_waiting && state.view.pending != Pending::ShowPlan {
         close(state);
     }
-    let has_plan = state.view.overlays.iter().any(Overlay::is_plan);
+    let is_planning = state.view.pending == Pending::ShowPlan || state.world.live_work.is_some();
+    if !is_planning && state.view.all_overlays().next().is_none() {
+        state.view.dialogs.origin = None;
+    }
+    let has_plan = state.view.all_overlays().any(Overlay::is_plan);
     if !has_plan {
         review::forget(state);
     }
     match current(state) {
         Some(OpenForm::Planning) | None => cancel_request(state, effects),
+        // The form that a cancelled plan returns to makes a new one.
+        Some(OpenForm::Recover(form)) if matches!(form.step, Step::Choosing(_)) => {}
         Some(_) => return,
     }
     if !has_plan && let Some((hash, _)) = state.view.dialogs.chosen_plan.take() {

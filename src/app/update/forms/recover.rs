@@ -5,10 +5,11 @@ use crate::app::operation::{Operation, Target};
 use crate::app::state::advice::Advice;
 use crate::app::state::forms::recover::{RecoverForm, RepairChoice, Step};
 use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
-use crate::app::state::{BrokerActivity, LogId, ShownPlan};
+use crate::app::state::{BrokerActivity, ShownPlan};
 use crate::app::update::acts::{self, review};
 use crate::app::update::overlays::shift;
-use crate::app::{Action, Effect, State, operation};
+use crate::app::update::viewer;
+use crate::app::{Action, Effect, State, menu, operation};
 use crate::plan::loss::Holders;
 use crate::plan::{OnLoss, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
@@ -16,28 +17,10 @@ use crate::present::offline::compare::{OPTIONS, compare, damaged};
 use crate::present::offline::options::PartitionRepairs;
 use crate::terms::Order;
 
-use super::{current, explain, open, replace, request};
+use super::{current, explain, leave, open, replace, request};
 
 /// After this many milliseconds, what the check learned about the other replicas is too old to offer a refetch.
 const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
-
-/// Opens the repair options of a damaged partition. Returns `false` if it needs no decision.
-pub(in crate::app::update) fn open_repair(
-    state: &mut State,
-    log: LogId,
-    effects: &mut Vec<Effect>,
-) -> bool {
-    let row = state.world.logs.row(log);
-    let Some(row) = row.filter(|row| row.open_ask().is_some()) else {
-        return false;
-    };
-    let form = RecoverForm {
-        first: Some(row.dir_name.clone()),
-        ..RecoverForm::default()
-    };
-    start(state, form, effects);
-    true
-}
 
 /// Begins a recovery of the whole broker.
 pub(super) fn start(state: &mut State, form: RecoverForm, effects: &mut Vec<Effect>) {
@@ -156,12 +139,22 @@ pub(super) fn on_action(
     };
     let is_available = choice.available().is_some();
     match action {
-        Action::Complete(-1) => *index = index.saturating_sub(1),
+        Action::Choose('V' | 'v') => {
+            let partition = PartitionDir::of(&choice.repairs);
+            return viewer::open_at(state, partition, "", effects);
+        }
+        Action::Choose('f') => {
+            let line = menu::donor_command(&choice.repairs.dir_name);
+            return acts::on_operation(state, Operation::AskLive(line), effects);
+        }
+        Action::Back | Action::Complete(-1) => *index = index.saturating_sub(1),
         Action::Enter if is_available && *index + 1 < count => *index += 1,
         // The partitions that follow keep their preselected option.
         Action::Enter | Action::Choose('a') if is_available => {
             let decisions = form.choices.iter().filter_map(RepairChoice::decision);
-            return plan_recovery(state, decisions.collect(), effects);
+            let decisions = decisions.collect();
+            leave(state, OpenForm::Recover(form));
+            return plan_recovery(state, decisions, effects);
         }
         _ => shift(&mut choice.selected, action, choice.repairs.options.len()),
     }
@@ -193,7 +186,11 @@ fn plan_recovery(
 }
 
 /// Waits for the plan that answers `wanted`.
-pub(super) fn plan(state: &mut State, wanted: FormRequest, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn plan(
+    state: &mut State,
+    wanted: FormRequest,
+    effects: &mut Vec<Effect>,
+) {
     let form = RecoverForm {
         step: Step::Planning,
         ..RecoverForm::default()

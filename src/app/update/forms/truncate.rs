@@ -10,8 +10,9 @@ use crate::app::update::overlays::shift;
 use crate::app::verdict::sentence;
 use crate::app::{Action, Effect, State, operation};
 use crate::present::facts::Presence;
+use crate::terms::Offset;
 
-use super::{cancel_request, close, explain, open, replace, request};
+use super::{cancel_request, close, current, explain, leave, open, replace, request};
 
 /// Opens the truncation form. `partition` is the dir name of the selected partition.
 pub(in crate::app::update) fn open_truncate(
@@ -35,6 +36,21 @@ pub(in crate::app::update) fn open_truncate(
         form.focus = TruncateField::Offset;
     }
     open(state, OpenForm::Truncate(form));
+}
+
+/// Opens the form with the offset filled in.
+pub(in crate::app::update) fn open_truncate_at(
+    state: &mut State,
+    partition: String,
+    offset: Offset,
+    effects: &mut Vec<Effect>,
+) {
+    open_truncate(state, Some(partition), effects);
+    if let Some(OpenForm::Truncate(mut form)) = current(state).cloned() {
+        form.offset = Field::proposed(offset.to_string());
+        check(state, &mut form, effects);
+        replace(state, OpenForm::Truncate(form));
+    }
 }
 
 /// Returns what can be done while the broker is running.
@@ -85,6 +101,10 @@ pub(super) fn on_action(
             (Some(log), Ok(Some(target))) => {
                 close(state);
                 cancel_request(state, effects);
+                if form.effect == TruncateEffect::Reading {
+                    form.effect = TruncateEffect::Incomplete;
+                }
+                leave(state, OpenForm::Truncate(form));
                 return acts::on_operation(state, Operation::Truncate(log, target), effects);
             }
             (_, Err(why)) => form.effect = TruncateEffect::Invalid(why),
@@ -101,12 +121,9 @@ pub(super) fn on_action(
 /// Checks the fields, and requests the preview if they are valid.
 fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Vec<Effect>) {
     let logs = &state.world.logs;
-    let partition = form.log.and_then(|log| logs.row(log)).and_then(|row| {
-        Some(PartitionDir {
-            log_dir: logs.dir_of(row)?.path.clone(),
-            name: row.dir_name.clone(),
-        })
-    });
+    let partition = form
+        .log
+        .and_then(|log| PartitionDir::of_row(logs, logs.row(log)?));
     form.effect = match (partition, form.target(state)) {
         (Some(partition), Ok(Some(target))) => {
             request(

@@ -124,7 +124,7 @@ fn submit(state: &mut State, effects: &mut Vec<Effect>) {
             }
             view.submitted = view.form.take();
             view.touch();
-            state.view.overlays.pop();
+            state.view.dialogs.origin = state.view.overlays.pop();
             acts::on_operation(state, act, effects);
         }
         (_, Some(form)) => form.status = FormStatus::Refused,
@@ -149,6 +149,17 @@ pub(in crate::app::update) fn on_plan_failed(state: &mut State, cause: &str) {
     view.touch();
     state.view.notice = None;
     state.view.overlays.push(Overlay::WhatIf);
+}
+
+/// Opens the submitted form again, with its values.
+pub(in crate::app::update) fn reopen_form(state: &mut State) {
+    let view = &mut state.view.segments;
+    if let Some(mut form) = view.submitted.take() {
+        form.status = FormStatus::Editing;
+        view.form = Some(form);
+        view.touch();
+        state.view.overlays.push(Overlay::WhatIf);
+    }
 }
 
 /// Forgets the form and its limits.

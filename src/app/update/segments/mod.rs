@@ -3,7 +3,7 @@
 mod form;
 mod reading;
 
-pub(super) use form::{on_form_action, on_plan_failed, open_form};
+pub(super) use form::{on_form_action, on_plan_failed, open_form, reopen_form};
 pub(super) use reading::{on_listed, on_read, read, read_if_missing};
 
 use crate::app::action::Action;
@@ -17,6 +17,10 @@ use crate::terms::Timestamp;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
 pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Vec<Effect>) -> bool {
+    if *action == Action::Choose('d') {
+        open_settings(state);
+        return true;
+    }
     let Action::JumpTo(name) = action else {
         return false;
     };

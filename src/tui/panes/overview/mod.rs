@@ -7,8 +7,10 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 
 use crate::app::state::Focus;
-use crate::app::{Action, State};
+use crate::app::{Action, PaneId, State};
+use crate::plan::loss::RecordState;
 use crate::tui::canvas::put_right;
+use crate::tui::drawn::{Target, clickable};
 use crate::tui::keymap::{self, Binding};
 use crate::tui::kit::PaneFrame;
 use crate::tui::pane::{KeyHint, Pane, Summary};
@@ -65,6 +67,8 @@ impl Pane for OverviewPane {
                 frame = frame.border(theme.key);
                 focused_area = area;
             }
+            let place = |pane| Focus::PANES.iter().position(|it| *it == pane).unwrap_or(0);
+            clickable(area, Target::row(place(pane), place(focus)));
             let inner = frame.render(theme, area, buf);
             summary.render(state, theme, inner, buf);
         }
@@ -85,6 +89,7 @@ impl Pane for OverviewPane {
             buf.set_string(focused_area.x + 1, focused_area.y, "›", theme.key);
         }
         if let Some(area) = layout.events {
+            clickable(area, Target::Act(Action::ShowPane(PaneId::Log)));
             let inner = PaneFrame::titled("Events").render(theme, area, buf);
             LogPane::tail(self.log_times, state, theme, inner, buf);
         }
@@ -100,13 +105,23 @@ impl Pane for OverviewPane {
         keymap::OVERVIEW.iter().chain(&keymap::FOCUS).collect()
     }
 
-    fn key_hints(&self, _state: &State) -> Vec<KeyHint> {
-        if self.width < WIDE_FOOTER {
-            return Vec::new();
+    fn key_hints(&self, state: &State) -> Vec<KeyHint> {
+        let mut hints = Vec::new();
+        if self.width >= WIDE_FOOTER {
+            hints.extend([
+                KeyHint::new("Tab", "Next pane"),
+                KeyHint::new("Enter", "Open"),
+            ]);
         }
-        vec![
-            KeyHint::new("Tab", "Next pane"),
-            KeyHint::new("Enter", "Open"),
-        ]
+        let mut losses = state
+            .world
+            .logs
+            .start_loss()
+            .into_iter()
+            .flat_map(|it| &it.entries);
+        if losses.any(|it| it.first_offset.is_some() && it.state != RecordState::Expired) {
+            hints.extend([KeyHint::new("R", "Recover"), KeyHint::new("V", "Records")]);
+        }
+        hints
     }
 }

@@ -22,10 +22,10 @@ const fn bind(
 /// The keys of the table, in addition to those of `keymap::TABLE`.
 pub(super) static TABLE: [Binding; 3] = [
     bind(
-        &[Char('i')],
-        "i",
+        &[Char('d'), Char('i')],
+        "d",
         "Show the findings, segments and bytes of the row",
-        Action::Choose('i'),
+        Action::Choose('d'),
     ),
     bind(
         &[Char('z')],
@@ -46,21 +46,16 @@ pub(super) static DETAIL: [Binding; 3] = [
     bind(
         &[Enter],
         "Enter",
-        "Choose a repair, if the partition needs a decision",
+        "Show the records of the finding, or the batches of the segment",
         Action::Enter,
     ),
     bind(
-        &[Char('J'), KeyCode::Right],
-        "J →",
+        &[Char('J')],
+        "J",
         "Scroll the text down",
         Action::Choose('J'),
     ),
-    bind(
-        &[Char('K'), KeyCode::Left],
-        "K ←",
-        "Scroll the text up",
-        Action::Choose('K'),
-    ),
+    bind(&[Char('K')], "K", "Scroll the text up", Action::Choose('K')),
 ];
 
 /// The keys of a page of text.

@@ -6,7 +6,7 @@
 //! │ 17 OK, 2 to trim, 1 needs a decision                             │
 //! │   PARTITION        STATE▲              SIZE         LOSS         │
 //! │ › payments-1       Needs decision   256 KiB  205 records         │
-//! ├ payments-1 ──────────────────────────────── Enter Choose a repair┤
+//! ├ payments-1 ─────────────────────────────────── R Choose a repair ┤
 //! │ Kafka would delete 205 valid records (96.0 KiB) at startup.      │
 //! └──────────────────────────────────────────────────────────────────┘
 //! ```
@@ -130,26 +130,34 @@ impl Pane for RecoveryPane {
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
         let (hint, table) = (KeyHint::new, &state.view.table);
-        let repair = needs_decision(state).then_some(hint("Enter", "Repair"));
+        let recover = hint(
+            "R",
+            if needs_decision(state) {
+                "Repair"
+            } else {
+                "Recover"
+            },
+        );
         let back = hint("Esc", "Back");
         if state.view.detail.is_some() {
-            let keys = [hint("↑↓", "Select"), hint("T", "Truncate"), back];
-            return repair.into_iter().chain(keys).collect();
+            return vec![
+                hint("Enter", "Records"),
+                recover,
+                hint("T", "Truncate"),
+                back,
+            ];
         }
         if table.page.is_some() {
             return vec![hint("↑↓", "Scroll"), back];
         }
-        let mut hints = match (repair, table.selected_entry(), table.fold()) {
-            (Some(repair), ..) => vec![repair, hint("i", "Details")],
-            (_, Some(Entry::Healthy), Fold::Closed) => vec![hint("Enter", "Unfold")],
-            (_, Some(Entry::Healthy), Fold::Open) => vec![hint("Enter", "Fold")],
-            (_, Some(Entry::Partition(_)), _) => {
-                vec![hint("Enter", "Details"), hint("T", "Truncate")]
-            }
-            (_, Some(Entry::Finding { .. }), _) => vec![hint("Enter", "Details")],
-            (_, None, _) => Vec::new(),
+        let mut hints = match (table.selected_entry(), table.fold()) {
+            (Some(Entry::Healthy), Fold::Closed) => vec![hint("Enter", "Unfold")],
+            (Some(Entry::Healthy), Fold::Open) => vec![hint("Enter", "Fold")],
+            (Some(Entry::Partition(_)), _) => vec![hint("Enter", "Open"), hint("V", "Records")],
+            (Some(Entry::Finding { .. }), _) => vec![hint("Enter", "Details")],
+            (None, _) => Vec::new(),
         };
-        hints.extend([hint("R", "Recover"), hint("b", "Broker"), back]);
+        hints.extend([recover, hint("x", "Actions"), hint("b", "Broker"), back]);
         hints
     }
 }
@@ -339,11 +347,11 @@ fn selected(state: &State) -> Option<(String, Vec<Note>)> {
 /// Returns the boxes under the table. On a narrow screen, a threat to the startup takes the place of a harmless row.
 fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
     let row_box = selected(state).map(|(title, text)| {
-        let hint = needs_decision(state).then(|| Span::styled("Enter Choose a repair", theme.key));
+        let hint = needs_decision(state).then(|| Span::styled("R Choose a repair", theme.key));
         TextBox {
             frame: PaneFrame::titled(title).headline(hint),
             prose: notes::prose(&text, theme),
-            key: 'i',
+            key: 'd',
         }
     });
     let mut facts = broker::startup_alerts(state);

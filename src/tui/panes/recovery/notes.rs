@@ -1,5 +1,6 @@
 //! Draws labelled paragraphs: in a box that shows their beginning, or on a page that scrolls.
 
+use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
@@ -10,6 +11,7 @@ use crate::app::recovery_pane::Note;
 use crate::present::urgency::Urgency;
 use crate::tui::canvas::put_right;
 use crate::tui::chrome::header::with_keys;
+use crate::tui::drawn::{Target, clickable};
 use crate::tui::kit::{PaneFrame, Prose};
 use crate::tui::theme::Theme;
 
@@ -85,6 +87,12 @@ impl TextBox {
                 let rest = Note::new("", format!("Press {} to read the rest.", self.key));
                 lines.push(spans(&rest, theme).into());
             }
+            let border = Rect {
+                y: area.bottom().saturating_sub(1),
+                height: 1,
+                ..area
+            };
+            clickable(border, Target::Key(KeyCode::Char(self.key)));
             border_hint(&format!(" {} More ▼ ", self.key), theme, area, buf);
             break;
         }

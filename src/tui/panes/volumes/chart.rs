@@ -132,7 +132,10 @@ fn caption(history: &History, projection: Option<Projection>, theme: &Theme) -> 
     let source = match history.span_seconds.saturating_mul(measured) / history.points.len() as u64 {
         _ if history.estimated == 0 => "measured".to_owned(),
         0 => "estimated from segment times".to_owned(),
-        seconds => format!("estimated, last {} measured", words::span(seconds)),
+        seconds => format!(
+            "estimated until {} ago, then measured",
+            words::span(seconds)
+        ),
     };
     let mut prose = Prose::default();
     prose.line(vec![

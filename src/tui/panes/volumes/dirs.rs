@@ -251,7 +251,7 @@ impl<'a> Page<'a> {
             let count = text::plural((findings.len() - shown) as u64, one, many);
             lines.push(Line::from(vec![
                 Span::styled("Press ", style),
-                Span::styled("i", theme.key.patch(theme.title)),
+                Span::styled("d", theme.key.patch(theme.title)),
                 Span::styled(format!(" to read {count}."), style),
             ]));
         }

@@ -39,21 +39,21 @@ use crate::tui::theme::Theme;
 
 static OWN_KEYS: [Binding; 3] = [
     Binding {
-        keys: &[KeyCode::Char('i')],
-        shown: "i",
-        words: "show all findings and figures of the log dir",
-        does: KeyEffect::Act(Action::Choose('i')),
+        keys: &[KeyCode::Char('d'), KeyCode::Char('i')],
+        shown: "d",
+        words: "Show all findings and figures of the log dir",
+        does: KeyEffect::Act(Action::Choose('d')),
     },
     Binding {
         keys: &[KeyCode::Char('b')],
         shown: "b",
-        words: "even out the log dirs with the fewest moves",
+        words: "Even out the log dirs with the fewest moves",
         does: KeyEffect::Act(Action::Do(Operation::Balance)),
     },
     Binding {
         keys: &[KeyCode::Char('e')],
         shown: "e",
-        words: "evacuate the log dir: copy it off its failing disk",
+        words: "Evacuate the log dir: copy it off its failing disk",
         does: KeyEffect::Act(Action::OpenForm(FormKind::Evacuate)),
     },
 ];
@@ -110,9 +110,9 @@ impl Pane for VolumesPane {
         ];
         hints.extend(match state.view.volumes.open {
             Some(_) => [KeyHint::new("Space", "Mark"), KeyHint::new("Esc", "Back")],
-            None => [KeyHint::new("i", "Details"), KeyHint::new("v", "Cluster")],
+            None => [KeyHint::new("d", "Details"), KeyHint::new("v", "Cluster")],
         });
-        hints.push(KeyHint::new(">", "Sort"));
+        hints.extend([KeyHint::new("x", "Actions"), KeyHint::new(">", "Sort")]);
         hints
     }
 }

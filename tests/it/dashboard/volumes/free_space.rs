@@ -443,7 +443,7 @@ fn what_is_marked_in_the_pane_is_selected_first() {
 fn the_menu_of_the_pane_offers_cleanups() {
     let mut session = on_pane(false);
     session.take();
-    session.type_keys("xl");
+    session.type_keys("xs");
     let effects = session.take_acts();
     let [Effect::Plan(request)] = effects.as_slice() else {
         panic!("{effects:?}")

@@ -538,7 +538,7 @@ fn findings_that_do_not_fit_are_counted_and_open_with_i() {
     assert_shows(
         &mut session,
         (80, 24),
-        &["Press i to read", "more findings"],
+        &["Press d to read", "more findings"],
     );
     session.type_keys("i");
     session.assert_readable("orders-7: cannot read file 7 of this partition.");
@@ -552,11 +552,13 @@ fn many_topics() -> Session {
 }
 
 #[test]
-fn sorting_shows_the_top_rows() {
+fn sorting_keeps_the_selection() {
     let mut session = many_topics();
     session.type_keys("j");
     assert_shows(&mut session, (80, 24), &["› topic59 "]);
     session.type_keys("o");
+    assert_shows(&mut session, (80, 24), &["› topic59 "]);
+    session.type_keys("g");
     assert_shows(&mut session, (80, 24), &["› topic1 ", "topic2 "]);
 }
 

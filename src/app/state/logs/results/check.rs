@@ -160,6 +160,11 @@ impl Logs {
         self.results.check.outlook.is_some()
     }
 
+    /// Returns what a start of the broker would lose, once the check knows it.
+    pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
+        Some(&self.results.check.outlook.as_ref()?.loss)
+    }
+
     /// Checks whether the check has chosen a next step, even one that is out of date.
     pub(crate) fn was_advised(&self) -> bool {
         self.results.check.advice.is_some()

@@ -1,0 +1,243 @@
+//! The menu of `x`: the actions for the selected row, and for nothing else.
+//!
+//! No letter is a key that means something else everywhere: c, d, g, h, j, k, l, o, q, x and y.
+
+use super::operation::{
+    CHANGES_NOTHING, MenuItem, Operation, RISK_IN_PLAN, Target, item, repair_choices,
+    selected_volume, tried,
+};
+use super::state::replicas::ReplicaPage;
+use super::state::{LogRow, State, UsageKey};
+use super::{PaneId, cluster_volumes, command, failover_actions, live_actions};
+use crate::plan::{AdminRequest, Class, OnLoss};
+use crate::present::cleanup::request::{CleanupAsk, Copies};
+use crate::present::confirm::class_word;
+use crate::present::facts::Presence;
+use crate::terms::shell;
+
+/// Returns the partition of this host that the viewer or the pane in front has selected.
+pub(crate) fn selected_partition(state: &State) -> Option<&LogRow> {
+    let (view, world) = (&state.view, state.shown());
+    let find = |dir: &std::path::Path, name: &str| {
+        world
+            .logs
+            .row(world.logs.id(world.logs.dir_at(dir)?, name)?)
+    };
+    if let Some(viewer) = &view.dialogs.viewer {
+        return find(&viewer.partition.log_dir, &viewer.partition.name);
+    }
+    match view.pane {
+        PaneId::Recovery => state.selected_log(),
+        PaneId::Segments => {
+            let log = &view.segments.selected_log(world.retention.as_ref()?)?.facts;
+            find(&log.log_dir, &log.dir_name)
+        }
+        PaneId::Volumes if view.cluster_volumes.is_none() => {
+            let volumes = &view.volumes;
+            let selected = volumes.item_cursor().and_then(|at| volumes.items().get(at));
+            let mut keys = volumes.path.iter().chain(selected.map(|item| &item.key));
+            keys.find_map(|key| match key {
+                UsageKey::Log(name) => find(volumes.open.as_ref()?, name),
+                _ => None,
+            })
+        }
+        PaneId::Replicas if view.replicas.page() != ReplicaPage::Brokers => {
+            let name = view
+                .replicas
+                .selected(&world.cluster)?
+                .partition
+                .to_string();
+            world.logs.row(command::find_log(&name, state)?)
+        }
+        _ => None,
+    }
+}
+
+/// Returns the actions for the selected row. Where no row is selected, they are those for the whole broker.
+pub fn menu(state: &State) -> Vec<MenuItem> {
+    let (view, partition) = (&state.view, selected_partition(state));
+    let of_partition = || partition.map_or_else(Vec::new, |row| partition_menu(state, row));
+    match view.pane {
+        _ if view.dialogs.viewer.is_some() => of_partition(),
+        PaneId::Mirror => {
+            let requests = failover_actions::menu_requests(state).into_iter();
+            requests
+                .map(|(letter, it)| item(state, letter, Operation::Failover(it)))
+                .collect()
+        }
+        PaneId::Replicas => live_actions::items(state),
+        PaneId::Segments => {
+            let shorten = tried(state, Copies::Kept).map(CleanupAsk::Shorten);
+            let shorten = shorten.map(|it| item(state, 'X', Operation::CleanUp(it)));
+            let (offline, live) = (of_partition(), live_actions::items(state));
+            let is_stopped = state.world.presence() == Some(&Presence::Down);
+            let rest = if is_stopped {
+                [offline, live]
+            } else {
+                [live, offline]
+            };
+            shorten.into_iter().chain(rest.concat()).collect()
+        }
+        _ if partition.is_some() => of_partition(),
+        PaneId::Volumes if view.cluster_volumes.is_some() => cluster_volumes_menu(state),
+        PaneId::Volumes => log_dir_menu(state),
+        PaneId::Overview | PaneId::Recovery | PaneId::Log => broker_menu(state),
+    }
+}
+
+/// Returns the name of what the menu acts on.
+pub(crate) fn subject(state: &State) -> String {
+    let partition = selected_partition(state).map(|row| row.dir_name.clone());
+    let name = partition.or_else(|| match state.view.pane {
+        PaneId::Overview | PaneId::Recovery | PaneId::Log => Some("this broker".to_owned()),
+        PaneId::Volumes if state.view.cluster_volumes.is_none() => Some(super::volume_pane::label(
+            state.shown(),
+            &selected_volume(state)?,
+        )),
+        _ => None,
+    });
+    name.unwrap_or_else(|| "the selected row".to_owned())
+}
+
+/// Returns the row of a `:` command.
+fn command_item(
+    state: &State,
+    letter: char,
+    line: String,
+    text: &str,
+    class: &'static str,
+) -> MenuItem {
+    MenuItem {
+        text: text.to_owned(),
+        class,
+        ..item(state, letter, Operation::AskLive(line))
+    }
+}
+
+/// Returns the start of the command that salvages a partition from another copy.
+pub(super) fn donor_command(dir_name: &str) -> String {
+    format!("salvage {} --from ", shell::quote(dir_name))
+}
+
+fn partition_menu(state: &State, row: &LogRow) -> Vec<MenuItem> {
+    let name = &row.dir_name;
+    let reading = |letter, command: &str, verb: &str| {
+        let line = format!("{command} {}", shell::quote(name));
+        command_item(
+            state,
+            letter,
+            line,
+            &format!("{verb} the records of {name}"),
+            CHANGES_NOTHING,
+        )
+    };
+    let mut items = vec![
+        reading('V', "records", "Show"),
+        reading('E', "export", "Export"),
+    ];
+    if row.is_metadata_log() {
+        items.push(item(state, 'r', Operation::RepairMetadata));
+        return items;
+    }
+    let mut options: Vec<_> = repair_choices(state, row)
+        .into_iter()
+        .map(|it| it.0)
+        .collect();
+    // Damage below the recovery point needs no decision, but can be salvaged too.
+    if !options.contains(&OnLoss::Salvage) {
+        options.push(OnLoss::Salvage);
+    }
+    for option in options {
+        let letter = match option {
+            OnLoss::Salvage => 's',
+            OnLoss::SetAside => 'b',
+            OnLoss::CutHere => 'u',
+            OnLoss::Leave => 'e',
+            OnLoss::LikeKafka | OnLoss::Ask => 'K',
+        };
+        items.push(item(state, letter, Operation::Decide(row.id, option)));
+    }
+    let donor = format!("{name}: Salvage from another copy (a donor)");
+    items.extend([
+        command_item(state, 'f', donor_command(name), &donor, RISK_IN_PLAN),
+        item(state, 'r', Operation::Recover(Target::Log(row.id))),
+        item(state, 'v', Operation::Verify(Target::Log(row.id))),
+        item(state, 't', Operation::AskTruncate(row.id)),
+    ]);
+    if state.view.pane == PaneId::Recovery && !state.view.table.marks.is_empty() {
+        items.push(item(state, 'a', Operation::Recover(Target::Marked)));
+    }
+    items
+}
+
+fn log_dir_menu(state: &State) -> Vec<MenuItem> {
+    let mut items = vec![
+        item(state, 'f', Operation::AskFree),
+        item(state, 's', Operation::CleanUp(CleanupAsk::Leftovers)),
+        item(
+            state,
+            'r',
+            Operation::CleanUp(CleanupAsk::PastRetention(Vec::new())),
+        ),
+        item(state, 't', Operation::CleanUp(CleanupAsk::Strays)),
+        item(state, 'b', Operation::Balance),
+    ];
+    let logs = &state.world.logs;
+    if let Some(path) = selected_volume(state)
+        && let Some(dir) = logs.dir_at(&path)
+    {
+        let (line, text) = (
+            format!("evacuate {}", shell::quote(&path)),
+            format!("Evacuate {}", subject(state)),
+        );
+        items.push(command_item(state, 'e', line, &text, RISK_IN_PLAN));
+        items.push(item(state, 'v', Operation::Verify(Target::Dir(dir))));
+        items.push(item(state, 'a', Operation::Recover(Target::Dir(dir))));
+    }
+    items
+}
+
+/// Returns the actions on a log dir of any broker.
+fn cluster_volumes_menu(state: &State) -> Vec<MenuItem> {
+    let cordon = |(letter, on)| {
+        let volume = cluster_volumes::selected(state)?;
+        let (broker, dir) = (volume.broker, volume.dir.clone());
+        let act = Operation::Live(AdminRequest::Cordon { broker, dir, on });
+        Some(MenuItem {
+            class: class_word(Some(Class::A)),
+            ..item(state, letter, act)
+        })
+    };
+    [('C', true), ('u', false)]
+        .into_iter()
+        .filter_map(cordon)
+        .collect()
+}
+
+fn broker_menu(state: &State) -> Vec<MenuItem> {
+    let report = |letter, line: &str, text| {
+        command_item(state, letter, line.to_owned(), text, CHANGES_NOTHING)
+    };
+    let mode = if state.session.is_armed() {
+        Operation::Disarm
+    } else {
+        Operation::Arm
+    };
+    vec![
+        item(state, 's', Operation::Scan),
+        item(state, 'v', Operation::Verify(Target::All)),
+        item(state, 'i', Operation::Preflight),
+        report('b', "preflight --stop", "Check whether it is safe to stop"),
+        item(state, 'a', Operation::Recover(Target::All)),
+        item(state, 'f', Operation::Mend),
+        item(state, 'u', Operation::ListKept),
+        item(state, 'p', Operation::ShowPlan),
+        item(state, 't', Operation::Stop),
+        item(state, 'w', mode),
+        report('C', "groups", "Show the consumer groups"),
+        report('H', "transactions", "Find hanging transactions"),
+        report('A', "audit", "Show the audit log"),
+        report('J', "jobs", "List the jobs"),
+        report('B', "quarantine", "List the backups in the quarantine"),
+    ]
+}

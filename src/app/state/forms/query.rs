@@ -1,0 +1,69 @@
+//! The requests of the record viewer and of the `:` commands, and their answers.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::PartitionDir;
+use crate::present::records::{Anchor, Grain, Window};
+use crate::terms::Offset;
+
+/// A request that belongs to no form, and does not cancel that of a form.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Query(pub(crate) Question);
+
+/// The answer to a [`Query`].
+#[derive(Debug, Clone)]
+pub struct QueryAnswer(pub(crate) Answer);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Question {
+    /// Reads a window. It cancels the previous read.
+    Records {
+        id: u64,
+        partition: PartitionDir,
+        anchor: Anchor,
+        grain: Grain,
+    },
+    StopReading,
+    /// Reads what the consumer groups have committed.
+    Commits(PartitionDir),
+    /// Exports the records from an offset on to a file. The result arrives as a notice.
+    Export(PartitionDir, Offset, PathBuf),
+    Report(Report),
+    /// Asks the terminal to copy this text.
+    Copy(String),
+}
+
+#[derive(Debug, Clone)]
+pub(crate) enum Answer {
+    /// The window of the read with this id, or `None` if no record matches.
+    Records(u64, Result<Option<Arc<Window>>, String>),
+    Commits(PartitionDir, BTreeMap<String, Offset>),
+    Report(Report, Vec<String>),
+}
+
+/// A command of the command line that changes nothing, and whose output the dashboard shows.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Report {
+    pub(crate) title: &'static str,
+    pub(crate) arguments: Vec<String>,
+}
+
+/// A salvage or an evacuation with options.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Rescue {
+    pub(crate) subject: RescueSubject,
+    /// A copy of the data from which the damaged batches are taken.
+    pub(crate) from: Option<PathBuf>,
+    /// A running broker through which the other replicas are asked for them.
+    pub(crate) bootstrap: Option<String>,
+    pub(crate) no_other_copy: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RescueSubject {
+    Partition(PartitionDir),
+    /// A log dir, and the dirs to copy it to.
+    LogDir(PathBuf, Vec<PathBuf>),
+}

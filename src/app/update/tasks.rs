@@ -1,0 +1,63 @@
+//! Runs the commands that open the viewer, show a report or plan a rescue.
+
+use super::{acts, forms, leaders, viewer};
+use crate::app::Effect;
+use crate::app::command::Task;
+use crate::app::event::Level;
+use crate::app::operation::Operation;
+use crate::app::state::forms::query::{Answer, Question};
+use crate::app::state::forms::{FormRequest, Query};
+use crate::app::state::{Overlay, State};
+
+pub(super) fn run(state: &mut State, task: Task, effects: &mut Vec<Effect>) {
+    match task {
+        Task::Records(partition, place) => viewer::open_at(state, partition, &place, effects),
+        Task::Export(partition) => viewer::open_export(state, partition, effects),
+        Task::Report(report) => {
+            state.view.overlays.push(Overlay::Lines {
+                title: report.title.to_owned(),
+                lines: vec!["Reading…".to_owned()],
+                scroll: 0,
+            });
+            ask(Question::Report(report), effects);
+        }
+        Task::Rescue(rescue) => forms::plan(state, FormRequest::Rescue(rescue), effects),
+        Task::Cluster(request) => leaders::plan(state, request, effects),
+        Task::Admin(request) => acts::on_operation(state, Operation::Live(request), effects),
+        Task::Mouse => {
+            let is_off = &mut state.view.dialogs.is_mouse_off;
+            *is_off = !*is_off;
+            let text = if *is_off {
+                "The mouse is off, so the terminal can select text. Press M to turn it on."
+            } else {
+                "The mouse is on."
+            };
+            state.view.tell(Level::Note, text, state.now);
+        }
+    }
+}
+
+pub(super) fn ask(question: Question, effects: &mut Vec<Effect>) {
+    effects.push(Effect::ReadForm(FormRequest::Query(Query(question))));
+}
+
+pub(super) fn on_answer(state: &mut State, answer: Answer) {
+    match answer {
+        Answer::Records(id, window) => viewer::on_window(state, id, window),
+        Answer::Commits(partition, commits) => {
+            let viewer = state.view.dialogs.viewer.as_mut();
+            if let Some(viewer) = viewer.filter(|it| it.partition == partition) {
+                viewer.commits = commits;
+            }
+        }
+        Answer::Report(report, output) => {
+            for overlay in &mut state.view.overlays {
+                if let Overlay::Lines { title, lines, .. } = overlay
+                    && title == report.title
+                {
+                    lines.clone_from(&output);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,309 @@
+//! Opens the record viewer, and reads its windows.
+
+mod keys;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+pub(super) use self::keys::on_action;
+use super::tasks::ask;
+use crate::app::event::Level;
+use crate::app::state::forms::PartitionDir;
+use crate::app::state::forms::query::Question;
+use crate::app::state::viewer::{InputKind, Page, Purpose, Viewer};
+use crate::app::state::{Detail, DetailItem, Field, Overlay, SegmentKey, State, Subject};
+use crate::app::{Effect, PaneId, command, menu};
+use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
+use crate::present::records::{Anchor, Grain, Window};
+use crate::terms::{Offset, Order};
+
+/// Opens the viewer in place of the pane and its dialogs.
+pub(super) fn open(
+    state: &mut State,
+    partition: PartitionDir,
+    (anchor, grain): (Anchor, Grain),
+    effects: &mut Vec<Effect>,
+) {
+    if state.setup.subject == Subject::Recording {
+        return state
+            .view
+            .tell(Level::Warn, "A recording holds no records.", state.now);
+    }
+    let view = &mut state.view;
+    let (mut covered, plan_loss) = match view.dialogs.viewer.take() {
+        Some(earlier) if view.overlays.is_empty() => (earlier.covered, earlier.plan_loss),
+        _ => (Vec::new(), None),
+    };
+    covered.append(&mut view.overlays);
+    view.notice = None;
+    view.dialogs.viewer = Some(Viewer {
+        partition: partition.clone(),
+        pane: view.pane,
+        covered,
+        plan_loss,
+        loss_index: 0,
+        top: grain,
+        page: None,
+        cursor: 0,
+        record: None,
+        reading: None,
+        input: None,
+        search: String::new(),
+        message: None,
+        commits: BTreeMap::new(),
+    });
+    read(state, anchor, Purpose::Jump(grain), effects);
+    ask(Question::Commits(partition), effects);
+}
+
+/// Opens the viewer at a typed offset or time. Without one, it opens at the partition's loss, or else at its start.
+pub(super) fn open_at(
+    state: &mut State,
+    partition: PartitionDir,
+    place: &str,
+    effects: &mut Vec<Effect>,
+) {
+    let losses = state
+        .world
+        .logs
+        .start_loss()
+        .map(ranked)
+        .unwrap_or_default();
+    let loss = losses
+        .iter()
+        .position(|it| it.partition == partition.name && it.state != RecordState::Expired);
+    let first = loss.and_then(|it| losses.get(it)?.first_offset);
+    let anchor = match place {
+        "" => Ok(Anchor::Offset(first.unwrap_or(Offset::ZERO))),
+        place => keys::parse_place(place, state.now, &state.setup.zone),
+    };
+    match anchor {
+        Ok(anchor) => open(state, partition, (anchor, Grain::Records), effects),
+        Err(why) => state.view.tell(Level::Warn, why, state.now),
+    }
+    if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.loss_index = loss.unwrap_or(0);
+    }
+}
+
+/// Opens the viewer at the start of a partition, and asks for the file to export to.
+pub(super) fn open_export(state: &mut State, partition: PartitionDir, effects: &mut Vec<Effect>) {
+    let file = Field::proposed(format!("{}.jsonl", partition.name));
+    open(
+        state,
+        partition,
+        (Anchor::Offset(Offset::ZERO), Grain::Records),
+        effects,
+    );
+    if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.input = Some((InputKind::Export, file));
+    }
+}
+
+/// Opens the records of the selected row. On the overview, they are the first ones that a start would lose.
+pub(super) fn open_selected(state: &mut State, effects: &mut Vec<Effect>) {
+    if open_row(state, Grain::Records, effects) {
+        return;
+    }
+    let row = menu::selected_partition(state);
+    if let Some(partition) = row.and_then(|row| PartitionDir::of_row(&state.shown().logs, row)) {
+        return open_at(state, partition, "", effects);
+    }
+    let loss = state
+        .world
+        .logs
+        .start_loss()
+        .filter(|_| state.view.pane == PaneId::Overview);
+    if !loss
+        .cloned()
+        .is_some_and(|it| open_loss(state, &it, 0, effects))
+    {
+        let text = "Select a partition of this broker first, or type :records PARTITION.";
+        state.view.tell(Level::Note, text, state.now);
+    }
+}
+
+/// Opens the selected finding at its records, or the selected segment at its `rows`. Returns `false` on any other row.
+pub(super) fn open_row(state: &mut State, rows: Grain, effects: &mut Vec<Effect>) -> bool {
+    let (view, world) = (&state.view, state.shown());
+    let place = || {
+        let row = menu::selected_partition(state)?;
+        let (offset, grain) = match (view.pane, &view.detail) {
+            (PaneId::Recovery, Some(detail)) => {
+                match *Detail::items(world, row).get(detail.cursor)? {
+                    DetailItem::Finding(index) => {
+                        let finding = row.findings.get(index)?;
+                        let base = || {
+                            finding
+                                .file
+                                .as_ref()?
+                                .split('.')
+                                .next()?
+                                .parse()
+                                .ok()
+                                .map(Offset)
+                        };
+                        (
+                            finding.offset.or_else(base).unwrap_or_default(),
+                            Grain::Records,
+                        )
+                    }
+                    DetailItem::Segment(index) => {
+                        (world.planned(row)?.segments.get(index)?.base_offset, rows)
+                    }
+                }
+            }
+            (PaneId::Segments, _) => {
+                let (_, log) = view.segments.open_log(world.retention.as_ref()?)?;
+                let cursor = view.segments.segment_cursor(log)?;
+                match crate::app::state::segment_keys(log).nth(cursor)? {
+                    SegmentKey::Segment(base) => (base, rows),
+                    SegmentKey::Leftover(..) => return None,
+                }
+            }
+            _ => return None,
+        };
+        Some((
+            PartitionDir::of_row(&world.logs, row)?,
+            (Anchor::Offset(offset), grain),
+        ))
+    };
+    let place = place();
+    place
+        .map(|(partition, place)| open(state, partition, place, effects))
+        .is_some()
+}
+
+/// Returns the losses whose offsets are known: the plan's own first, and larger ones before smaller ones.
+fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
+    let is_shown = |it: &&LossEntry| it.first_offset.is_some() && it.cause != Cause::OtherBrokers;
+    let mut losses: Vec<_> = account.entries.iter().filter(is_shown).collect();
+    losses.order_by_key(|it| {
+        let is_expired = it.state == RecordState::Expired;
+        (
+            it.cause != Cause::Plan,
+            is_expired,
+            Reverse(it.count.number()),
+        )
+    });
+    losses
+}
+
+/// Opens the viewer at a loss on this host, from the one with the index `from` on. Returns `false` if there is none.
+fn open_loss(
+    state: &mut State,
+    account: &LossAccount,
+    from: usize,
+    effects: &mut Vec<Effect>,
+) -> bool {
+    let (losses, logs) = (ranked(account), &state.world.logs);
+    let mut all = losses
+        .iter()
+        .enumerate()
+        .cycle()
+        .skip(from)
+        .take(losses.len());
+    let found = all.find_map(|(index, loss)| {
+        let row = logs.row(command::find_log(&loss.partition, state)?)?;
+        Some((index, PartitionDir::of_row(logs, row)?, loss.first_offset?))
+    });
+    let Some((index, partition, first)) = found else {
+        return false;
+    };
+    open(
+        state,
+        partition,
+        (Anchor::Offset(first), Grain::Records),
+        effects,
+    );
+    if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.loss_index = index;
+    }
+    true
+}
+
+/// Opens the records that the plan on screen loses.
+pub(super) fn open_plan(state: &mut State, effects: &mut Vec<Effect>) {
+    let Some(loss) = state.plan_loss() else {
+        return;
+    };
+    if !open_loss(state, &loss, 0, effects) {
+        let text = "This plan names no lost records that are on this host.";
+        state.view.tell(Level::Note, text, state.now);
+    } else if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.plan_loss = Some(loss);
+    }
+}
+
+fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects: &mut Vec<Effect>) {
+    let dialogs = &mut state.view.dialogs;
+    let Some(viewer) = &mut dialogs.viewer else {
+        return;
+    };
+    dialogs.last_read += 1;
+    viewer.reading = Some((dialogs.last_read, purpose));
+    let question = Question::Records {
+        id: dialogs.last_read,
+        partition: viewer.partition.clone(),
+        anchor,
+        grain: purpose.grain(),
+    };
+    ask(question, effects);
+}
+
+pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Window>>, String>) {
+    let Some(viewer) = &mut state.view.dialogs.viewer else {
+        return;
+    };
+    let Some((_, purpose)) = viewer.reading.take_if(|it| it.0 == id) else {
+        return;
+    };
+    match window {
+        Ok(Some(window)) => {
+            // The cursor may have moved on while the window was read.
+            let stays = viewer
+                .selected()
+                .filter(|_| matches!(purpose, Purpose::Scroll(_)));
+            let cursor = stays.and_then(|row| {
+                let mut entries = window.entries.iter();
+                entries.position(|it| {
+                    it.first == row.first && it.batch().is_some() == row.batch().is_some()
+                })
+            });
+            viewer.cursor = cursor.unwrap_or(window.at);
+            viewer.page = Some(Page {
+                id,
+                purpose,
+                window,
+            });
+        }
+        Ok(None) if purpose == Purpose::Search => {
+            viewer.message = Some(format!(
+                "No later record contains {}. Press Home to search from the start.",
+                viewer.search
+            ));
+        }
+        Ok(None) => viewer.message = Some("No record has this time or a later one.".to_owned()),
+        Err(cause) => viewer.message = Some(cause),
+    }
+}
+
+/// Closes the viewer, and returns the dialogs that it covered.
+pub(super) fn close(state: &mut State, effects: &mut Vec<Effect>) -> Vec<Overlay> {
+    let Some(viewer) = state.view.dialogs.viewer.take() else {
+        return Vec::new();
+    };
+    if viewer.reading.is_some() {
+        ask(Question::StopReading, effects);
+    }
+    viewer.covered
+}
+
+/// Closes the viewer once another pane is in front.
+pub(super) fn after_event(state: &mut State, effects: &mut Vec<Effect>) {
+    let viewer = state.view.dialogs.viewer.as_ref();
+    if viewer.is_some_and(|it| it.pane != state.view.pane) {
+        close(state, effects);
+    }
+}

@@ -1,0 +1,202 @@
+//! Decodes the records that Kafka writes for itself.
+
+use crate::cluster::ConfigKey;
+use crate::format::Cursor;
+use crate::format::control_record::ControlType;
+use crate::format::file_name::METADATA_TOPIC;
+use crate::format::group_record::{ClassicGroupValue, GroupRecordKey, OffsetCommitValue};
+use crate::format::harmless::shown_setting;
+use crate::format::metadata_record::{
+    MetadataRecord, ResourceType, decode_kraft_version, decode_leader_change,
+    decode_snapshot_header, decode_voters, record_type_name,
+};
+use crate::format::record::Record;
+use crate::format::record_batch::BatchHeader;
+use crate::format::transaction_record::transactional_id;
+use crate::mirror::GROUPS_TOPIC;
+use crate::present::dump::Row;
+use crate::present::text;
+use crate::terms::{Uuid, limits};
+
+/// Returns the key and the value of one of Kafka's own records as text. A value of `None` is shown as it is stored.
+pub(crate) fn decoded(
+    topic: &str,
+    header: &BatchHeader,
+    record: &Record<'_>,
+) -> Option<(String, Option<String>)> {
+    // A metadata record can hold a secret, so its bytes are not shown even if they cannot be decoded.
+    let of_row = |row: Result<Row, String>| {
+        let value = row.map_or_else(|cause| cause, |row| row.fields_text(2));
+        Some((String::new(), Some(value)))
+    };
+    match topic {
+        _ if header.attributes.is_control() => of_row(control_row(record)),
+        METADATA_TOPIC if record.value?.len() > limits::DUMPED_METADATA_RECORD.len() => {
+            of_row(Err("(too large to decode)".to_owned()))
+        }
+        METADATA_TOPIC => of_row(metadata_row(record)),
+        GROUPS_TOPIC => group_record(record),
+        "__transaction_state" => {
+            let (id, producer) = transactional_id(record.key?, record.value).ok()??;
+            Some((id.to_owned(), producer.map(|it| format!("producer {it}"))))
+        }
+        _ => None,
+    }
+}
+
+fn group_record(record: &Record<'_>) -> Option<(String, Option<String>)> {
+    let commit = || {
+        let offset = OffsetCommitValue::decode(record.value?).ok()?.offset;
+        Some(format!("committed offset {}", text::offset(offset)))
+    };
+    let classic = || {
+        let group = ClassicGroupValue::decode(record.value?).ok()?;
+        let members = text::plural(group.members.len() as u64, "member", "members");
+        Some(format!("generation {} with {members}", group.generation))
+    };
+    Some(match GroupRecordKey::decode(record.key?).ok()? {
+        GroupRecordKey::Commit {
+            group,
+            topic,
+            partition,
+        } => (format!("{group} {topic}-{partition}"), commit()),
+        GroupRecordKey::Classic { group } => (group.to_owned(), classic()),
+        GroupRecordKey::Consumer { group } => (group.to_owned(), None),
+        GroupRecordKey::Member { group, member } => (format!("{group} {member}"), None),
+        GroupRecordKey::Other { .. } => return None,
+    })
+}
+
+pub(crate) fn base_row(kind: &'static str, record: &Record<'_>) -> Row {
+    Row::new(kind)
+        .with("offset", record.offset)
+        .with("timestamp", record.timestamp)
+}
+
+pub(crate) fn control_row(record: &Record<'_>) -> Result<Row, String> {
+    let key = record.key.unwrap_or_default();
+    let kind = ControlType::decode_key(key).map_err(|error| error.to_string())?;
+    let row = base_row("control_record", record).with("type", kind.to_string());
+    let value = record.value.unwrap_or_default();
+    let fail = |error: crate::format::FormatError| format!("value of {kind}: {error}");
+    Ok(match kind {
+        ControlType::Abort | ControlType::Commit => {
+            let mut cursor = Cursor::new(value);
+            cursor.i16().map_err(fail)?;
+            row.with("coordinator_epoch", cursor.i32().map_err(fail)?)
+        }
+        ControlType::LeaderChange => row.with(
+            "leader_id",
+            decode_leader_change(value).map_err(fail)?.leader_id,
+        ),
+        ControlType::SnapshotHeader => {
+            let header = decode_snapshot_header(value).map_err(fail)?;
+            row.with(
+                "last_contained_log_timestamp",
+                header.last_contained_log_timestamp,
+            )
+        }
+        ControlType::KRaftVersion => {
+            row.with("kraft_version", decode_kraft_version(value).map_err(fail)?)
+        }
+        ControlType::KRaftVoters => {
+            let voters = decode_voters(value).map_err(fail)?;
+            let voters: Vec<_> = voters.iter().map(ToString::to_string).collect();
+            row.with("voters", voters.join(", "))
+        }
+        ControlType::SnapshotFooter | ControlType::Unknown(_) => row,
+    })
+}
+
+pub(crate) fn metadata_row(record: &Record<'_>) -> Result<Row, String> {
+    let value = record.value.unwrap_or_default();
+    let fail =
+        |error: crate::format::FormatError| format!("record at offset {}: {error}", record.offset);
+    let kind = MetadataRecord::decode_type(value).map_err(fail)?;
+    let name = record_type_name(kind.key).map_or_else(|| kind.key.to_string(), str::to_owned);
+    let row = base_row("metadata_record", record)
+        .with("type", name)
+        .with("version", kind.version);
+    Ok(metadata_fields(
+        row,
+        MetadataRecord::decode(value).map_err(fail)?,
+    ))
+}
+
+fn metadata_fields(row: Row, record: MetadataRecord) -> Row {
+    match record {
+        MetadataRecord::Topic { name, topic_id } => row
+            .with("name", name)
+            .with("topic_id", topic_id.to_string()),
+        MetadataRecord::RemoveTopic { topic_id } => row.with("topic_id", topic_id.to_string()),
+        MetadataRecord::Partition(it) => row
+            .with("topic_id", it.topic_id.to_string())
+            .with("partition", it.partition)
+            .with("replicas", it.replicas)
+            .with("isr", it.isr)
+            .with("leader", it.leader)
+            .with("leader_epoch", it.leader_epoch)
+            .with("partition_epoch", it.partition_epoch)
+            .with("directories", uuids(&it.directories))
+            .with("elr", it.elr)
+            .with("last_known_elr", it.last_known_elr),
+        MetadataRecord::PartitionChange(it) => row
+            .with("topic_id", it.topic_id.to_string())
+            .with("partition", it.partition)
+            .with("replicas", it.replicas)
+            .with("isr", it.isr)
+            .with("leader", it.leader)
+            .with("directories", it.directories.map(|ids| uuids(&ids)))
+            .with("elr", it.elr)
+            .with("last_known_elr", it.last_known_elr),
+        MetadataRecord::ClientQuota(it) => {
+            let part = |(kind, name): &(String, Option<String>)| {
+                format!("{kind}={}", name.as_deref().unwrap_or("<default>"))
+            };
+            row.with("entity", it.entity.iter().map(part).collect::<Vec<_>>())
+                .with("key", it.key.as_str())
+                .with("value", it.value.map(|value| value.to_string()))
+        }
+        MetadataRecord::ClearElr { topic } => row.with("topic", topic),
+        MetadataRecord::Config(it) => {
+            let value = it.value.as_deref();
+            let shown = value.map(|value| match it.resource_type {
+                ResourceType::Topic if is_kafkas_topic_key(&it.key) => value,
+                _ => shown_setting(&it.key, value).1,
+            });
+            row.with("resource_type", it.resource_type.to_string())
+                .with("resource", it.resource_name.as_str())
+                .with("key", it.key.as_str())
+                .with("value", shown)
+        }
+        MetadataRecord::RegisterBroker(it) => row
+            .with("broker_id", it.broker_id)
+            .with("broker_epoch", it.broker_epoch)
+            .with("incarnation_id", it.incarnation_id.to_string())
+            .with("rack", it.rack)
+            .with("fenced", it.fenced)
+            .with("log_dirs", uuids(&it.log_dirs)),
+        MetadataRecord::UnregisterBroker { broker_id } => row.with("broker_id", broker_id),
+        MetadataRecord::FenceBroker { broker_id, fenced } => {
+            row.with("broker_id", broker_id).with("fenced", fenced)
+        }
+        MetadataRecord::BrokerRegistrationChange(it) => row
+            .with("broker_id", it.broker_id)
+            .with("broker_epoch", it.broker_epoch)
+            .with("fencing", format!("{:?}", it.fenced).to_ascii_lowercase())
+            .with("log_dirs", uuids(&it.log_dirs)),
+        MetadataRecord::FeatureLevel { name, level } => row.with("name", name).with("level", level),
+        MetadataRecord::BeginTransaction
+        | MetadataRecord::EndTransaction
+        | MetadataRecord::AbortTransaction
+        | MetadataRecord::Other(_) => row,
+    }
+}
+
+fn is_kafkas_topic_key(key: &str) -> bool {
+    ConfigKey::why_not_a_topic_key(key).is_none() && !key.starts_with("confluent.")
+}
+
+fn uuids(ids: &[Uuid]) -> Vec<String> {
+    ids.iter().map(ToString::to_string).collect()
+}

@@ -1,0 +1,145 @@
+//! Turns keys and clicks into actions, by what the last frame shows.
+
+use crossterm::event::{KeyCode, KeyEvent, MouseButton, MouseEvent, MouseEventKind};
+use ratatui::layout::Position;
+
+use super::drawn::{Drawn, DrawnTable, Resort, Target};
+use super::{Root, dialogs, keymap};
+use crate::app::state::Overlay;
+use crate::app::{Action, State, command};
+
+impl Root {
+    /// Returns the action of a key.
+    pub fn on_key(&self, state: &State, key: KeyEvent) -> Action {
+        let mut drawn = self.drawn.borrow_mut();
+        let action = match state.view.top() {
+            Some(overlay) => dialogs::on_key(overlay, key).map(|it| drawn.page(it, key.code)),
+            None => self.in_pane(state, key, &mut drawn),
+        };
+        drawn.outdate(action.unwrap_or(Action::Nothing))
+    }
+
+    fn in_pane(&self, state: &State, key: KeyEvent, drawn: &mut Drawn) -> Option<Action> {
+        if keymap::is_interrupt(key) {
+            return Some(Action::Quit);
+        }
+        if state
+            .view
+            .dialogs
+            .viewer
+            .as_ref()
+            .is_some_and(|it| it.input.is_some())
+        {
+            return keymap::edit(key);
+        }
+        let key = keymap::level_key(key);
+        if matches!(drawn.table, Some(DrawnTable::SelfSorting { .. }))
+            && let Some(sort) = keymap::find(&keymap::SORT, key, 1)
+        {
+            drawn.resorts.push(match sort {
+                Action::SortBeside(step) => Resort::Beside(step),
+                _ => Resort::Reverse,
+            });
+            return None;
+        }
+        let shared = [&keymap::FORMS[..], &keymap::GLOBAL, &keymap::ROW];
+        let action = self.pane(state).on_key(state, key);
+        let action = action.or_else(|| shared.iter().find_map(|it| keymap::find(it, key, 1)))?;
+        Some(drawn.follow_order(action))
+    }
+
+    /// Returns the action of a click or of the wheel. A click never confirms a plan.
+    pub(crate) fn on_mouse(&self, state: &State, mouse: MouseEvent) -> Option<Action> {
+        let target = match mouse.kind {
+            MouseEventKind::ScrollUp => Target::Key(KeyCode::Up),
+            MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
+            MouseEventKind::Down(MouseButton::Left) => {
+                let cell = Position::new(mouse.column, mouse.row);
+                let target = self.drawn.borrow().target_at(cell)?;
+                if is_confirming(state) && target != Target::Key(KeyCode::Esc) {
+                    return None;
+                }
+                target
+            }
+            _ => return None,
+        };
+        if let Target::Key(key) = target {
+            return Some(self.on_key(state, key.into()));
+        }
+        let mut drawn = self.drawn.borrow_mut();
+        let action = match (target, drawn.table.take()) {
+            (Target::Act(action), _) => action,
+            (Target::Row(0), _) => Action::Enter,
+            (Target::Row(step), _) => Action::MoveBy(step),
+            (Target::Column(index, _), Some(DrawnTable::SelfSorting { .. })) => {
+                drawn.resorts.push(Resort::By(index));
+                Action::Nothing
+            }
+            (Target::Column(index, _), Some(DrawnTable::Ordered(Some(sorted))))
+                if index == sorted =>
+            {
+                Action::TurnOrder
+            }
+            (Target::Column(_, title), _) if state.view.dialogs.viewer.is_none() => {
+                command::sort_by_title(state, &title)?
+            }
+            _ => Action::Nothing,
+        };
+        Some(drawn.outdate(action))
+    }
+}
+
+fn is_confirming(state: &State) -> bool {
+    match state.view.top() {
+        Some(Overlay::Plan(dialog)) => dialog.prompt.is_some(),
+        Some(Overlay::Live(dialog)) => dialog.prompt.is_some(),
+        _ => false,
+    }
+}
+
+impl Drawn {
+    /// Forgets what `action` may change, because more input can arrive before the next frame.
+    fn outdate(&mut self, action: Action) -> Action {
+        if action != Action::Nothing {
+            self.targets.clear();
+            self.paging = None;
+        }
+        if !matches!(action, Action::Nothing | Action::MoveBy(_)) {
+            self.table = None;
+        }
+        action
+    }
+
+    /// Makes a move in a dialog skip no line, and stop at the end.
+    fn page(&self, action: Action, key: KeyCode) -> Action {
+        let Some(paging) = self.paging else {
+            return action;
+        };
+        match (action, key, paging.end) {
+            (Action::MoveBy(_), KeyCode::PageDown, _) => Action::MoveBy(paging.down),
+            (Action::MoveBy(_), KeyCode::PageUp, _) => Action::MoveBy(paging.up),
+            (Action::MoveBy(step @ ..0), _, Some(end)) => Action::MoveBy(end.min(0) + step),
+            (Action::MoveBy(step), _, Some(end)) => Action::MoveBy(step.min(end)),
+            (action, ..) => action,
+        }
+    }
+
+    /// Translates a move in a table that sorts itself into a move among the state's rows.
+    fn follow_order(&mut self, action: Action) -> Action {
+        let Some(DrawnTable::SelfSorting { order, place }) = &mut self.table else {
+            return action;
+        };
+        let Some(&from) = order.get(*place) else {
+            return action;
+        };
+        let last = order.len() - 1;
+        *place = match action {
+            Action::MoveBy(step) => place.saturating_add_signed(step).min(last),
+            Action::First => 0,
+            Action::Last => last,
+            action => return action,
+        };
+        let to = order.get(*place).copied().unwrap_or(from);
+        Action::MoveBy(to.cast_signed() - from.cast_signed())
+    }
+}

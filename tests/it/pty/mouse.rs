@@ -1,0 +1,118 @@
+//! The mouse, the order of tables, and the copy of a command.
+
+use base64::Engine as _;
+use vt100::MouseProtocolMode;
+
+use super::*;
+use crate::support::terminal::confirmation_phrase;
+
+const WHEEL_DOWN: &str = "\x1b[<65;10;10M";
+
+fn demo(temp: &Path) -> Terminal {
+    let mut terminal = Terminal::krescue(&["demo"], temp, (120, 32));
+    terminal.see("Next: press R");
+    terminal
+}
+
+fn quit(mut terminal: Terminal) {
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
+#[test]
+fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    terminal.click("Next: press R");
+    terminal.click("Salvage the damaged batches");
+    terminal.click("w Enable changes");
+    assert_eq!(confirmation_phrase(&mut terminal), None);
+    terminal.click("y Apply");
+    terminal.click("Esc Cancel");
+    terminal.click("w Enable changes");
+    confirmation_phrase(&mut terminal);
+    // The phrase of earlier releases still works.
+    terminal.type_keys("19 partitions\r");
+    terminal.see("SAFE TO START");
+    quit(terminal);
+}
+
+#[test]
+fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    terminal.click("3 Segments  4");
+    terminal.see("RETENTION");
+    terminal.click("clicks-0 ");
+    terminal.see("› clicks-0");
+    terminal.click("PARTITION");
+    let screen = terminal.see("PARTITION▲");
+    let place = |name| screen.find(name).unwrap();
+    assert!(
+        place("audit-0") < place("› clicks-0") && place("› clicks-0") < place("metrics-0"),
+        "{screen}"
+    );
+    terminal.type_keys(WHEEL_DOWN);
+    terminal.see("› clicks-1");
+    terminal.type_keys("o");
+    terminal.see("PARTITION▼");
+    terminal.type_keys("jx");
+    let menu = terminal.see("Actions for clicks-0");
+    assert!(
+        menu.contains("Salvage") && !menu.contains("Truncate payments-1"),
+        "{menu}"
+    );
+    terminal.click("Esc Close");
+    terminal.see("? Help");
+    terminal.click("2 Recovery  3");
+    terminal.see("STATE▲");
+    terminal.click("SIZE");
+    assert!(terminal.see("SIZE▼").contains("› payments-1"));
+    terminal.click("? Help");
+    terminal.see("Search:");
+    quit(terminal);
+}
+
+#[test]
+fn a_key_and_a_setting_leave_the_mouse_to_the_terminal() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    let mode = |terminal: &Terminal| terminal.screen.screen().mouse_protocol_mode();
+    assert_eq!(mode(&terminal), MouseProtocolMode::PressRelease);
+    terminal.type_keys("M");
+    terminal.see("The mouse is off");
+    assert_eq!(mode(&terminal), MouseProtocolMode::None);
+    quit(terminal);
+    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    command.arg("demo");
+    command.env("TMPDIR", temp.path());
+    command.env("KRESCUE_MOUSE", "false");
+    let mut terminal = Terminal::open(command, (80, 24));
+    terminal.see("Next: press R");
+    assert_eq!(mode(&terminal), MouseProtocolMode::None);
+    quit(terminal);
+}
+
+#[test]
+fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    terminal.type_keys(":truncate orders-1 --to-offset 1000\r");
+    terminal.see("c Show command");
+    terminal.type_keys("c");
+    let copy = regex::bytes::Regex::new(r"\x1b\]52;c;(.*)\x07").unwrap();
+    let mut output = Vec::new();
+    while !copy.is_match(&output) {
+        output.extend(terminal.output.recv_timeout(TIMEOUT).unwrap());
+    }
+    terminal.screen.process(&output);
+    let copied =
+        base64::engine::general_purpose::STANDARD.decode(&copy.captures(&output).unwrap()[1]);
+    let copied = String::from_utf8(copied.unwrap()).unwrap();
+    assert!(
+        copied.contains("truncate orders-1 --to-offset 1000"),
+        "{copied}"
+    );
+    assert!(!terminal.see_wrapped(&copied).contains('│'));
+    quit(terminal);
+}

@@ -1,0 +1,62 @@
+//! What an emergency needs is reachable from `:`, in the words of the command line.
+
+use std::fs;
+
+use super::*;
+
+#[test]
+fn each_report_shows_the_text_of_its_command() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys(":recover\r");
+    terminal.see("w Enable changes");
+    confirm(&mut terminal);
+    terminal.see("Press U to undo");
+    for (command, text) in [
+        ("audit", "The job finished"),
+        ("jobs", "JOB"),
+        ("quarantine", "The quarantine holds 1 backup"),
+        ("groups", "┌ Consumer groups"),
+        ("transactions", "┌ Transactions"),
+        ("preflight --stop", "┌ Is it safe to stop?"),
+        ("explain crc_mismatch", "checksum"),
+    ] {
+        terminal.type_keys(&format!(":{command}\r"));
+        terminal.wait_for(text, |it| {
+            it.contains(text) && it.contains("Esc Close") && !it.contains("Reading…")
+        });
+        terminal.press_escape();
+        terminal.see("? Help");
+    }
+    terminal.type_keys("q");
+    assert!(terminal.end());
+}
+
+#[test]
+fn the_repair_dialog_leads_to_a_donor() {
+    let (tree, donor) = (Tree::t4_unflushed(), Tree::t4());
+    let segment = tree.t0(1000, "log");
+    tree.edit(&segment, |bytes| bytes[57_650..57_700].fill(0xff));
+    let (dir, state) = (tree.path("d1"), tree.path("state"));
+    let words = [
+        "--kafka-version",
+        "4.4.0",
+        "--log-dirs",
+        dir.to_str().unwrap(),
+    ];
+    let words = [&words[..], &["--state-dir", state.to_str().unwrap()]].concat();
+    let mut terminal = Terminal::krescue(&words, &tree.path("."), (80, 24));
+    terminal.see("DO NOT START");
+    terminal.type_keys("R");
+    terminal.see("f From a donor");
+    terminal.type_keys("f");
+    terminal.see(":salvage t-0 --from");
+    terminal.type_keys(&format!("{}\r", donor.path("d1/t-0").display()));
+    terminal.see("w Enable changes");
+    confirm(&mut terminal);
+    terminal.see_wrapped("Press U to undo");
+    assert!(fs::read(segment).unwrap() == fs::read(donor.t0(1000, "log")).unwrap());
+    terminal.type_keys("q");
+    assert!(terminal.end());
+}
