@@ -94,7 +94,7 @@ def recovery(program: str) -> None:
         step("\r", "w Enable changes", 3500)
         step("w", r"\A(?!.*\(wait\)).*Apply this plan", 1500)
         step("y", r"\A(?!.*Next: wait).*SAFE TO START", 4000)
-    images = [image.quantize(24, dither=Image.Dither.NONE) for image, _ in frames]
+    images = [image.quantize(32, dither=Image.Dither.NONE) for image, _ in frames]
     durations = [milliseconds for _, milliseconds in frames]
     images[0].save(ASSETS / "pictures/recovery.gif", save_all=True, append_images=images[1:], duration=durations, loop=0)
 

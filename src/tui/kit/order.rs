@@ -85,11 +85,16 @@ fn magnitude(text: &str) -> Option<f64> {
         (_, Some((_, power))) => 1024_f64.powi(power),
         ("min", _) => 60.0,
         ("h", _) => 3600.0,
-        ("day" | "days", _) => 86_400.0,
+        ("d" | "day" | "days", _) => 86_400.0,
         ("year" | "years", _) => 31_556_952.0,
         _ => 1.0,
     };
-    Some(digits.parse::<f64>().ok()? * factor)
+    // A duration has up to two parts, as in "2 h 30 min".
+    let rest = match unit {
+        "d" | "h" | "min" => magnitude(&words.collect::<Vec<_>>().join(" ")),
+        _ => None,
+    };
+    Some(digits.parse::<f64>().ok()? * factor + rest.unwrap_or(0.0))
 }
 
 #[cfg(test)]
@@ -100,7 +105,7 @@ mod tests {
     #[test]
     fn sizes_durations_and_counts_are_ordered_by_their_value() {
         for format in [text::bytes, text::duration, text::count] {
-            let values = [3, 5_000_000_000, 900, 70_000, 2_000_000, 9000];
+            let values = [3, 5_000_000_000, 7800, 70_000, 2_000_000, 9000];
             let mut texts = values.map(format).to_vec();
             texts.insert(0, "-".to_owned());
             assert_eq!(
