@@ -33,7 +33,7 @@ pub(super) fn menu_requests(state: &State) -> Vec<(char, FailoverRequest)> {
     }
     acts.extend([
         ('a', FailoverAction::Set(vec![])),
-        ('o', FailoverAction::Restore),
+        ('r', FailoverAction::Restore),
     ]);
     acts.into_iter()
         .filter_map(|(letter, act)| Some((letter, request(state, act).ok()?)))

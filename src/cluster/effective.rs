@@ -57,6 +57,13 @@ impl SettingsTable {
         }
     }
 
+    /// Checks whether the broker sets the timestamps of a topic's records.
+    pub(crate) fn uses_broker_time(&self, topic: &str) -> bool {
+        let mut settings = self.of(topic).into_iter();
+        settings
+            .any(|it| it.name == "message.timestamp.type" && it.in_force.value == "LogAppendTime")
+    }
+
     /// Returns the settings of a topic, sorted by source (topic overrides first) and then by name. Overrides of keys
     /// that krescue does not know are included.
     pub fn of(&self, topic: &str) -> Vec<EffectiveSetting> {

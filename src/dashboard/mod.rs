@@ -11,6 +11,7 @@ mod cleanup;
 mod clock;
 mod cluster;
 mod effects;
+mod failover;
 mod host_watch;
 mod input;
 mod inspect;

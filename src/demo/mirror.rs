@@ -4,9 +4,13 @@ use std::path::{Path, PathBuf};
 
 use super::tree::{DemoError, DemoTree, about, point_to};
 use crate::disk::unpack;
+use crate::terms::Timestamp;
 
 /// Two real clusters and the file of the MirrorMaker 2 that ran between them; `demo-data/README.md` says how it was made.
 const MIRROR: &[u8] = include_bytes!("../../demo-data/mirror.tar.zst");
+
+/// The time that the operator took to notice the failure, in ms.
+const NOTICED_AFTER_MS: i64 = 600_000;
 
 /// A source and a target cluster. The source has failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,7 +43,7 @@ pub fn write_mirror(folder: &Path) -> Result<DemoMirror, DemoError> {
             config,
             log_dirs: dirs("primary"),
             kafka_version,
-            now,
+            now: Timestamp(now.0 + NOTICED_AFTER_MS),
         },
         mm2: folder.join("mm2.properties"),
         clusters: ["primary", "secondary"]

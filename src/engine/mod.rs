@@ -84,6 +84,7 @@ pub use read::node_files::{NodeFiles, read_node_files};
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::read_replica_ends;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
+pub(crate) use segments::read_retention_with_times;
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
 pub use store::live_store::{ActiveChange, LiveStore, audit_live};

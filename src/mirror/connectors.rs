@@ -9,6 +9,9 @@ use super::properties::ConfigValue;
 /// The key under which a flow from a Connect or Strimzi file lists the classes of its connectors.
 pub(super) const CONNECTORS_KEY: &str = "connectors";
 
+/// The end of the keys under which such a flow has the status of each failed connector or task, as JSON.
+pub(super) const FAILURE_KEY: &str = "reported.failure";
+
 /// The stored configuration of a connector.
 type Config = BTreeMap<String, String>;
 
@@ -21,12 +24,23 @@ pub(super) enum Connector {
 }
 
 impl Connector {
+    pub(super) const ALL: [Self; 3] = [Self::Source, Self::Checkpoint, Self::Heartbeat];
+
     /// Returns the connector's class name without its package.
     pub(super) fn class(self) -> &'static str {
         match self {
             Self::Source => "MirrorSourceConnector",
             Self::Checkpoint => "MirrorCheckpointConnector",
             Self::Heartbeat => "MirrorHeartbeatConnector",
+        }
+    }
+
+    /// Returns the connector's field in a mirror of Strimzi's `KafkaMirrorMaker2`.
+    pub(super) fn strimzi_field(self) -> &'static str {
+        match self {
+            Self::Source => "sourceConnector",
+            Self::Checkpoint => "checkpointConnector",
+            Self::Heartbeat => "heartbeatConnector",
         }
     }
 

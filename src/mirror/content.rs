@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::connect_file::trace::last_cause;
 use super::secrets::masked;
 use super::syncs::SyncsFacts;
 use crate::format::FormatError;
@@ -394,13 +395,7 @@ fn status_fact(
     status: ConnectStatus,
     timestamp: Timestamp,
 ) -> StatusFact {
-    let cause = status.trace.as_deref().and_then(|trace| {
-        let mut causes = trace
-            .lines()
-            .filter_map(|line| line.strip_prefix("Caused by: "));
-        let cause = causes.next_back().or_else(|| trace.lines().next())?;
-        Some(cause.trim().to_owned())
-    });
+    let cause = status.trace.as_deref().and_then(last_cause);
     StatusFact {
         connector,
         task,

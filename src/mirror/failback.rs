@@ -4,6 +4,7 @@ use crate::format::quantity::counted;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::content::InternalTopic;
+use super::deployment::Deployment;
 use super::facts::Facts;
 use super::failover::FailoverPosition;
 use super::filter::FilterResult;
@@ -111,17 +112,29 @@ pub(super) fn failback_step(
     }
     notes.extend(failback_notes(flow, &status, positions));
 
+    let deployment = Deployment::of(flow);
+    let set = |key: &'static str, value: &str| {
+        if deployment.is_connect() {
+            format!("\"{}\": \"{value}\"", deployment.filter(key))
+        } else {
+            format!("{name}.{key} = {value}")
+        }
+    };
     let mut lines = vec![];
-    if !runs {
-        lines.push(format!("{name}.enabled = true"));
+    match (deployment.is_connect(), runs) {
+        (false, false) => lines.push(set("enabled", "true")),
+        (true, false) => notes.push(format!(
+            "add a source and a checkpoint connector for {name} to a Connect cluster of {source}, with the settings below"
+        )),
+        (_, true) => {}
     }
     let filtered = reverse.filter(|it| runs || it.value("topics").is_some());
-    lines.extend(topics_value(filtered, &written).map(|it| format!("{name}.topics = {it}")));
-    if flow.state == FlowState::Active {
+    lines.extend(topics_value(filtered, &written).map(|it| set("topics", &it)));
+    if flow.state == FlowState::Active && !deployment.is_connect() {
         lines.push(format!("{}.enabled = false", flow.name));
     }
     if reverse.and_then(|it| it.bool("sync.group.offsets.enabled", false)) != Some(true) {
-        lines.push(format!("{name}.sync.group.offsets.enabled = true"));
+        lines.push(set("sync.group.offsets.enabled", "true"));
     }
     PromoteStep {
         title: "fail back once the source is up again",

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::connectors::FAILURE_KEY;
 use super::content::{InternalTopic, StatusFact};
 use super::facts::{ClusterFacts, Facts, LogFacts};
 use super::flow::{Flow, FlowState, TopicVerdict};
@@ -105,7 +106,7 @@ pub fn flow_status(facts: &Facts, flow: &Flow) -> FlowStatus {
             .filter(|it| it.source == flow.name.source && it.target == flow.name.target)
             .map(|beat| beat.timestamp)
             .max(),
-        tasks: target.map_or_else(Vec::new, |target| tasks(flow, target)),
+        tasks: with_reported_failures(flow, target.map_or_else(Vec::new, |it| tasks(flow, it))),
         hops: target.map_or_else(BTreeMap::new, |target| hops(flow, target)),
         workers: target.and_then(ClusterFacts::groups).map(|groups| {
             groups
@@ -114,6 +115,22 @@ pub fn flow_status(facts: &Facts, flow: &Flow) -> FlowStatus {
         }),
     }
     .with_known(source.is_some())
+}
+
+/// Adds the failures that the configuration file reports. They replace the stored states of the same tasks.
+fn with_reported_failures(flow: &Flow, stored: Vec<StatusFact>) -> Vec<StatusFact> {
+    let reported = flow.config.iter();
+    let mut all: Vec<StatusFact> = reported
+        .filter(|(key, _)| key.ends_with(FAILURE_KEY))
+        .filter_map(|(_, json)| serde_json::from_str(&json.value).ok())
+        .collect();
+    let failed: std::collections::BTreeSet<_> = all
+        .iter()
+        .map(|it| (it.connector.clone(), it.task))
+        .collect();
+    let others = stored.into_iter();
+    all.extend(others.filter(|it| !failed.contains(&(it.connector.clone(), it.task))));
+    all
 }
 
 /// Returns the states of a flow's connectors and tasks.

@@ -11,6 +11,7 @@ mod connectors;
 mod content;
 mod copied;
 mod copy_inspection;
+mod deployment;
 mod detail_request;
 mod facts;
 mod failback;
@@ -63,8 +64,8 @@ pub use lag::{FlowStatus, PartitionLag, flow_status, partition_lag};
 pub(crate) use lint::POLICY_SPLIT;
 pub use lint::{Lint, LintReport, LintSeverity, SkippedLint, lint};
 pub use policy::{HEARTBEATS, PolicyClass, ReplicationPolicy};
-pub(crate) use promote::checklist;
 pub use promote::{PromoteStep, promote_steps};
+pub(crate) use promote::{RESET_FROM_FILE, checklist};
 pub use properties::{
     ConfigValue, MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow,
 };

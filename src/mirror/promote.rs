@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::deployment::Deployment;
 use super::facts::{ClusterFacts, Facts};
 use super::failback::{failback_step, target_only_step};
 use super::failover::{FailoverPosition, PositionNote, failover_positions};
@@ -19,6 +20,9 @@ pub(super) const SHOWN_GROUPS: usize = 8;
 /// The number of ACL commands that are listed.
 const SHOWN_RIGHTS: usize = 24;
 
+/// The command that applies the offset file of one group.
+pub(crate) const RESET_FROM_FILE: &str = "kafka-consumer-groups.sh --bootstrap-server HOST:PORT --group GROUP --reset-offsets --from-file DIR/GROUP.csv --execute";
+
 /// One step of the checklist.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PromoteStep {
@@ -35,26 +39,22 @@ pub struct PromoteStep {
 /// Returns the steps of a promotion in their order.
 pub fn promote_steps(facts: &Facts, flow: &Flow, now: Timestamp) -> Vec<PromoteStep> {
     let name = shell::quote_display(&flow.name);
-    checklist(
-        facts,
-        flow,
-        now,
-        format!("krescue mirror failover {name} … --csv DIR"),
-    )
+    let write = format!("krescue mirror failover {name} … --csv DIR");
+    checklist(facts, flow, now, vec![write, RESET_FROM_FILE.to_owned()])
 }
 
-/// Returns [`promote_steps`] with `write_offsets` as the command that writes the groups' offsets to files.
+/// Returns [`promote_steps`] with `set_offsets` as the lines of the step that sets the groups' offsets.
 pub(crate) fn checklist(
     facts: &Facts,
     flow: &Flow,
     now: Timestamp,
-    write_offsets: String,
+    set_offsets: Vec<String>,
 ) -> Vec<PromoteStep> {
     let positions = failover_positions(facts, flow);
     vec![
         stop(facts, flow),
         losses(facts, flow),
-        set_groups(&positions, write_offsets),
+        set_groups(&positions, set_offsets),
         subscribe(flow, &positions),
         rights(facts, flow),
         expiry(facts, flow, &positions, now),
@@ -81,6 +81,7 @@ fn stop(facts: &Facts, flow: &Flow) -> PromoteStep {
             flow.name.source
         ),
     };
+    let deployment = Deployment::of(flow);
     let sync = flow.bool("sync.group.offsets.enabled", false) == Some(true);
     PromoteStep {
         title: "stop the flow",
@@ -91,11 +92,12 @@ fn stop(facts: &Facts, flow: &Flow) -> PromoteStep {
         } else {
             "records that it still copies would land after new records from producers".to_owned()
         },
-        facts: vec![workers],
-        lines: vec![format!(
-            "set {}.enabled = false and restart MirrorMaker 2, or stop its processes",
-            flow.name
-        )],
+        // The workers of a Connect cluster have a group of their own.
+        facts: (!deployment.is_connect())
+            .then_some(workers)
+            .into_iter()
+            .collect(),
+        lines: vec![deployment.stop(&flow.name)],
     }
 }
 
@@ -142,7 +144,7 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
     }
 }
 
-fn set_groups(positions: &[FailoverPosition], write_offsets: String) -> PromoteStep {
+fn set_groups(positions: &[FailoverPosition], set_offsets: Vec<String>) -> PromoteStep {
     let groups: BTreeSet<&str> = positions.iter().map(|it| it.group.as_str()).collect();
     let without: BTreeSet<&str> = positions
         .iter()
@@ -174,10 +176,7 @@ fn set_groups(positions: &[FailoverPosition], write_offsets: String) -> PromoteS
         title: "set the group offsets",
         why: "stop all consumers first: Kafka rejects a reset of a group with members".to_owned(),
         facts: notes,
-        lines: vec![
-            write_offsets,
-            "kafka-consumer-groups.sh --bootstrap-server HOST:PORT --group GROUP --reset-offsets --from-file DIR/GROUP.csv --execute".to_owned(),
-        ],
+        lines: set_offsets,
     }
 }
 

@@ -1,10 +1,11 @@
 //! Masks settings that may be secrets, so that they are never shown, stored or exported.
 
+use super::connectors::FAILURE_KEY;
 use super::properties::flow_keys;
 use crate::format::harmless::{HIDDEN, may_hold_secret, shown_setting};
 
 /// The settings that the model reads besides those of a flow. It needs their values as written, also invalid ones.
-const READ: [&str; 18] = [
+const READ: [&str; 19] = [
     "bootstrap.servers",
     "cluster.alias",
     "clusters",
@@ -19,6 +20,7 @@ const READ: [&str; 18] = [
     "offset.flush.interval.ms",
     "replication.policy.class",
     "replication.policy.separator",
+    FAILURE_KEY,
     "storage.replication.factor",
     "storage.topic",
     "topic.blacklist",

@@ -26,6 +26,7 @@ mod decisions;
 mod demo;
 mod demo_broker;
 mod demo_cluster;
+mod demo_mirror;
 mod drills;
 mod export;
 #[expect(dead_code, reason = "only what pauses an apply is used here")]
@@ -58,6 +59,7 @@ mod preflight_metadata;
 mod quickstart;
 mod relocating;
 mod retaining;
+mod retention_advice;
 mod safety;
 mod salvaging;
 mod set_aside;

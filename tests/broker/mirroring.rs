@@ -30,9 +30,9 @@ fn translations_and_positions_match_mirror_maker_3_9_1() {
 }
 
 #[test]
-#[ignore = "writes demo-data/mirror.tar.zst; needs GNU tar and zstd"]
-fn makes_the_mirror_demo() {
-    let mut pair = Pair::start("4.3.1", "mirror-demo");
+#[ignore = "writes tests/golden/mirror/source-killed-4.3.1.tar.zst; needs GNU tar and zstd"]
+fn makes_the_golden_killed_source() {
+    let mut pair = Pair::start("4.3.1", "mirror-golden");
     pair.ask(&["make", &pair.primary.bootstrap()]);
     let mut mirror = pair.start_mirror();
     pair.settle();
@@ -42,13 +42,19 @@ fn makes_the_mirror_demo() {
     mirror.stop(Signal::SIGKILL);
     pair.ask(&["more", &pair.primary.bootstrap(), "3"]);
     pair.primary.kill();
-    let killed = now_ms();
     pair.secondary.kill();
+    let archive = "tests/golden/mirror/source-killed-4.3.1.tar.zst";
+    pack_clusters(&pair.folder, [&pair.primary, &pair.secondary], archive);
+    fs::remove_dir_all(&pair.folder).unwrap();
+}
 
-    let demo = pair.folder.join("demo");
+/// Packs two clusters that were just killed, and the `mm2.properties` in `work`, into `archive`.
+pub(crate) fn pack_clusters(work: &Path, brokers: [&Broker; 2], archive: &str) {
+    let killed = now_ms();
+    let demo = work.join("demo");
     fs::create_dir_all(&demo).unwrap();
-    let mut properties = fs::read_to_string(pair.folder.join("mm2.properties")).unwrap();
-    for (broker, port) in [(&pair.primary, "9092"), (&pair.secondary, "9094")] {
+    let mut properties = fs::read_to_string(work.join("mm2.properties")).unwrap();
+    for (broker, port) in brokers.into_iter().zip(["9092", "9094"]) {
         let address = broker.bootstrap();
         properties = properties.replace(&address, &format!("127.0.0.1:{port}"));
         let name = broker.folder().file_name().unwrap();
@@ -89,8 +95,24 @@ fn makes_the_mirror_demo() {
     );
     fs::write(demo.join("about.properties"), about).unwrap();
     let names = ["about.properties", "mm2.properties", "primary", "secondary"];
-    pack(&demo, &names, "demo-data/mirror.tar.zst");
-    fs::remove_dir_all(&pair.folder).unwrap();
+    pack(&demo, &names, archive);
+}
+
+/// Returns the file of a MirrorMaker 2 that reacts within a second. `flows` has further lines.
+pub(crate) fn mirror_properties(primary: &Broker, secondary: &Broker, flows: &str) -> String {
+    format!(
+        "clusters = primary, secondary\nprimary.bootstrap.servers = {}\nsecondary.bootstrap.servers = {}\n\
+         primary->secondary.enabled = true\n{flows}\
+         replication.factor = 1\noffset-syncs.topic.replication.factor = 1\ncheckpoints.topic.replication.factor = 1\n\
+         heartbeats.topic.replication.factor = 1\nconfig.storage.replication.factor = 1\noffset.storage.replication.factor = 1\n\
+         status.storage.replication.factor = 1\noffset.storage.partitions = 1\nstatus.storage.partitions = 1\n\
+         primary.plugin.discovery = service_load\nsecondary.plugin.discovery = service_load\noffset.lag.max = 10\n\
+         refresh.topics.interval.seconds = 1\nrefresh.groups.interval.seconds = 1\nemit.checkpoints.interval.seconds = 1\n\
+         emit.heartbeats.interval.seconds = 1\nsync.group.offsets.enabled = true\nsync.group.offsets.interval.seconds = 1\n\
+         secondary.offset.flush.interval.ms = 2000\nprimary.offset.flush.interval.ms = 2000\n",
+        primary.bootstrap(),
+        secondary.bootstrap(),
+    )
 }
 
 const SETTINGS: [&str; 6] = [
@@ -220,24 +242,13 @@ impl Pair {
     fn start_mirror(&mut self) -> Process {
         self.starts += 1;
         let file = self.folder.join("mm2.properties");
-        let text = format!(
-            "clusters = primary, secondary\nprimary.bootstrap.servers = {}\nsecondary.bootstrap.servers = {}\n\
-             primary->secondary.enabled = true\nprimary->secondary.topics = .*\n{}\
-             replication.factor = 1\noffset-syncs.topic.replication.factor = 1\ncheckpoints.topic.replication.factor = 1\n\
-             heartbeats.topic.replication.factor = 1\nconfig.storage.replication.factor = 1\noffset.storage.replication.factor = 1\n\
-             status.storage.replication.factor = 1\noffset.storage.partitions = 1\nstatus.storage.partitions = 1\n\
-             primary.plugin.discovery = service_load\nsecondary.plugin.discovery = service_load\noffset.lag.max = 10\n\
-             refresh.topics.interval.seconds = 1\nrefresh.groups.interval.seconds = 1\nemit.checkpoints.interval.seconds = 1\n\
-             emit.heartbeats.interval.seconds = 1\nsync.group.offsets.enabled = true\nsync.group.offsets.interval.seconds = 1\n\
-             secondary.offset.flush.interval.ms = 2000\nprimary.offset.flush.interval.ms = 2000\n",
-            self.primary.bootstrap(),
-            self.secondary.bootstrap(),
-            if self.both_ways {
-                "secondary->primary.enabled = true\nsecondary->primary.topics = home\n"
-            } else {
-                "secondary->primary.emit.heartbeats.enabled = false\n"
-            },
-        );
+        let reverse = if self.both_ways {
+            "secondary->primary.enabled = true\nsecondary->primary.topics = home\n"
+        } else {
+            "secondary->primary.emit.heartbeats.enabled = false\n"
+        };
+        let flows = format!("primary->secondary.topics = .*\n{reverse}");
+        let text = mirror_properties(&self.primary, &self.secondary, &flows);
         fs::write(&file, text).unwrap();
         let mut command = self
             .kafka

@@ -1,5 +1,6 @@
 //! The text of the Segments pane and of the retention form.
 
+pub(crate) mod advice;
 pub(crate) mod form;
 mod host;
 

@@ -4,11 +4,11 @@ use crate::app::replica_pane::{Note, Tone};
 use crate::app::state::mirror_view::Item;
 use crate::app::state::{MirrorPage, MirrorView, State};
 use crate::mirror::{FailoverPosition, FlowState, Lint, LintSeverity};
+use crate::present::explain;
 use crate::present::mirror::summary::version_basis;
 use crate::present::mirror::text::{partition, position};
 use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
-use crate::present::text::sentence;
-use crate::present::text::{count, offset, plural, recent_age};
+use crate::present::text::{age, count, offset, plural, recent_age, sentence};
 use crate::terms::{Offset, shell};
 
 pub(crate) const UNKNOWN: &str = "unknown";
@@ -32,6 +32,13 @@ pub(crate) fn severity_label(lint: &Lint) -> Note {
         LintSeverity::Warning => Tone::Warn.note("warning"),
         LintSeverity::Info => Tone::Plain.note("note"),
     }
+}
+
+/// Returns a finding in a few words.
+pub(crate) fn title(lint: &Lint) -> String {
+    let mut entries = explain::entries().map(|(_, entry)| entry);
+    let entry = entries.find(|entry| entry.code == lint.code);
+    entry.map_or_else(|| lint.text.clone(), |entry| entry.title.clone())
 }
 
 /// Returns what a failover of `flow` loses, without a final period.
@@ -74,7 +81,8 @@ pub(crate) fn freshness(state: &State, world: &MirrorState) -> String {
     }
 }
 
-fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures) -> Vec<Note> {
+/// Describes a flow. `stalled` is the age of its last heartbeat, if it has stalled.
+fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures, stalled: Option<String>) -> Vec<Note> {
     let name = &flow.name;
     let mut notes = Vec::new();
     if flow.state == FlowState::Active {
@@ -86,10 +94,15 @@ fn flow_notes(flow: &MirrorFlow, figures: &FlowFigures) -> Vec<Note> {
                 count(number)
             ),
         };
-        let text = format!("If {} fails, a {}.{purged}", name.source, loss.text);
+        let (source, result) = (&name.source, &loss.text);
+        let text = match stalled {
+            Some(age) => {
+                format!("The last heartbeat from {source} arrived {age}. A {result}.{purged}")
+            }
+            None => format!("If {source} fails, a {result}.{purged}"),
+        };
         notes.push(loss.tone.note(text));
         if figures.loss.rank().0 > 0 {
-            let source = &name.source;
             notes.push(Tone::Next.note(format!(
                 "These records exist only on {source}, so keep its disks. Press f to see where each consumer group resumes."
             )));
@@ -141,6 +154,21 @@ fn group_notes(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
     notes
 }
 
+/// Checks whether the cluster `alias` was named by an address, so that krescue can set offsets on it.
+pub(crate) fn is_running(state: &State, alias: &str) -> bool {
+    matches!(&state.shown().mirror, Some(Ok(world)) if world.living.iter().any(|it| it == alias))
+}
+
+/// Returns the keys that finish a failover.
+fn finish_note(state: &State, flow: &MirrorFlow) -> Note {
+    let target = &flow.name.target;
+    Tone::Next.note(if is_running(state, target) {
+        format!("Press C for the checklist, then press f to set the offsets on {target}.")
+    } else {
+        "Press f to write the offset files and open the checklist.".to_owned()
+    })
+}
+
 fn lint_notes(lint: &Lint) -> Vec<Note> {
     let next = (!lint.next.is_empty()).then(|| Tone::Next.note(&lint.next));
     let text = severity_label(lint).tone.note(&lint.text);
@@ -160,7 +188,9 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
     Some(match view.selected_item()? {
         Item::Flow(index) => {
             let (flow, figures) = flow(index)?;
-            let mut notes = flow_notes(flow, figures);
+            let now = world.clock.unwrap_or(state.now);
+            let stalled = world.stalled_since(flow).map(|since| age(since, now));
+            let mut notes = flow_notes(flow, figures, stalled);
             let unreached = world.unreached();
             notes.extend(unreached.map(|it| Tone::Warn.note(format!("Cluster {it}."))));
             (flow.name.to_string(), notes)
@@ -168,9 +198,9 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
         Item::Lint(index) => {
             let lint = world.lints.get(index)?;
             let flow = lint.flow.as_ref().map(ToString::to_string);
-            let names = [Some(lint.code.to_owned()), lint.place.clone(), flow];
-            let names: Vec<_> = names.into_iter().flatten().collect();
-            (names.join(", "), lint_notes(lint))
+            let names: Vec<_> = [lint.place.clone(), flow].into_iter().flatten().collect();
+            let name = format!("{} [{}]", names.join(", "), lint.code);
+            (name.trim_start().to_owned(), lint_notes(lint))
         }
         Item::Partition(of, index) => {
             let lag = flow(of)?.0.status.partitions.get(index)?;
@@ -182,7 +212,11 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
             let (flow, figures) = flow(of)?;
             let it = flow.positions.get(index)?;
             let name = format!("{} on {}-{}", it.group, it.topic, it.partition);
-            (name, group_notes(it, *figures.groups.get(index)?))
+            let mut notes = group_notes(it, *figures.groups.get(index)?);
+            if matches!(view.page, MirrorPage::Groups(_, None)) {
+                notes.insert(1, finish_note(state, flow));
+            }
+            (name, notes)
         }
     })
 }

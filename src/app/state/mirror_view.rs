@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use super::mirror_order::MirrorColumn;
+use super::mirror_text::title;
 use super::table::{Direction, Filter};
 use crate::mirror::{FlowName, FlowState};
 use crate::present::mirror::{FlowFigures, MirrorFlow, MirrorRead, MirrorState};
@@ -109,7 +110,12 @@ impl Item {
             (Some(MirrorRow::Flow(name)), _) => vec![name.to_string()],
             (Some(MirrorRow::Partition(topic, number)), _) => vec![format!("{topic}-{number}")],
             (Some(MirrorRow::Lint(code, flow, place)), _) => {
-                let names = [Some(code.to_owned()), flow.map(|it| it.to_string()), place];
+                let lint = match self {
+                    Self::Lint(index) => world.lints.get(index),
+                    _ => None,
+                };
+                let (title, flow) = (lint.map(title), flow.map(|it| it.to_string()));
+                let names = [Some(code.to_owned()), title, flow, place];
                 names.into_iter().flatten().collect()
             }
             _ => Vec::new(),

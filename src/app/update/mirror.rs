@@ -5,9 +5,12 @@ use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::failover_actions;
 use crate::app::operation::Operation;
-use crate::app::state::mirror_text::details;
-use crate::app::state::{MirrorPage, State};
+use crate::app::state::forms::FormRequest;
+use crate::app::state::mirror_text::{details, is_running};
+use crate::app::state::{MirrorPage, Overlay, State};
+use crate::mirror::FlowName;
 use crate::present::mirror::MirrorRead;
+use crate::present::mirror::failover::{ChecklistRequest, OffsetFiles};
 
 use super::{acts, notify, replicas};
 
@@ -38,6 +41,33 @@ pub(super) fn failover(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
+/// Requests the checklist of the selected flow.
+fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Vec<Effect>) {
+    let Some(Ok(world)) = &state.shown().mirror else {
+        return read(state, effects);
+    };
+    match state.view.mirror.active_flow(world) {
+        Ok(flow) => {
+            let text = "Reading the offsets again for the checklist…";
+            state.view.tell(Level::Note, text, state.now);
+            let request = FormRequest::Checklist(ChecklistRequest { flow, files });
+            effects.push(Effect::ReadForm(request));
+        }
+        Err(reason) => notify(state, effects, Level::Warn, &reason),
+    }
+}
+
+/// Shows a checklist, unless the user has moved on.
+pub(super) fn show_checklist(state: &mut State, flow: &FlowName, lines: Vec<String>) {
+    if state.view.pane == PaneId::Mirror && state.view.overlays.is_empty() {
+        state.view.overlays.push(Overlay::Lines {
+            title: format!("Checklist: fail over to {}", flow.target),
+            lines,
+            scroll: 0,
+        });
+    }
+}
+
 pub(super) fn move_by(state: &mut State, rows: isize) {
     if let Some(Ok(world)) = state.shown().mirror.clone() {
         state.view.mirror.move_by(&world, rows);
@@ -48,6 +78,13 @@ pub(super) fn move_by(state: &mut State, rows: isize) {
 pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
     match (action, &state.view.mirror.page) {
         (Action::Choose('d'), _) => replicas::show_details(state, &details(state)),
+        (Action::Choose('C'), _) => request_checklist(state, OffsetFiles::Skip, effects),
+        (Action::Choose('E'), _) => request_checklist(state, OffsetFiles::Write, effects),
+        (Action::Choose('f'), MirrorPage::Groups(flow, None))
+            if !is_running(state, &flow.target) =>
+        {
+            request_checklist(state, OffsetFiles::Write, effects);
+        }
         (Action::Choose('f'), MirrorPage::Groups(_, None)) => {
             match failover_actions::parse(&["set"], state) {
                 Ok(request) => acts::on_operation(state, Operation::Failover(request), effects),

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use crate::cli::args::GlobalArgs;
 use crate::dashboard::{Opening, Show, Start, run_from};
 use crate::ops::broker::{SearchResult, find_candidates, only_candidate};
+use crate::ops::context::DataOrigin;
 use crate::ops::mirror::MirrorSources;
 use crate::ops::recording::Recording;
 use crate::ops::{Context, Exit, OpError};
@@ -47,7 +48,11 @@ pub(super) fn open(
     note: Option<String>,
     start: Start,
 ) -> Result<Exit, OpError> {
-    let found = find_candidates(&context)?;
+    let mut found = find_candidates(&context)?;
+    // The mirror demo is about two clusters, and its broker's files only mark it as a demo.
+    if context.whose == DataOrigin::Demo && !context.mirror.is_empty() {
+        found.candidates.clear();
+    }
     if found.candidates.is_empty() && context.mirror.is_empty() {
         // Says where was looked and what to give.
         only_candidate(found)?;

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use crate::cli::args::SegmentsArgs;
 use crate::cli::output;
+use crate::cli::report::retention_advice::{Explanation, write_host_explanations};
 use crate::cli::report::retention_text::{write_partition, write_topics};
 use crate::cli::report::{
     JsonReport, Line, Report, Summary, TextReport, log_line, segment_lines, setting_lines,
@@ -17,7 +18,8 @@ use crate::ops::offline::planning_options;
 use crate::ops::retention::HostLogs;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
 use crate::ops::{Context, Exit, OpError, clock};
-use crate::plan::retention::{HostRetention, LogRetention, WhatIf, WhatIfScope};
+use crate::plan::retention::surprise::Surprise;
+use crate::plan::retention::{HostRetention, LogRetention, RetainedLog, WhatIf, WhatIfScope};
 use crate::present::retention::summary::RetentionSummary;
 use crate::terms::{TopicPartition, shell};
 
@@ -61,6 +63,7 @@ pub(in crate::cli) fn segments(
                 log,
                 judged,
                 &read.sources,
+                explanation(context, args, &read, (log, judged)),
             ))))?;
             for line in segment_lines(&read.host, log, judged) {
                 report.line(&Line::Judged(line))?;
@@ -78,7 +81,7 @@ pub(in crate::cli) fn segments(
             0,
             output::heading(output::lines(summary.headline(what_if).lines())),
         )?;
-        write_tables(out, args, &read, &judged)?;
+        write_tables(out, context, args, &read, &judged)?;
         for (index, (dir, mut finding)) in findings(&inspection, &read).into_iter().enumerate() {
             if index == 0 {
                 writeln!(out)?;
@@ -91,24 +94,42 @@ pub(in crate::cli) fn segments(
             finding.file = place.or(finding.file);
             TextReport::new(out).finding(None, None, &finding)?;
         }
-        write_next(out, context, args, &read.host, &summary)?;
+        write_next(out, context, args, &read.host, &judged)?;
     }
     Ok(exit)
 }
 
+/// Explains unexpected verdicts, unless they are a preview of other limits.
+fn explanation(
+    context: &Context,
+    args: &SegmentsArgs,
+    read: &HostLogs,
+    (log, judged): (&RetainedLog, &LogRetention),
+) -> Option<Explanation> {
+    Explanation::of(context, read, log, judged).filter(|_| args.what_if.is_none())
+}
+
 fn write_tables(
     out: &mut dyn Write,
+    context: &Context,
     args: &SegmentsArgs,
     read: &HostLogs,
     judged: &[LogRetention],
 ) -> io::Result<()> {
     if args.partition.is_empty() {
         writeln!(out)?;
-        return write_topics(out, &read.host, judged);
+        write_topics(out, &read.host, judged)?;
+        if args.what_if.is_none() {
+            write_host_explanations(out, context, read, judged)?;
+        }
+        return Ok(());
     }
     for (log, judged) in read.host.logs.iter().zip(judged) {
         writeln!(out)?;
         write_partition(out, read, log, judged, clock::now())?;
+        if let Some(explanation) = explanation(context, args, read, (log, judged)) {
+            explanation.write(out, log)?;
+        }
     }
     Ok(())
 }
@@ -119,10 +140,16 @@ fn write_next(
     context: &Context,
     args: &SegmentsArgs,
     host: &HostRetention,
-    summary: &RetentionSummary,
+    judged: &[LogRetention],
 ) -> io::Result<()> {
+    let has_expired = judged.iter().any(|it| it.totals.delete.segments > 0);
+    let deletes_new_records = args.what_if.is_none()
+        && host.logs.iter().zip(judged).any(|(log, judged)| {
+            let surprise = Surprise::of(log, judged, host.now);
+            matches!(surprise, Some(Surprise::OldTimestamps(_)))
+        });
     let largest = host.logs.iter().max_by_key(|log| log.facts.bytes());
-    let (text, mut words) = if summary.totals.delete.segments > 0 && !host.is_served {
+    let (text, mut words) = if has_expired && !host.is_served && !deletes_new_records {
         let mut words = vec!["cleanup --past-retention".to_owned()];
         // `a-1` would select a topic of that name.
         let partitions = args.partition.iter();

@@ -13,6 +13,7 @@ mod plan;
 mod progress;
 mod range_line;
 mod retention;
+pub(super) mod retention_advice;
 pub(super) mod retention_text;
 mod text;
 pub(super) mod transaction;

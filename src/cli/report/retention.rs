@@ -3,6 +3,7 @@
 use serde::Serialize;
 
 use super::line::path;
+use super::retention_advice::Explanation;
 use crate::cluster::SettingsTable;
 use crate::plan::retention::{
     FactSources, HighWatermark, HostRetention, LogRetention, RetainedLog, RetentionReason,
@@ -67,6 +68,8 @@ pub(crate) struct RetentionLine<'a> {
     pub(crate) open_transaction: Option<i64>,
     /// Whether this broker leads it, by the metadata.
     pub(crate) leads: Option<bool>,
+    /// Why the verdicts may be unexpected, and the steps that change them.
+    pub(crate) explanation: Option<Explanation>,
     #[serde(flatten)]
     pub(crate) totals: TotalsLine,
 }
@@ -198,6 +201,7 @@ pub(crate) fn log_line<'a>(
     log: &'a RetainedLog,
     judged: &LogRetention,
     sources: &FactSources,
+    explanation: Option<Explanation>,
 ) -> RetentionLine<'a> {
     let facts = &log.facts;
     let source =
@@ -258,6 +262,7 @@ pub(crate) fn log_line<'a>(
         }),
         open_transaction: facts.open_transaction.map(|open| open.first_offset.0),
         leads: log.leads,
+        explanation,
         totals: judged.totals.into(),
     }
 }

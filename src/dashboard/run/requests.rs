@@ -8,6 +8,7 @@ use crate::app::state::WorkKind;
 use crate::app::state::forms::FormRequest;
 use crate::app::{Event, Level, PlanRequest};
 use crate::dashboard::clock::now;
+use crate::dashboard::failover::make_checklist;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
 use crate::dashboard::leaders::{apply_cluster, plan_cluster};
 use crate::dashboard::live::plan_balance;
@@ -54,6 +55,10 @@ impl Dashboard {
             &FormRequest::Balance { broker, throttle } => {
                 let candidate = self.candidates.get(self.chosen).cloned();
                 return plan_balance(&self.context, candidate, (broker, throttle), &self.messages);
+            }
+            FormRequest::Checklist(request) => {
+                let (broker, request) = (self.inspection.as_deref(), request.clone());
+                return make_checklist(&self.context, broker, request, &self.messages);
             }
             FormRequest::Cluster(change) => {
                 let candidate = self.candidates.get(self.chosen).cloned();

@@ -71,14 +71,14 @@ pub(super) struct Files {
     allocated: u64,
 }
 
-/// Reads the facts that retention depends on. `listed` is the partition directory's listing.
+/// Reads the facts that retention depends on, and the modification time of each segment. `listed` is the partition directory's listing.
 pub(in crate::engine) fn log_facts(
     files: &LogFiles<'_>,
     log_dir: &Path,
     dir_name: &str,
     listed: &[Listed],
     context: LogContext,
-) -> LogFacts {
+) -> (LogFacts, Vec<Timestamp>) {
     let dir = log_dir.join(dir_name);
     let mut reader = LogRead::new(files, &dir);
     let (groups, leftovers) = group(listed);
@@ -112,7 +112,9 @@ pub(in crate::engine) fn log_facts(
         .and_then(|_| groups.last())
         .and_then(|active| reader.first_timestamp(active));
     let open_transaction = reader.open_transaction(listed, &groups, log_end_offset, &context);
-    LogFacts {
+    let written = groups.iter().filter_map(|group| group.log);
+    let written = written.map(|log| Timestamp(log.mtime_ns.div_euclid(1_000_000)));
+    let facts = LogFacts {
         log_dir: log_dir.to_owned(),
         dir_name: dir_name.to_owned(),
         topic_partition: context.topic_partition,
@@ -128,7 +130,8 @@ pub(in crate::engine) fn log_facts(
         recovered_from: context.recovered_from,
         leftovers,
         findings: reader.findings,
-    }
+    };
+    (facts, written.collect())
 }
 
 /// Groups a directory's files by segment.

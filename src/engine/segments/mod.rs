@@ -11,4 +11,5 @@ mod read_logs;
 
 pub(in crate::engine) use index_end::last_written_time;
 pub(in crate::engine) use offset_gaps::{compacted_gaps, offset_gaps};
+pub(crate) use read_logs::read_retention_with_times;
 pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};

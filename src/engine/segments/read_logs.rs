@@ -80,7 +80,16 @@ pub fn read_retention(
     spec: &RetentionSpec,
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<RetentionReading, EngineError> {
-    let mut reading = RetentionReading::default();
+    read_retention_with_times(storage, spec, is_wanted).map(|(reading, _)| reading)
+}
+
+/// Like [`read_retention`], but also returns the modification times of the segments of each partition.
+pub(crate) fn read_retention_with_times(
+    storage: &dyn Storage,
+    spec: &RetentionSpec,
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
+    let (mut reading, mut write_times) = (RetentionReading::default(), Vec::new());
     let same = same_dirs(&spec.log_dirs);
     let mut dirs = Vec::new();
     for (index, path) in spec.log_dirs.iter().enumerate() {
@@ -157,9 +166,10 @@ pub fn read_retention(
     done.order_by_key(|(number, _)| *number);
     for (number, result) in done {
         match result {
-            Ok((log, newest)) => {
+            Ok(((log, written), newest)) => {
                 reading.newest_write = reading.newest_write.max(newest);
                 reading.logs.push(log);
+                write_times.push(written);
             }
             // A running broker may have deleted or moved the partition.
             Err(error) if is_live && error.is_not_found() => {}
@@ -173,7 +183,7 @@ pub fn read_retention(
             }
         }
     }
-    Ok(reading)
+    Ok((reading, write_times))
 }
 
 /// Returns the directories that Kafka's retention visits: current and future logs, but not deleted or stray ones.

@@ -7,15 +7,18 @@
 //! | `connect-standalone.sh` | The properties file of one connector |
 //!
 //! Each property has the line of the value that it comes from. A flow also gets the list of its connectors, and the keys on which
-//! its connectors must agree under each connector's class name.
+//! its connectors must agree under each connector's class name. It gets the failures that the file reports too.
 
+mod status;
 mod strimzi;
+pub(super) mod trace;
 mod tree;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::tree::Node;
-use super::connectors::{CONNECTORS_KEY, Connector};
+use super::connectors::{CONNECTORS_KEY, Connector, FAILURE_KEY};
+use super::content::StatusFact;
 use super::flow::FlowName;
 use crate::format::properties::{Properties, Property};
 use crate::format::text::parts;
@@ -79,7 +82,7 @@ impl ConnectFile {
             // The fences of Markdown become comments, so that the line numbers stay.
             let text = format!("\n{text}").replace("\n```", "\n#");
             for document in tree::parse(text.get(1..).unwrap_or_default(), 1)? {
-                found.search(&document, 0)?;
+                found.add_document(&document)?;
             }
         } else if properties.get("clusters").is_some() {
             return Ok(None);
@@ -110,6 +113,8 @@ struct Found {
     has_worker_settings: bool,
     version: Option<KafkaVersion>,
     halted: Vec<(usize, String)>,
+    /// The failed connectors and tasks of any class, each with its line.
+    failures: Vec<(usize, StatusFact)>,
 }
 
 impl Found {
@@ -130,7 +135,7 @@ impl Found {
             if let Some(json) = &part.object {
                 // JSON is YAML, except for tabs between its values.
                 for document in tree::parse(&json.replace('\t', " "), part.line)? {
-                    self.search(&document, 0)?;
+                    self.add_document(&document)?;
                 }
             } else if part.text.contains("{\"") || part.text.trim_end().ends_with('{') {
                 return Err(ConnectFileError::new(
@@ -142,15 +147,31 @@ impl Found {
         Ok(())
     }
 
-    fn search(&mut self, node: &Node, depth: usize) -> Result<(), ConnectFileError> {
+    fn add_document(&mut self, document: &Node) -> Result<(), ConnectFileError> {
+        status::find_failures(document, 0, &mut self.failures);
+        self.search(document, None, 0)
+    }
+
+    /// Adds the connectors at or below `node`. `name` is the nearest name above it.
+    fn search<'a>(
+        &mut self,
+        node: &'a Node,
+        name: Option<&'a Node>,
+        depth: usize,
+    ) -> Result<(), ConnectFileError> {
+        let name = node.get("metadata").unwrap_or(node).get("name").or(name);
+        let named = |mut config: Config| {
+            put(&mut config, "name", name);
+            config
+        };
         match (node.text_of("kind"), node.get("spec")) {
             (Some("KafkaMirrorMaker2"), Some(spec)) => strimzi::mirror_maker(spec, self),
             (Some("KafkaConnector"), Some(spec)) => {
                 self.add_state(spec);
-                self.add_by_class(spec.line, strimzi::connector_settings(spec))
+                self.add_by_class(spec.line, named(strimzi::connector_settings(spec)))
             }
             _ if node.get("connector.class").is_some() => {
-                self.add_by_class(node.line, config_of(node))
+                self.add_by_class(node.line, named(config_of(node)))
             }
             _ if depth == MAX_SEARCH_DEPTH => Ok(()),
             _ => {
@@ -161,7 +182,7 @@ impl Found {
                 }
                 node.children()
                     .into_iter()
-                    .try_for_each(|child| self.search(child, depth + 1))
+                    .try_for_each(|child| self.search(child, name, depth + 1))
             }
         }
     }
@@ -175,14 +196,7 @@ impl Found {
             // Connect also accepts the name without its last word.
             class == Some(connector.class()) || class == connector.class().strip_suffix("Connector")
         };
-        match [
-            Connector::Source,
-            Connector::Checkpoint,
-            Connector::Heartbeat,
-        ]
-        .into_iter()
-        .find(is_class)
-        {
+        match Connector::ALL.into_iter().find(is_class) {
             Some(connector) => self.add(connector, line, config),
             None => Ok(()),
         }
@@ -194,12 +208,7 @@ impl Found {
         line: usize,
         config: Config,
     ) -> Result<(), ConnectFileError> {
-        let alias = |role: &'static str| {
-            config
-                .get(&format!("{role}.cluster.alias"))
-                .map_or(role, |(it, _)| it.trim())
-        };
-        let flow = FlowName::new(alias("source"), alias("target"));
+        let flow = flow_of(&config);
         let is_usable =
             |alias: &str| !alias.is_empty() && !alias.contains(',') && !alias.contains("->");
         if flow.source == flow.target || !is_usable(&flow.source) || !is_usable(&flow.target) {
@@ -319,6 +328,16 @@ impl Found {
                 .map(|(connector, ..)| connector.class())
                 .collect();
             merged.insert(CONNECTORS_KEY.to_owned(), (classes.join(","), line));
+            let names = connectors
+                .iter()
+                .filter_map(|(.., config)| config.get("name"));
+            let names: Vec<&String> = names.map(|(name, _)| name).collect();
+            let failures = self.failures.iter();
+            let failures = failures.filter(|(_, it)| names.contains(&&it.connector));
+            for (number, (line, status)) in failures.enumerate() {
+                let json = serde_json::to_string(status).unwrap_or_default();
+                merged.insert(format!("{number}.{FAILURE_KEY}"), (json, *line));
+            }
         } else {
             merged.retain(|key, _| {
                 key.contains(".cluster.") || key == "enabled" || key.starts_with("emit.heartbeats.")
@@ -327,6 +346,16 @@ impl Found {
         merged.remove("connector.class");
         merged
     }
+}
+
+/// Returns the flow that a connector belongs to.
+fn flow_of(config: &Config) -> FlowName {
+    let alias = |role: &'static str| {
+        config
+            .get(&format!("{role}.cluster.alias"))
+            .map_or(role, |(it, _)| it.trim())
+    };
+    FlowName::new(alias("source"), alias("target"))
 }
 
 /// Returns the settings of a mapping. A list becomes comma-separated text.

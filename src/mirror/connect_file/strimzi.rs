@@ -4,14 +4,9 @@
 //! mirror.
 
 use super::tree::Node;
-use super::{Config, ConnectFileError, Found, config_of, put};
+use super::{Config, ConnectFileError, Found, config_of, flow_of, put};
 use crate::mirror::connectors::Connector;
-
-const CONNECTORS: [(&str, Connector); 3] = [
-    ("sourceConnector", Connector::Source),
-    ("checkpointConnector", Connector::Checkpoint),
-    ("heartbeatConnector", Connector::Heartbeat),
-];
+use crate::mirror::deployment::strimzi_name;
 
 /// The fields of a mirror that replace a key of its connectors. A later one wins.
 const PATTERNS: [(&str, &str); 6] = [
@@ -38,8 +33,8 @@ pub(super) fn mirror_maker(spec: &Node, found: &mut Found) -> Result<(), Connect
             let settings = cluster_settings(cluster).into_iter();
             common.extend(settings.map(|(key, value)| (format!("{role}.cluster.{key}"), value)));
         }
-        for (field, connector) in CONNECTORS {
-            let Some(node) = mirror.get(field) else {
+        for connector in Connector::ALL {
+            let Some(node) = mirror.get(connector.strimzi_field()) else {
                 continue;
             };
             let mut config = common.clone();
@@ -47,6 +42,8 @@ pub(super) fn mirror_maker(spec: &Node, found: &mut Found) -> Result<(), Connect
             for (field, key) in PATTERNS {
                 put(&mut config, key, mirror.get(field));
             }
+            let name = strimzi_name(&flow_of(&config), connector);
+            config.insert("name".to_owned(), (name, node.line));
             found.add_state(node);
             found.add(connector, node.line, config)?;
         }

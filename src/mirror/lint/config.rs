@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::factors::factors;
 use super::rule::Rules;
+use crate::mirror::deployment::{Deployment, setting};
 use crate::mirror::filter::NamePattern;
 use crate::mirror::flow::{Flow, FlowName, SyncsLocation};
 use crate::mirror::known_flows::flows_of_connectors;
@@ -191,7 +192,10 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             None,
             text,
-            "Set sync.group.offsets.enabled = true, or use krescue mirror failover.",
+            format!(
+                "Set {}, or use krescue mirror failover.",
+                setting(flow, "sync.group.offsets.enabled", true)
+            ),
         );
     }
     if flow.syncs_location == SyncsLocation::Source {
@@ -202,7 +206,10 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             None,
             text,
-            "For disaster recovery, set offset-syncs.topic.location = target.",
+            format!(
+                "For disaster recovery, set {}.",
+                setting(flow, "offset-syncs.topic.location", "target")
+            ),
         );
     }
     let isolation = flow.value("source.consumer.isolation.level");
@@ -211,10 +218,8 @@ fn numbers(rules: &mut Rules<'_>, flow: &Flow) {
         .unwrap_or_default();
     if eos.eq_ignore_ascii_case("enabled") && isolation != Some("read_committed") {
         let text = "Records of aborted transactions are copied, even with exactly-once.";
-        let next = format!(
-            "Set {}.consumer.isolation.level = read_committed.",
-            flow.name.source
-        );
+        let key = "source.consumer.isolation.level";
+        let next = format!("Set {}.", setting(flow, key, "read_committed"));
         rules.add_for_flow("W-EOS-ISO", flow, None, text, next);
     }
 }
@@ -291,7 +296,11 @@ fn drift(rules: &mut Rules<'_>, flow: &Flow) {
                 flow,
                 at,
                 text,
-                "Restart MirrorMaker 2, and check for a second process that uses another file.",
+                if Deployment::of(flow).is_connect() {
+                    "Apply the file to the Connect cluster, or export the running configuration again."
+                } else {
+                    "Restart MirrorMaker 2, and check for a second process that uses another file."
+                },
             );
         }
     }
@@ -317,7 +326,11 @@ fn pairs(rules: &mut Rules<'_>) {
             "W-POLICY-MIX",
             None,
             text,
-            "Set replication.policy.* once, at the top level.",
+            if Deployment::of(a).is_connect() {
+                "Give all connectors the same replication.policy.* settings."
+            } else {
+                "Set replication.policy.* once, at the top level."
+            },
         );
     }
     for flow in all {

@@ -71,7 +71,7 @@ fn policy(
         Some(connector.class().to_owned()),
         format!("{difference}. {effect}"),
         format!(
-            "give {} the same {key} as the source connector",
+            "Give {} the same {key} as the source connector.",
             connector.class()
         ),
     );
@@ -89,7 +89,7 @@ fn syncs_location(rules: &mut Rules<'_>, source: &Flow, checkpoint: &Flow) {
         Some(connector.class().to_owned()),
         format!("{difference}. The checkpoint connector reads offset syncs on the wrong cluster"),
         format!(
-            "give {} the same {key} as the source connector",
+            "Give {} the same {key} as the source connector.",
             connector.class()
         ),
     );

@@ -1,8 +1,9 @@
-//! Rules for the copied data: lost records, recreated topics, failed tasks and other writers.
+//! Rules for the copied data: lost records, recreated topics and other writers.
 
 use super::rule::Rules;
+use super::tasks;
 use crate::format::quantity::counted;
-use crate::mirror::content::InternalTopic;
+use crate::mirror::deployment::Deployment;
 use crate::mirror::flow::Flow;
 use crate::mirror::lag::{PartitionLag, flow_status};
 use crate::mirror::sync_store::SyncPair;
@@ -10,33 +11,13 @@ use crate::mirror::syncs::{PartitionSyncs, SyncEventKind};
 use crate::mirror::translate::partition_syncs;
 use crate::terms::shell;
 
-/// The producer's default `max.request.size`.
-const MAX_REQUEST: i64 = 1_048_576;
-
 pub(super) fn apply(rules: &mut Rules<'_>) {
     for flow in rules.active() {
         let status = flow_status(rules.facts, flow);
-        for task in status.tasks.iter().filter(|task| task.state == "FAILED") {
-            let number = task
-                .task
-                .map_or_else(String::new, |task| format!(" task {task}"));
-            let text = format!(
-                "The task failed, and none of its partitions is being copied: {}",
-                task.cause.as_deref().unwrap_or("no cause reported")
-            );
-            let at = Some(format!("{}{number}", task.connector));
-            rules.add_for_flow(
-                "E-TASK-FAILED",
-                flow,
-                at,
-                text,
-                "Fix the cause, then restart MirrorMaker 2. A bad record would stop the task \
-                 again.",
-            );
-        }
+        tasks::failed(rules, flow, &status.tasks);
         if rules.cluster(&flow.name.target).is_none() {
             rules.skip(
-                &["E-TASK-FAILED", "W-REBUILT", "W-PARTS", "W-FOREIGN-ARITH"],
+                &["W-REBUILT", "W-PARTS", "W-FOREIGN-ARITH"],
                 format!("the log dirs of {}", flow.name.target),
             );
         }
@@ -67,7 +48,7 @@ pub(super) fn apply(rules: &mut Rules<'_>) {
         }
         partitions(rules, flow);
         internal_policies(rules, flow);
-        request_sizes(rules, flow);
+        tasks::request_sizes(rules, flow);
     }
 }
 
@@ -89,7 +70,7 @@ fn positions(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag) {
                 flow,
                 Some(at(lag)),
                 text,
-                "Expect duplicates on the target.",
+                "Make sure that consumers on the target can handle old and new records in one topic.",
             );
         } else if copied.0 + 1 < start.0 {
             let lost = start.0 - copied.0 - 1;
@@ -156,7 +137,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
                     flow,
                     Some(at(lag)),
                     text,
-                    "Expect old and new records in the same topic.",
+                    "Make sure that consumers on the target can handle old and new records in one topic.",
                 );
             }
             SyncEventKind::UpstreamRewind => {
@@ -166,7 +147,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
                     flow,
                     Some(at(lag)),
                     text,
-                    "Consumers see those records twice.",
+                    "Make sure that consumers on the target can handle duplicates.",
                 );
             }
             SyncEventKind::Gap => {
@@ -186,7 +167,7 @@ fn events(rules: &mut Rules<'_>, flow: &Flow, lag: &PartitionLag, syncs: &Partit
                         flow,
                         Some(at(lag)),
                         text,
-                        "Those records are missing on the target.",
+                        "Keep records on the source for longer than the mirror can be down.",
                     );
                 }
             }
@@ -306,40 +287,17 @@ fn internal_policies(rules: &mut Rules<'_>, flow: &Flow) {
                 flow,
                 Some(topic),
                 text,
-                "Restart MirrorMaker 2, which recreates it as a compacted topic.",
+                format!(
+                    "To recreate it as a compacted topic, {}.",
+                    Deployment::of(flow).restart()
+                ),
             );
         } else if cluster.topic_config(&topic, "cleanup.policy") != Some("compact") {
             let text = format!(
                 "Topic {topic} on {alias} is not compacted, so its records expire. A broker \
                  auto-created it."
             );
-            rules.add_for_flow("W-INT-POLICY", flow, Some(topic.clone()), text, format!("kafka-configs.sh --alter --entity-type topics {topic} --add-config cleanup.policy=compact", topic = shell::quote_option("--entity-name", &topic)));
-        }
-    }
-}
-
-fn request_sizes(rules: &mut Rules<'_>, flow: &Flow) {
-    let Some(source) = rules.cluster(&flow.name.source) else {
-        return;
-    };
-    let sent = flow
-        .number("target.producer.max.request.size", MAX_REQUEST)
-        .unwrap_or(MAX_REQUEST);
-    for topic in source.topics() {
-        let own = InternalTopic::of(topic).is_some() || flow.topic(topic).is_copied() != Some(true);
-        let size = source
-            .topic_config(topic, "max.message.bytes")
-            .and_then(|it| it.parse::<i64>().ok());
-        if let Some(size) = size.filter(|size| *size > sent && !own) {
-            let text = format!(
-                "The topic accepts records of {size} bytes, but MirrorMaker 2 sends at most \
-                 {sent}. One larger record stops the task."
-            );
-            let next = format!(
-                "Set {}.producer.max.request.size = {size}.",
-                flow.name.target
-            );
-            rules.add_for_flow("W-MAXREQ", flow, Some(topic.to_owned()), text, next);
+            rules.add_for_flow("W-INT-POLICY", flow, Some(topic.clone()), text, format!("Run kafka-configs.sh --bootstrap-server HOST:PORT --alter --entity-type topics {topic} --add-config cleanup.policy=compact", topic = shell::quote_option("--entity-name", &topic)));
         }
     }
 }

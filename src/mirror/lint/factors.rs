@@ -3,6 +3,7 @@
 use super::config::place;
 use super::rule::Rules;
 use crate::format::quantity::counted;
+use crate::mirror::deployment::{Deployment, setting};
 use crate::mirror::flow::{ConfigOrigin, Flow, FlowName};
 
 /// Replication factors of the worker's own topics (`DistributedConfig`).
@@ -65,13 +66,16 @@ pub(super) fn factors(rules: &mut Rules<'_>, flow: &Flow) {
                  worker exits after 60 s.",
                 counted(brokers, "broker")
             );
-            rules.add_for_flow(
-                "E-RF",
-                flow,
-                at,
-                text,
-                format!("Set {key} = {brokers} or less."),
-            );
+            let next = match (Deployment::of(flow), WORKER_FACTORS.contains(&key)) {
+                (Deployment::Strimzi, true) => {
+                    format!("Set {key}: {brokers} in the config of the cluster {target}.")
+                }
+                (Deployment::Strimzi | Deployment::Connect, false) => {
+                    format!("Set {}.", setting(flow, key, brokers))
+                }
+                _ => format!("Set {key} = {brokers} or less."),
+            };
+            rules.add_for_flow("E-RF", flow, at, text, next);
         }
     }
 }

@@ -258,7 +258,7 @@ fn excess(
             flow,
             at,
             format!("{text}. They are duplicates: a task restarted and copied them again."),
-            "Consumers see those records twice.",
+            "Make sure that consumers on the target can handle duplicates.",
         ),
         Some(_) if is_foreign => {}
         Some(_) => rules.add_for_flow(

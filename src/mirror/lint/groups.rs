@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::rule::Rules;
+use crate::mirror::deployment::Deployment;
 use crate::mirror::facts::{ClusterFacts, GROUPS_TOPIC};
 use crate::mirror::failover::{PositionNote, failover_positions};
 use crate::mirror::filter::FilterResult;
@@ -65,6 +66,7 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
     else {
         return;
     };
+    let deployment = Deployment::of(flow);
     // Groups that read the same topics share one finding.
     let mut reads_nothing: BTreeMap<Vec<&str>, Vec<&str>> = BTreeMap::new();
     // So do groups that the same pattern excludes.
@@ -106,7 +108,11 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             Some(abbreviated(&groups)),
             text,
-            "If the groups must fail over, include them with groups and groups.exclude.",
+            format!(
+                "If the groups must fail over, include them with {} and {}.",
+                deployment.filter("groups"),
+                deployment.filter("groups.exclude")
+            ),
         );
     }
     for (topics, groups) in reads_nothing {
@@ -130,7 +136,11 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
             flow,
             Some(place),
             text,
-            "Add these topics to the flow's topics setting.",
+            format!(
+                "Add {} to the flow's {} setting.",
+                abbreviated(&topics),
+                deployment.filter("topics")
+            ),
         );
     }
 }

@@ -1,6 +1,7 @@
 //! Rules for the keys of `mm2.properties`: flows that never start, ignored keys and invalid values.
 
 use super::rule::Rules;
+use crate::mirror::connectors::CONNECTORS_KEY;
 use crate::mirror::flow::FlowState;
 use crate::mirror::properties::{MirrorProperties, MirrorProperty, flow_keys, reaches_every_flow};
 use crate::terms::KafkaVersion;
@@ -184,7 +185,18 @@ fn flows(rules: &mut Rules<'_>, file: &MirrorProperties) {
             "The cluster has no bootstrap.servers. The connectors of a flow from it will not \
              start."
         };
-        let next = format!("Add {alias}.bootstrap.servers = HOST:PORT.");
+        let next = if rules
+            .flows
+            .iter()
+            .any(|it| it.value(CONNECTORS_KEY).is_some())
+        {
+            let role = if is_target { "target" } else { "source" };
+            format!(
+                "Add {role}.cluster.bootstrap.servers = HOST:PORT to the config of each connector."
+            )
+        } else {
+            format!("Add {alias}.bootstrap.servers = HOST:PORT.")
+        };
         rules.add("E-BOOT", Some(alias), text, next);
     }
 }
@@ -220,10 +232,14 @@ fn key(
         {
             let target = rest.strip_suffix(key).unwrap_or(rest).trim_end_matches('.');
             let text = format!("{key} does not apply to the producer that writes remote topics.");
-            let next = format!(
-                "Use {target}.producer.{producer} or \
-                 {source}->{target}.producer.override.{producer}."
-            );
+            let connectors = file.get(&format!("{source}->{target}.{CONNECTORS_KEY}"));
+            let next = match connectors {
+                Some(_) => format!("Use producer.override.{producer} in the same connector."),
+                None => format!(
+                    "Use {target}.producer.{producer} or \
+                     {source}->{target}.producer.override.{producer}."
+                ),
+            };
             return rules.add("W-SCOPE", place(), text, next);
         }
         return spelling(rules, property, key, place());
@@ -295,7 +311,12 @@ fn spelling(rules: &mut Rules<'_>, property: &MirrorProperty, key: &str, place: 
     let meant = slip.or_else(|| flow_keys().find(|known| distance(known, key) <= 2));
     if let Some(meant) = meant {
         let text = format!("{} is not a known setting and is ignored.", property.key);
-        rules.add("W-TYPO", place, text, format!("Did you mean {meant}?"));
+        rules.add(
+            "W-TYPO",
+            place,
+            text,
+            format!("Correct the key, probably to {meant}."),
+        );
     }
 }
 

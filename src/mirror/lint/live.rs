@@ -1,6 +1,7 @@
 //! Rules that need a running cluster: write access to remote topics, automatic topic creation and new groups.
 
 use super::rule::Rules;
+use crate::mirror::deployment::setting;
 use crate::mirror::facts::Acls;
 use crate::mirror::flow::{Flow, FlowName};
 use crate::mirror::lag::flow_status;
@@ -108,7 +109,7 @@ fn new_groups(rules: &mut Rules<'_>, flow: &Flow) {
         None,
         "refresh.groups.enabled is false, so groups created after the connector started get no \
          checkpoint.",
-        "Set refresh.groups.enabled = true, or restart MirrorMaker 2 after adding groups.",
+        format!("Set {}.", setting(flow, "refresh.groups.enabled", true)),
     );
 }
 

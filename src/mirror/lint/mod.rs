@@ -10,6 +10,7 @@ mod keys;
 mod live;
 mod names;
 mod rule;
+mod tasks;
 
 pub(crate) use connectors::POLICY_SPLIT;
 pub use rule::{Lint, LintReport, LintSeverity, SkippedLint, lint};

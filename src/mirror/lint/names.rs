@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::rule::Rules;
 use crate::mirror::content::InternalTopic;
+use crate::mirror::deployment::Deployment;
 use crate::mirror::flow::{Flow, TopicVerdict};
 use crate::mirror::policy::{HEARTBEATS, PolicyClass};
 
@@ -144,13 +145,9 @@ fn check_topic(rules: &mut Rules<'_>, flow: &Flow, topic: &str) {
     };
     if silent {
         let text = format!("The topic is silently not copied ({verdict}).");
-        rules.add_for_flow(
-            "W-INTERNAL-NAME",
-            flow,
-            at(),
-            text,
-            "Rename the topic, or set topics.exclude explicitly.",
-        );
+        let key = Deployment::of(flow).filter("topics.exclude");
+        let next = format!("Rename the topic, or set {key} explicitly.");
+        rules.add_for_flow("W-INTERNAL-NAME", flow, at(), text, next);
     }
     if let Some(remote) = flow
         .remote_topic(topic)

@@ -1,5 +1,7 @@
 //! Reads the state of MirrorMaker 2, translates offsets and plans a failover.
 
+#[cfg(feature = "tui")]
+pub(crate) mod checklist;
 mod connection;
 pub(crate) mod csv;
 pub(crate) mod failover;

@@ -221,12 +221,11 @@ fn from_disk(
     })
 }
 
-/// Reads the state for the dashboard from the sources in `context`, or from `log_dirs` if there are none.
-///
-/// # Errors
-///
-/// A source cannot be read.
-pub fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
+/// Reads the sources in `context`, or `log_dirs` if there are none. Returns the sources that were read too.
+pub(super) fn read_for_dashboard(
+    context: &Context,
+    log_dirs: &[PathBuf],
+) -> Result<(MirrorSources, MirrorInspection), OpError> {
     let mut sources = context.mirror.clone();
     let known = if sources.is_empty() {
         sources.cluster.push(ClusterSource {
@@ -246,6 +245,16 @@ pub fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorStat
     } else {
         read(context, &sources)?
     };
+    Ok((sources, known))
+}
+
+/// Reads the state for the dashboard from the sources in `context`, or from `log_dirs` if there are none.
+///
+/// # Errors
+///
+/// A source cannot be read.
+pub fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorState, OpError> {
+    let (sources, known) = read_for_dashboard(context, log_dirs)?;
     let places = sources.cluster.iter();
     let running = places.filter(|it| matches!(it.at, ClusterLocation::Live(_)));
     Ok(MirrorState {

@@ -210,6 +210,7 @@ impl<'a> Sources<'a> {
             policy: self.policy(log, looks_compacted),
             may_have_remote_data: false,
             uploaded_until: None,
+            late_write: None,
             from_other_brokers: self.is_live() && self.config.is_from_other_brokers(),
         }
     }

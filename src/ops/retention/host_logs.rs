@@ -10,7 +10,7 @@ use super::uploads::add_uploads;
 use super::{EffectiveConfig, Unsure};
 use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
 use crate::disk::RealStorage;
-use crate::engine::{BrokerActivity, RetentionSpec, read_retention};
+use crate::engine::{BrokerActivity, RetentionSpec, read_retention_with_times};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::server_log::CleanerLog;
 use crate::observe::{ProcessIdentity, log_file_of};
@@ -19,6 +19,7 @@ use crate::ops::broker::zookeeper::ZooKeeperReading;
 use crate::ops::broker::{Inspection, Presence, cluster_topic_settings};
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::{Context, OpError};
+use crate::plan::retention::surprise::LateWrite;
 use crate::plan::retention::{
     BrokerRules, CheckpointTimes, CleanerGaveUp, FactSources, HostRetention, LogFacts, Placement,
     RetainedLog, RetentionLimits,
@@ -211,7 +212,7 @@ pub fn read_logs_with_answers(
         None => config,
     });
     let spec = retention_spec(context, inspection, &config, selection);
-    let reading = read_retention(&RealStorage, &spec, is_wanted)?;
+    let (reading, write_times) = read_retention_with_times(&RealStorage, &spec, is_wanted)?;
     let cleaner = cleaner_log(inspection);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();
@@ -233,6 +234,8 @@ pub fn read_logs_with_answers(
     let is_named = context.settings.topic_config.is_some();
     let assessment = assess(&mut logs, inspection, &topics, &config);
     let of_uploads = add_uploads(context, inspection, &mut logs, live, is_wanted);
+    let settings = Arc::new(config.table());
+    add_late_writes(&mut logs, &write_times, &reading.checkpoints, &settings);
     let file = topics.file.iter();
     let overruled = file.flat_map(|file| overruled(file, config.live_settings()));
     let has_files = topics.image.is_some() || is_named;
@@ -271,12 +274,28 @@ pub fn read_logs_with_answers(
         newest_write: reading.newest_write,
         settings_source: live.map_or(topics.source, ReportedLogs::source),
         unsure: assessment.unsure,
-        settings: Arc::new(config.table()),
+        settings,
         sources: FactSources {
             from_zookeeper: topics.is_zookeeper,
             ..sources(live, reading.checkpoints, metadata)
         },
     })
+}
+
+/// Notes in each partition the write whose records arrived with almost no retention left.
+fn add_late_writes(
+    logs: &mut [RetainedLog],
+    write_times: &[Vec<Timestamp>],
+    checkpoints: &BTreeMap<PathBuf, CheckpointTimes>,
+    settings: &SettingsTable,
+) {
+    for (log, written) in logs.iter_mut().zip(write_times) {
+        let alive = checkpoints.get(&log.facts.log_dir);
+        let alive = alive.and_then(|times| times.high_watermarks);
+        let late = alive.and_then(|at| LateWrite::find(log, written, at));
+        let topic = &log.facts.topic_partition.topic;
+        log.limits.evidence.late_write = late.filter(|_| !settings.uses_broker_time(topic));
+    }
 }
 
 fn retention_spec(

@@ -4,6 +4,7 @@
 //! [`super::plan_retention`], so they all follow this rule.
 
 use super::facts::LogFacts;
+use super::surprise::LateWrite;
 use super::totals::RetentionTotals;
 use super::verdict::{LogRetention, RetentionReason, RetentionVerdict, SegmentRetention};
 use crate::terms::Offset;
@@ -26,6 +27,8 @@ pub struct RetentionEvidence {
     pub from_other_brokers: bool,
     /// The local records below this offset are in tiered storage. `None` if that is unknown or the log is not tiered.
     pub uploaded_until: Option<Offset>,
+    /// The write whose records were oldest when they arrived, if they had almost no retention left.
+    pub(crate) late_write: Option<LateWrite>,
 }
 
 /// How the cleanup policy of a log is known.
@@ -49,6 +52,7 @@ impl RetentionEvidence {
         may_have_remote_data: false,
         from_other_brokers: false,
         uploaded_until: None,
+        late_write: None,
     };
 
     /// Checks whether the time limit may delete segments.

@@ -17,6 +17,7 @@ mod host;
 mod limits;
 mod passes;
 mod sources;
+pub(crate) mod surprise;
 mod totals;
 pub(crate) mod uploads;
 mod verdict;

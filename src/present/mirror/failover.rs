@@ -35,3 +35,17 @@ pub enum FailoverAction {
     /// Restores the offsets that the last change replaced.
     Restore,
 }
+
+/// A request for the checklist of a failover.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ChecklistRequest {
+    pub(crate) flow: FlowName,
+    pub(crate) files: OffsetFiles,
+}
+
+/// Whether the resume offsets are written to files first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OffsetFiles {
+    Write,
+    Skip,
+}

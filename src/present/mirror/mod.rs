@@ -20,6 +20,9 @@ use crate::terms::{KafkaVersion, Timestamp};
 /// The end of a line of [`MirrorState::sources`] about a cluster that could not be reached.
 const UNREACHED: &str = ": no broker answers";
 
+/// A flow counts as stalled when its newest heartbeat is this old, in ms. Heartbeats are written every few seconds.
+const STALLED_MS: i64 = 300_000;
+
 /// The state of MirrorMaker 2.
 #[derive(Debug, Clone, Default)]
 pub struct MirrorState {
@@ -82,6 +85,16 @@ impl MirrorState {
     /// Returns the lines of `sources` about clusters that could not be reached.
     pub(crate) fn unreached(&self) -> impl Iterator<Item = &String> {
         self.sources.iter().filter(|it| it.ends_with(UNREACHED))
+    }
+
+    /// Returns the time of the last heartbeat of a flow that had stalled when it was read.
+    pub(crate) fn stalled_since(&self, flow: &MirrorFlow) -> Option<Timestamp> {
+        let status = &flow.status;
+        let heartbeat = status.heartbeat.or(status.worker_heartbeat)?;
+        let last = status
+            .last_sync
+            .map_or(heartbeat, |sync| sync.max(heartbeat));
+        (self.read_at?.0.saturating_sub(last.0) > STALLED_MS).then_some(last)
     }
 
     /// Computes everything that the pane shows from `facts`. `given` is the version that the user named.

@@ -1,5 +1,6 @@
 //! The text about retention, for the Segments pane and the commands `segments` and `retention`.
 
+pub(crate) mod advice;
 mod explain;
 pub(crate) mod fate;
 pub(crate) mod limit_text;

@@ -35,12 +35,24 @@ const MIN_TEXT_HEIGHT: u16 = 4;
 /// The lines of a frame around a table: two borders and the header.
 const TABLE_MARGINS: u16 = 3;
 
-static KEYS: [Binding; 3] = [
+static KEYS: [Binding; 5] = [
     Binding {
         keys: &[KeyCode::Char('f')],
         shown: "f",
-        words: "Show the failover plan; there, set the offsets on the target",
+        words: "Show the failover plan; there, set or write the offsets",
         does: KeyEffect::Act(Action::Choose('f')),
+    },
+    Binding {
+        keys: &[KeyCode::Char('C')],
+        shown: "C",
+        words: "Show the checklist of the failover",
+        does: KeyEffect::Act(Action::Choose('C')),
+    },
+    Binding {
+        keys: &[KeyCode::Char('E')],
+        shown: "E",
+        words: "Export the resume offsets for kafka-consumer-groups.sh",
+        does: KeyEffect::Act(Action::Choose('E')),
     },
     Binding {
         keys: &[KeyCode::Char('n')],
@@ -130,6 +142,7 @@ impl Pane for MirrorPane {
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
         const PLAN: (&str, &str) = ("f", "Failover plan");
+        const CHECKLIST: (&str, &str) = ("C", "Checklist");
         const BACK: (&str, &str) = ("Esc", "Back");
         let view = &state.view.mirror;
         let hints: &[_] = match (&view.page, view.section()) {
@@ -143,12 +156,16 @@ impl Pane for MirrorPane {
             ],
             (MirrorPage::Partitions(_), _) => &[PLAN, ("Enter", "Groups"), BACK, ("< >", "Sort")],
             (MirrorPage::Groups(_, Some(_)), _) => &[PLAN, ("x", "Actions"), BACK, ("< >", "Sort")],
-            (MirrorPage::Groups(_, None), _) => &[
-                ("f", "Set offsets"),
-                ("x", "Actions"),
-                ("y", "As commands"),
-                BACK,
-            ],
+            (MirrorPage::Groups(flow, None), _) if mirror_text::is_running(state, &flow.target) => {
+                &[
+                    ("f", "Set offsets"),
+                    CHECKLIST,
+                    ("E", "Export"),
+                    ("x", "Actions"),
+                    BACK,
+                ]
+            }
+            (MirrorPage::Groups(_, None), _) => &[("f", "Write offset files"), CHECKLIST, BACK],
         };
         let hint = |&(key, label)| KeyHint::new(key, label);
         hints.iter().map(hint).collect()

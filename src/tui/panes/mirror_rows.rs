@@ -6,7 +6,9 @@ use ratatui::text::Span;
 
 use super::replicas::notes::{self, sort_order};
 use crate::app::replica_pane::{Note, Tone};
-use crate::app::state::mirror_text::{UNKNOWN, loss_label, offset_label, place, severity_label};
+use crate::app::state::mirror_text::{
+    UNKNOWN, loss_label, offset_label, place, severity_label, title,
+};
 use crate::app::state::mirror_view::{Item, Section};
 use crate::app::state::{MirrorColumn, MirrorView};
 use crate::mirror::{FailoverPosition, FlowState, PartitionLag, PositionNote};
@@ -91,9 +93,9 @@ impl<'a> Tables<'a> {
         use MirrorColumn as C;
         if section == Section::Findings {
             return vec![
-                Column::text("RULE"),
                 Column::text("LEVEL"),
-                Column::name("WHERE"),
+                Column::text("FINDING"),
+                Column::name("WHERE").optional(1),
             ];
         }
         let sort = self.view.sort_of(section);
@@ -147,8 +149,8 @@ impl<'a> Tables<'a> {
             Item::Lint(index) => {
                 let lint = self.world.lints.get(index)?;
                 cells(vec![
-                    plain(lint.code),
                     severity_label(lint),
+                    plain(title(lint)),
                     plain(place(lint)),
                 ])
             }
@@ -170,7 +172,7 @@ impl<'a> Tables<'a> {
     }
 
     fn flow(self, flow: &MirrorFlow, figures: &FlowFigures) -> Vec<Note> {
-        let status = &flow.status;
+        let (status, is_stalled) = (&flow.status, self.world.stalled_since(flow).is_some());
         let if_active = |note: Note| match flow.state {
             FlowState::Active => note,
             _ => plain("-"),
@@ -178,6 +180,7 @@ impl<'a> Tables<'a> {
         vec![
             plain(flow.name.to_string()),
             match flow.state {
+                FlowState::Active if is_stalled => Tone::Warn.note("stalled"),
                 FlowState::Active => Tone::Good.note("active"),
                 FlowState::HeartbeatOnly => plain("heartbeats"),
                 FlowState::Off => plain("disabled"),
@@ -189,6 +192,8 @@ impl<'a> Tables<'a> {
             if_active(self.age(status.heartbeat)),
             match status.task_state().map(|task| task.state.as_str()) {
                 Some("FAILED") => Tone::Danger.note("FAILED"),
+                // A killed worker leaves its tasks RUNNING.
+                Some("RUNNING") if is_stalled => if_active(plain(UNKNOWN)),
                 Some(state) => plain(state),
                 None => if_active(plain(UNKNOWN)),
             },

@@ -162,6 +162,30 @@ public final class AdminShell {
                 }
                 return "";
             }
+            // produce-at TOPIC MS COUNT SIZE: records with one key and this timestamp, to partition 0
+            case "produce-at" -> {
+                byte[] value = new byte[Integer.parseInt(words[4])];
+                for (int number = 0; number < Integer.parseInt(words[3]); number++) {
+                    producer.send(new ProducerRecord<>(words[1], 0, Long.valueOf(words[2]), new byte[] {'k'}, value)).get();
+                }
+                return "";
+            }
+            // stored TOPIC: the offsets that a consumer reads from partition 0
+            case "stored" -> {
+                List<TopicPartition> partition = List.of(new TopicPartition(words[1], 0));
+                Map<String, Object> properties = Map.of("bootstrap.servers", bootstrap, "fetch.max.wait.ms", "50");
+                ByteArrayDeserializer bytes = new ByteArrayDeserializer();
+                try (KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(properties, bytes, bytes)) {
+                    consumer.assign(partition);
+                    consumer.seekToBeginning(partition);
+                    long end = consumer.endOffsets(partition).get(partition.get(0));
+                    List<String> read = new ArrayList<>();
+                    while (consumer.position(partition.get(0)) < end) {
+                        consumer.poll(Duration.ofMillis(200)).forEach(record -> read.add("" + record.offset()));
+                    }
+                    return String.join(",", read);
+                }
+            }
             // offset TOPIC PARTITION earliest|latest|MS: the first record at or behind a time
             case "offset" -> {
                 TopicPartition partition = new TopicPartition(words[1], Integer.parseInt(words[2]));

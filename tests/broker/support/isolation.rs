@@ -27,3 +27,12 @@ pub(crate) fn test_command(test: &str) -> Command {
     command.env(INSIDE, "true").stdin(Stdio::null());
     command
 }
+
+/// Runs the current test in new namespaces, and fails unless it passes there.
+pub(crate) fn run_current_test() {
+    let thread = std::thread::current();
+    let name = thread.name().unwrap();
+    let output = super::kafka::run(test_command(name).arg("--include-ignored"), name);
+    eprint!("{}", String::from_utf8_lossy(&output.stderr));
+    assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
+}

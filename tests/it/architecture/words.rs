@@ -12,7 +12,6 @@ const FOREIGN_TEXT: &[&str] = &[
     "app/state/table/filter.rs",
     "format/text/hosts.rs",
     "mirror/connect_file",
-    "mirror/content.rs",
     "observe/boot/threads.rs",
     "observe/host.rs",
     "observe/kernel_log.rs",

@@ -110,6 +110,13 @@ fn segments_text() {
         return;
     }
     let host = Host::new();
+    // Segments that were written half an hour ago would hold new records with old timestamps.
+    let crashed_at = UNIX_EPOCH + Duration::from_millis(host.now - 3 * DAY_MS);
+    for path in walk(&host.home.path().join("volume")) {
+        if path.extension().is_some_and(|it| it == "log") {
+            File::open(path).unwrap().set_modified(crashed_at).unwrap();
+        }
+    }
     let texts = [
         "segments",
         "segments audit-0,sessions-0",

@@ -380,3 +380,28 @@ fn no_page_panics_at_any_size() {
         }
     }
 }
+
+#[test]
+fn a_finding_is_listed_in_words() {
+    let mut session = read();
+    session.type_keys("n");
+    let screen = session.screen(80, 24);
+    let row = screen.lines().find(|line| line.contains('›')).unwrap();
+    assert!(row.contains("replication loop"), "{screen}");
+    assert!(!screen.contains("W-"), "{screen}");
+}
+
+#[test]
+fn a_flow_without_recent_heartbeats_is_not_shown_as_running() {
+    for (age_ms, is_stalled) in [(10_000, false), (3_600_000, true)] {
+        let mut world = small_world(Some(100));
+        let status = &mut world.flows[0].status;
+        status.heartbeat = Some(Timestamp(READ_AT.0 - age_ms));
+        for task in &mut status.tasks {
+            task.state = "RUNNING".to_owned();
+        }
+        let screen = showing(world).screen(200, 50);
+        assert_eq!(screen.contains("stalled"), is_stalled, "{screen}");
+        assert_eq!(screen.contains("RUNNING"), !is_stalled, "{screen}");
+    }
+}

@@ -1,4 +1,4 @@
-//! Grows the two clusters of the MirrorMaker 2 demo to a given size. The growth tests and `benches/growth.rs` share it.
+//! Grows two real mirrored clusters to a given size. The growth tests and `benches/growth.rs` share it.
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
@@ -14,15 +14,15 @@ use krescue::terms::{LeaderEpoch, Offset, Timestamp, Uuid};
 
 /// The time of the added records, which are past the default retention of 7 days.
 const WRITTEN: Timestamp = Timestamp(1_700_000_000_000);
-/// The time of the added commits, shortly before the demo's source was killed.
+/// The time of the added commits, shortly before the source was killed.
 const COMMITTED: i64 = 1_796_079_200_000;
-/// `offsets.topic.num.partitions` of the demo.
+/// `offsets.topic.num.partitions` of both clusters.
 const OFFSETS_PARTITIONS: i32 = 4;
 
 /// The key and the value of a record.
 type Pair = (Vec<u8>, Vec<u8>);
 
-/// What is added to the demo. The source crashed before it flushed any of it.
+/// What is added to the clusters. The source crashed before it flushed any of it.
 #[derive(Debug, Clone)]
 pub(crate) struct Shape {
     /// The topics are named `t0`, `t1` and so on.
@@ -49,10 +49,13 @@ impl Shape {
 
     /// Writes `primary`, `secondary` and `mm2.properties` into the empty `folder`.
     pub(crate) fn write(&self, folder: &Path) {
-        krescue::demo::write_mirror(folder).unwrap();
+        let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/mirror");
+        let packed = fs::read(golden.join("source-killed-4.3.1.tar.zst")).unwrap();
+        krescue::disk::unpack(&packed, folder).unwrap();
         // `preflight` binds the broker's ports to see whether they are free. With port 0 it cannot take another test's port.
         let config = folder.join("primary/server.properties");
         let text = fs::read_to_string(&config).unwrap();
+        let text = text.replace("/var/lib/kafka", folder.join("primary").to_str().unwrap());
         fs::write(
             config,
             text + "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0\n",

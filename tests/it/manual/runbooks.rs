@@ -260,10 +260,10 @@ fn mirror_failover() {
     assert!(lints.out.contains("W-LOC"), "{lints:?}");
     let checklist = book.text("promote").exits(0);
     assert!(checklist.out.contains("1. "), "{checklist:?}");
-    let failover = book.text("failover").exits(3);
+    let failover = book.text("failover").exits(0);
     assert!(failover.out.contains("209 records"), "{failover:?}");
-    let offsets = fs::read_to_string(home.path().join("positions/everything.csv")).unwrap();
-    assert_eq!(offsets.lines().count(), 4, "{offsets}");
+    let offsets = fs::read_to_string(home.path().join("positions/billing.csv")).unwrap();
+    assert_eq!(offsets.lines().count(), 3, "{offsets}");
     assert!(offsets.lines().all(|line| line.starts_with("primary.")));
     book.finish();
 }

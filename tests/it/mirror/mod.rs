@@ -3,6 +3,7 @@
 mod advice;
 mod bad_input;
 mod cleanup;
+mod deployments;
 mod each_lint;
 mod golden;
 mod hosts;

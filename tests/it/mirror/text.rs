@@ -1,21 +1,21 @@
-//! The text output of the `mirror` commands, on the demo's clusters.
+//! The text output of the `mirror` commands, on two real clusters whose source was killed.
 
 use std::path::Path;
 use std::process::Command;
 
-use krescue::demo::write_mirror;
-
 use crate::support::program::{RunOutput, run, run_output};
 
 const FLOW: &str = "primary->secondary";
-/// The time at which the demo's source cluster was killed.
+/// The time at which the source cluster was killed.
 const NOW: &str = "1796079275020";
 const PRIMARY: [&str; 2] = ["--cluster", "primary=primary/data1,primary/data2"];
 const SECONDARY: [&str; 2] = ["--cluster", "secondary=secondary/data1,secondary/data2"];
 
-fn demo() -> tempfile::TempDir {
+fn clusters() -> tempfile::TempDir {
     let home = tempfile::tempdir().unwrap();
-    write_mirror(home.path()).unwrap();
+    let golden = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden/mirror");
+    let packed = std::fs::read(golden.join("source-killed-4.3.1.tar.zst")).unwrap();
+    krescue::disk::unpack(&packed, home.path()).unwrap();
     home
 }
 
@@ -35,7 +35,7 @@ fn assert_snapshot(name: &str, text: &str) {
 
 #[test]
 fn each_command_matches_its_snapshot() {
-    let home = demo();
+    let home = clusters();
     let groups = ["--group", "everything", "--group", "back-compacted-0"];
     let failover = [&["failover", FLOW, "--csv", "offsets"][..], &groups].concat();
     for (name, words, exit) in [
@@ -58,7 +58,7 @@ fn each_command_matches_its_snapshot() {
 
 #[test]
 fn a_failover_without_the_source_does_not_claim_that_nothing_is_lost() {
-    let home = demo();
+    let home = clusters();
     let words = [
         "mirror",
         "failover",
@@ -74,7 +74,7 @@ fn a_failover_without_the_source_does_not_claim_that_nothing_is_lost() {
 
 #[test]
 fn usage_errors_match_their_snapshot() {
-    let home = demo();
+    let home = clusters();
     let home = home.path();
     let errors = [
         run(home, &["mirror", "flows"]),
@@ -88,7 +88,7 @@ fn usage_errors_match_their_snapshot() {
 
 #[test]
 fn sources_are_shown_with_verbose_or_when_they_are_old() {
-    let home = demo();
+    let home = clusters();
     let home = home.path();
     let has_sources = |ran: RunOutput| ran.out.contains("(broker 1)");
     assert!(!has_sources(mirror(home, &["flows"])));
@@ -110,7 +110,7 @@ fn sources_are_shown_with_verbose_or_when_they_are_old() {
 
 #[test]
 fn the_suggested_command_can_be_pasted_into_a_shell() {
-    let home = demo();
+    let home = clusters();
     let home = home.path();
     std::fs::rename(home.join("mm2.properties"), home.join("it's mm2")).unwrap();
     let words = [

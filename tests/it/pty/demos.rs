@@ -108,7 +108,7 @@ fn the_cluster_demo_opens_on_replicas() {
 
 #[test]
 fn the_mirror_demo_opens_on_mirror() {
-    assert_opens_on(&["mirror"], &[], "each consumer group resumes.");
+    assert_opens_on(&["mirror"], &[], "to the secondary, press f.");
 }
 
 #[test]

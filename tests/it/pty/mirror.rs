@@ -3,15 +3,36 @@
 use super::*;
 
 #[test]
-fn the_mirror_demo_opens_on_its_flows() {
+fn the_mirror_demo_ends_with_offset_files_and_a_checklist() {
     let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo", "mirror"], temp.path(), (80, 24));
-    terminal.see("primary->secondary");
+    let mut terminal = Terminal::krescue(&["demo", "mirror"], temp.path(), (160, 45));
     terminal.see("loses 209 records");
-    terminal.see("RESUME AT  REPLAYED  LOST");
+    let screen = terminal.see("fraud-check");
+    assert!(screen.contains("stalled"), "{screen}");
+    for word in ["RUNNING", "START", "STOPPED", "CHECKING"] {
+        assert!(!screen.contains(word), "{screen}");
+    }
     terminal.type_keys("f");
-    terminal.see("Failover Plan");
-    terminal.see("everything");
+    terminal.see("f Write offset files");
+    terminal.type_keys("f");
+    terminal.see("1. Stop the flow");
+    terminal.see("--group billing --reset-offsets");
+
+    let only_entry = |dir: &Path, below: &str| {
+        let paths = std::fs::read_dir(dir)
+            .unwrap()
+            .map(|it| it.unwrap().path().join(below));
+        let mut paths: Vec<_> = paths.filter(|path| path.exists()).collect();
+        assert_eq!(paths.len(), 1, "{paths:?}");
+        paths.remove(0)
+    };
+    let file = only_entry(&only_entry(temp.path(), "state/offsets"), "fraud-check.csv");
+    // The group had read all 960 records that were copied.
+    assert_eq!(
+        std::fs::read_to_string(file).unwrap(),
+        "primary.payments,0,960\n"
+    );
+    terminal.cancel_dialog();
     terminal.type_keys("q");
     assert!(terminal.end());
 }

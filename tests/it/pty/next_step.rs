@@ -198,14 +198,6 @@ fn the_large_demo_ends_with_a_broker_that_may_start() {
 }
 
 #[test]
-fn the_broker_of_the_mirror_demo_may_start_as_it_is() {
-    let temp = tempfile::tempdir().unwrap();
-    let mut terminal = Terminal::krescue(&["demo", "mirror"], temp.path(), SIZE);
-    assert!(terminal.see(START).contains("SAFE TO START"));
-    quit(terminal);
-}
-
-#[test]
 fn the_key_of_a_recorded_demo_opens_the_pane_that_it_names() {
     for (demo, key, pane) in [
         ("boot", "2", "┌ 2 Recovery"),

@@ -1,3 +1,4 @@
 //! Retention verdicts, compared with what real brokers deleted.
 
+mod advice;
 mod golden;

@@ -166,6 +166,8 @@ pub enum FormRequest {
         /// The throttle in bytes per second, if any.
         throttle: Option<u64>,
     },
+    /// Makes the checklist of a failover. The answer is a [`FormReply::Checklist`].
+    Checklist(crate::present::mirror::failover::ChecklistRequest),
     /// Plans an election.
     Cluster(ClusterChange),
     /// Applies the confirmed election with this hash. The result arrives like any other for the running cluster.
@@ -199,6 +201,8 @@ pub enum FormReply {
     Refused(Refused),
     /// A plan for the running cluster was checked. The plan itself follows.
     Admin(AdminCheck),
+    /// The checklist of a failover of this flow, line by line.
+    Checklist(crate::mirror::FlowName, Vec<String>),
     /// The plan of an election was made.
     Cluster(Arc<ClusterReview>),
     /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.

@@ -8,6 +8,7 @@ pub(super) use reading::{on_listed, on_read, read, read_if_missing};
 
 use crate::app::action::Action;
 use crate::app::effect::Effect;
+use crate::app::retention_pane::advice;
 use crate::app::state::{
     Filter, HostKey, HostRow, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys,
 };
@@ -16,19 +17,36 @@ use crate::present::retention;
 use crate::terms::Timestamp;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Vec<Effect>) -> bool {
-    if *action == Action::Choose('d') {
-        open_settings(state);
-        return true;
+pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
+    match action {
+        // `:orders-2` opens that partition in this pane.
+        Action::JumpTo(name) => {
+            let facts = state.shown().retention.iter();
+            let mut logs = facts.flat_map(|facts| &facts.host.logs);
+            let key = logs.find(|log| log.facts.dir_name == *name).map(log_key);
+            key.map(|key| open(state, key)).is_some()
+        }
+        Action::Choose('d') => {
+            open_settings(state);
+            true
+        }
+        Action::Choose(key @ ('C' | 'f')) => {
+            let Some((name, found)) = advice::selected(state) else {
+                return false;
+            };
+            let mut steps = found.steps.iter().filter(|_| *key == 'f');
+            match steps.find_map(|step| advice::operation_of(state, step)) {
+                Some(operation) => super::acts::on_operation(state, operation, effects),
+                None => state.view.overlays.push(Overlay::Lines {
+                    title: format!("Retention of {name}"),
+                    lines: advice::details(found),
+                    scroll: 0,
+                }),
+            }
+            true
+        }
+        _ => false,
     }
-    let Action::JumpTo(name) = action else {
-        return false;
-    };
-    // `:orders-2` opens that partition in this pane.
-    let facts = state.shown().retention.iter();
-    let mut logs = facts.flat_map(|facts| &facts.host.logs);
-    let key = logs.find(|log| log.facts.dir_name == *name).map(log_key);
-    key.map(|key| open(state, key)).is_some()
 }
 
 /// Follows the clock.

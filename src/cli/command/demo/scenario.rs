@@ -33,7 +33,7 @@ pub(super) fn start(scenario: Scenario) -> Start {
         ),
         Scenario::Mirror => (
             PaneId::Mirror,
-            "Demo: the primary cluster is lost. See where each consumer group resumes.",
+            "Demo: the primary cluster is lost. To fail over to the secondary, press f.",
         ),
         Scenario::Large => (
             PaneId::Recovery,

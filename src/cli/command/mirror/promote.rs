@@ -6,7 +6,7 @@ use super::report::MirrorReport;
 use crate::cli::args::PromoteArgs;
 use crate::cli::output;
 use crate::cli::report::{MirrorLine, PromoteStepLine};
-use crate::mirror::{PromoteStep, checklist, flow_status};
+use crate::mirror::{PromoteStep, RESET_FROM_FILE, checklist, flow_status};
 use crate::ops::mirror::left_out::{unknown_groups_finding, unknown_topics_finding};
 use crate::ops::{Exit, OpError};
 use crate::present::text::{capitalized, sentence};
@@ -18,7 +18,8 @@ pub(super) fn promote(mut report: MirrorReport<'_>, args: &PromoteArgs) -> Resul
     let write_offsets = report
         .sources
         .command(context, &["failover", &name, "--csv", "DIR"]);
-    let steps = checklist(&known.facts, flow, context.now, write_offsets);
+    let set_offsets = vec![write_offsets, RESET_FROM_FILE.to_owned()];
+    let steps = checklist(&known.facts, flow, context.now, set_offsets);
     report.begin("mirror promote")?;
     if !report.json {
         let (source, target) = (&flow.name.source, &flow.name.target);

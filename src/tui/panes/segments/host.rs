@@ -12,7 +12,7 @@ use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
-use super::{add_freed, headline, legend, map, render_detail, take_bottom, take_top};
+use super::{add_freed, add_steps, headline, legend, map, render_detail, take_bottom, take_top};
 use crate::app::State;
 use crate::app::state::segments::{Outlook, SegmentMap, torn_bytes};
 use crate::app::state::{HostRow, MapScale, RetentionFacts};
@@ -131,6 +131,10 @@ impl<'a> HostMap<'a> {
                 Span::styled(text, theme.text),
             ]);
         }
+        if let Some((_, advice)) = retention_pane::advice::selected(self.state) {
+            detail.text(&advice.cause, theme.warn);
+            add_steps(&mut detail, self.state, &advice, theme);
+        }
         add_freed(&mut detail, self.state, None, theme);
         for warning in retention_pane::warnings(self.state, self.facts) {
             detail.hanging(
@@ -246,7 +250,7 @@ impl<'a> HostMap<'a> {
             cells.extend([
                 match soon.segments {
                     0 => Cell::text("-", theme.dim),
-                    _ => Cell::text(text::bytes(soon.bytes), theme.warn),
+                    _ => Cell::text(text::bytes(soon.bytes), map::style(Fate::Soon, theme)),
                 },
                 Cell::text(text::count(tally.all().segments), theme.text),
                 Cell::text(limits.unwrap_or_default(), theme.text),

@@ -22,11 +22,11 @@ pub(super) fn glyph(fate: Fate) -> char {
 
 pub(super) fn style(fate: Fate, theme: &Theme) -> Style {
     match fate {
-        Fate::Delete => theme.danger,
-        Fate::Soon => theme.warn,
+        // Retention is routine, so it must not look like a loss of data.
+        Fate::Delete => theme.warn,
+        Fate::Soon | Fate::Compact => theme.busy,
         Fate::Blocked => theme.marked,
         Fate::Unknown => theme.warn.add_modifier(Modifier::BOLD),
-        Fate::Compact => theme.busy,
         Fate::Keep | Fate::Active => theme.good,
     }
 }

@@ -10,7 +10,7 @@ mod summary;
 pub(super) use summary::SegmentsSummary;
 
 use crate::app::retention_pane;
-use crossterm::event::KeyEvent;
+use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
@@ -18,12 +18,28 @@ use ratatui::text::Span;
 use crate::app::state::MapScale;
 use crate::app::{Action, State};
 use crate::present::admin::freeing::Freeing;
+use crate::present::retention::advice::Advice;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::tui::chrome::header::with_keys;
-use crate::tui::keymap::{self, Binding};
+use crate::tui::keymap::{self, Binding, KeyEffect};
 use crate::tui::kit::{DataTable, PaneFrame, Prose};
 use crate::tui::pane::{KeyHint, Pane, PaneId};
 use crate::tui::theme::Theme;
+
+static KEYS: [Binding; 2] = [
+    Binding {
+        keys: &[KeyCode::Char('f')],
+        shown: "f",
+        words: "Plan the step that the pane advises",
+        does: KeyEffect::Act(Action::Choose('f')),
+    },
+    Binding {
+        keys: &[KeyCode::Char('C')],
+        shown: "C",
+        words: "Show the advised steps with their commands",
+        does: KeyEffect::Act(Action::Choose('C')),
+    },
+];
 
 /// The Segments pane.
 #[derive(Debug, Default)]
@@ -52,11 +68,13 @@ impl Pane for SegmentsPane {
             None => self.host.page(),
         };
         keymap::find(&keymap::SEGMENTS, key, page)
+            .or_else(|| keymap::find(&KEYS, key, page))
             .or_else(|| keymap::find(&keymap::MOVES, key, page))
     }
 
     fn bindings(&self, _: &State) -> Vec<&'static Binding> {
-        keymap::SEGMENTS.iter().chain(&keymap::MOVES).collect()
+        let own = keymap::SEGMENTS.iter().chain(&KEYS);
+        own.chain(&keymap::MOVES).collect()
     }
 
     fn key_hints(&self, state: &State) -> Vec<KeyHint> {
@@ -71,7 +89,8 @@ impl Pane for SegmentsPane {
         if state.shown().retention.is_none() {
             vec![back]
         } else if view.open.is_some() {
-            vec![back, retention, scale, settings]
+            let batches = KeyHint::new("Enter", "Batches");
+            vec![batches, back, retention, scale, settings]
         } else if view.filter.is_active() {
             vec![
                 open,
@@ -105,14 +124,20 @@ fn headline(tally: &Tally, is_preview: bool, theme: &Theme) -> Span<'static> {
     let (text, fate) = retention_pane::headline(tally, is_preview);
     let style = match fate {
         Fate::Keep => theme.text,
-        // Retention is routine, so it must not look like a loss of data.
-        Fate::Delete => theme.warn,
         _ => map::style(fate, theme),
     };
     if is_preview {
         Span::styled(format!("Preview: {text}"), style)
     } else {
         Span::styled(text, style)
+    }
+}
+
+/// Adds the steps that change an unexpected verdict.
+fn add_steps(text: &mut Prose, state: &State, advice: &Advice, theme: &Theme) {
+    for step in retention_pane::advice::steps(state, advice) {
+        let arrow = vec![Span::styled("→ ", theme.key)];
+        text.hanging(arrow, with_keys(&step.text, theme));
     }
 }
 

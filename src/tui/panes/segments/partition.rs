@@ -7,11 +7,13 @@ use ratatui::text::Span;
 use ratatui::widgets::{Paragraph, Widget as _};
 
 use super::strip::{self, Strip};
-use super::{add_freed, headline, legend, map, render_detail, take_top};
-use crate::app::State;
+use super::{add_freed, add_steps, headline, legend, map, render_detail, take_top};
 use crate::app::state::segments::{SegmentMap, torn_bytes};
 use crate::app::state::{HostRow, RetentionFacts};
-use crate::plan::retention::{LogRetention, RetainedLog, SegmentFacts, StaleSegment};
+use crate::app::{State, retention_pane};
+use crate::plan::retention::{
+    LogRetention, RetainedLog, RetentionReason, SegmentFacts, StaleSegment,
+};
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::{retention as words, text};
 use crate::tui::kit::{Cell, Column, DataTable, PaneFrame, Prose, Row, Rows, cells};
@@ -150,6 +152,14 @@ impl<'a> PartitionView<'a> {
         };
         let mut detail = Prose::default();
         detail.text(text, self.theme.text);
+        if let Some((_, advice)) = retention_pane::advice::selected(self.state) {
+            // The reason of a blocked segment has already named the timestamp.
+            let reason = self.judged.segments.get(index).map(|it| it.reason);
+            if reason != Some(RetentionReason::FutureTimestamp) {
+                detail.text(&advice.cause, self.theme.warn);
+            }
+            add_steps(&mut detail, self.state, &advice, self.theme);
+        }
         let topic = &log.facts.topic_partition.topic;
         add_freed(&mut detail, self.state, Some(topic), self.theme);
         detail

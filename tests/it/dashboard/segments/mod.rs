@@ -1,5 +1,6 @@
 //! The Segments pane: the host map, one partition, and when the facts are read.
 
+mod advice;
 mod form;
 mod host;
 

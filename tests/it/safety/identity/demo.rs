@@ -90,7 +90,12 @@ fn the_full_disk_demo_stays_offline() {
 
 #[test]
 fn the_mirror_demo_stays_offline() {
-    replicas_pane_stays_offline(&["mirror"]);
+    let mut demo = Demo::start(&["mirror"]);
+    demo.terminal.see("RESUME AT");
+    demo.terminal.type_keys("5");
+    demo.terminal.see("┌ 5 Replicas");
+    demo.terminal.see_wrapped(REFUSAL);
+    demo.assert_no_connection();
 }
 
 #[test]

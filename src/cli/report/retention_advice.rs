@@ -1,0 +1,116 @@
+//! The part of `segments` that explains an unexpected verdict, as text and as JSON.
+
+use std::collections::BTreeSet;
+use std::io::{self, Write};
+
+use serde::Serialize;
+
+use crate::cli::output;
+use crate::ops::Context;
+use crate::ops::admin::workflow::krescue_command;
+use crate::ops::retention::HostLogs;
+use crate::plan::retention::surprise::Surprise;
+use crate::plan::retention::{LogRetention, RetainedLog};
+use crate::present::retention::advice::Advice;
+use crate::present::text::{plural, topic_list};
+use crate::terms::{Order, shell};
+
+/// The number of topics that the list of a host explains without `--verbose`.
+const MAX_EXPLAINED: usize = 3;
+
+/// The cause of an unexpected verdict, and the steps that change it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct Explanation {
+    /// `old_timestamps`, `future_timestamp` or `active_segment`.
+    cause: &'static str,
+    text: String,
+    steps: Vec<ExplainedStep>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+struct ExplainedStep {
+    text: String,
+    /// A shell command, if the step has one.
+    command: Option<String>,
+}
+
+impl Explanation {
+    /// Returns the explanation of a partition that was judged by its own limits, if it needs one.
+    pub(crate) fn of(
+        context: &Context,
+        read: &HostLogs,
+        log: &RetainedLog,
+        judged: &LogRetention,
+    ) -> Option<Self> {
+        let advice = Advice::of(log, judged, &read.settings, read.host.now)?;
+        let krescue = krescue_command(context, "");
+        let address = context.bootstrap.as_deref().unwrap_or("HOST:PORT");
+        let mut client = shell::option("--bootstrap-server", address);
+        if let Some(file) = &context.command_config {
+            client.extend(shell::option("--command-config", file.display()));
+        }
+        let client = shell::join(client);
+        let steps = advice.steps.into_iter().map(|step| ExplainedStep {
+            command: step.command(krescue.trim_end(), &client),
+            text: step.text,
+        });
+        Some(Self {
+            cause: advice.surprise.name(),
+            text: advice.cause,
+            steps: steps.collect(),
+        })
+    }
+
+    /// Writes the explanation below the tables.
+    pub(crate) fn write(&self, out: &mut dyn Write, log: &RetainedLog) -> io::Result<()> {
+        let title = format!("Why {} is not what you may expect", log.facts.dir_name);
+        writeln!(out, "\n{}", output::heading(title))?;
+        output::paragraph(out, 2, &self.text)?;
+        for step in &self.steps {
+            output::hanging(out, "  - ", &step.text)?;
+            if let Some(command) = &step.command {
+                writeln!(out, "      {}", output::command(command))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Explains the most important partition of each topic that needs it, and names the topics that do not fit.
+pub(crate) fn write_host_explanations(
+    out: &mut dyn Write,
+    context: &Context,
+    read: &HostLogs,
+    judged: &[LogRetention],
+) -> io::Result<()> {
+    let logs = read.host.logs.iter().zip(judged);
+    let mut found: Vec<_> = logs
+        .filter_map(|(log, judged)| Some((Surprise::of(log, judged, read.host.now)?, log, judged)))
+        .collect();
+    found.order_by_cached_key(|(surprise, log, _)| {
+        (surprise.rank(), std::cmp::Reverse(log.facts.bytes()))
+    });
+    let mut topics = BTreeSet::new();
+    found.retain(|(_, log, _)| topics.insert(log.facts.topic_partition.topic.clone()));
+    let explained = if output::verbose() {
+        found.len()
+    } else {
+        found.len().min(MAX_EXPLAINED)
+    };
+    let (shown, hidden) = found.split_at(explained);
+    for (_, log, judged) in shown {
+        if let Some(explanation) = Explanation::of(context, read, log, judged) {
+            explanation.write(out, log)?;
+        }
+    }
+    if hidden.is_empty() {
+        return Ok(());
+    }
+    let names = hidden
+        .iter()
+        .map(|it| it.1.facts.topic_partition.topic.as_str());
+    let count = plural(hidden.len() as u64, "more explanation", "more explanations");
+    writeln!(out)?;
+    let text = format!("Use --verbose to see {count}, for {}.", topic_list(names));
+    output::paragraph(out, 0, text)
+}

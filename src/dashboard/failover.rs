@@ -1,0 +1,43 @@
+//! Makes the checklist of a failover in the background.
+
+use std::path::PathBuf;
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::error_text;
+use super::inspect::{Message, spawn_event, with_current_time};
+use crate::app::state::forms::FormReply;
+use crate::app::{Event, Level};
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::ops::mirror::checklist::failover_checklist;
+use crate::present::mirror::failover::ChecklistRequest;
+
+/// Answers `request` in a thread. Without named sources, the log dirs of `broker` are read.
+pub(super) fn make_checklist(
+    context: &Context,
+    broker: Option<&Inspection>,
+    request: ChecklistRequest,
+    messages: &UnboundedSender<Message>,
+) {
+    let log_dirs: Vec<PathBuf> = broker.map(|it| it.log_dirs.clone()).unwrap_or_default();
+    let (context, listener) = (with_current_time(context), messages.clone());
+    spawn_event(messages, move || {
+        match failover_checklist(&context, &log_dirs, &request.flow, request.files) {
+            Ok(checklist) => {
+                if let Some(text) = checklist.written {
+                    let level = Level::Note;
+                    let _ = listener.send(Message::Event(Event::Notice { level, text }));
+                }
+                Event::FormRead(Box::new(FormReply::Checklist(
+                    request.flow,
+                    checklist.lines,
+                )))
+            }
+            Err(error) => Event::Notice {
+                level: Level::Error,
+                text: error_text(&error),
+            },
+        }
+    });
+}

@@ -1,0 +1,162 @@
+//! Finds the cause when retention follows its rules but does not do what its settings suggest.
+
+use super::evidence::PolicyEvidence;
+use super::facts::{LogFacts, TimeSource};
+use super::host::RetainedLog;
+use super::limits::is_internal;
+use super::verdict::{LogRetention, RetentionReason};
+use crate::terms::{Offset, Timestamp};
+
+/// A timestamp may be this much older than its write, in ms, because of batching, retries and replication.
+const USUAL_DELAY_MS: i64 = 600_000;
+/// A timestamp may be this far in the future, in ms. It is the default of `message.timestamp.after.max.ms` since Kafka 4.0.
+const USUAL_SKEW_MS: i64 = 3_600_000;
+/// A running broker writes its high watermarks at least this often, in ms.
+const CHECKPOINT_MS: i64 = 60_000;
+
+/// The last write to a segment whose records had used up their retention when they arrived.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct LateWrite {
+    /// The index of the segment.
+    pub(crate) segment: usize,
+    pub(crate) at: Timestamp,
+}
+
+impl LateWrite {
+    /// Returns the most delayed write to `log`. `written` has the modification time of each segment.
+    ///
+    /// A file that changed after `broker_alive`, the last sign of the broker, was changed by a repair and not by a producer.
+    pub(crate) fn find(
+        log: &RetainedLog,
+        written: &[Timestamp],
+        broker_alive: Timestamp,
+    ) -> Option<Self> {
+        let (segments, limit) = (&log.facts.segments, log.limits.retention_ms);
+        let newest = segments.iter().rposition(|segment| segment.bytes > 0)?;
+        let writes = segments.iter().zip(written).enumerate();
+        let late = writes.filter_map(|(index, (segment, &at))| {
+            let delay = at.0.saturating_sub(segment.largest_timestamp.0);
+            // A replica that is fetched again writes its oldest segments just before they expire.
+            let least = if index == newest {
+                (limit - limit / 10).max(USUAL_DELAY_MS)
+            } else {
+                limit.saturating_add(USUAL_DELAY_MS)
+            };
+            let is_late = delay > least
+                && segment.bytes > 0
+                && segment.time_source != TimeSource::FileTime
+                && at.0 <= broker_alive.0.saturating_add(CHECKPOINT_MS);
+            is_late.then_some((delay, Self { segment: index, at }))
+        });
+        late.max_by_key(|(delay, _)| *delay).map(|(_, write)| write)
+    }
+}
+
+/// The cause of an unexpected verdict. A partition has at most one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Surprise {
+    /// New records have old timestamps, so Kafka deletes them soon after they arrive.
+    OldTimestamps(LateWrite),
+    /// A segment with a future timestamp blocks the deletion of all later ones.
+    FutureTimestamp {
+        /// The index of the segment.
+        segment: usize,
+        /// The log start offset that removes the obstacle. `None` if `DeleteRecords` cannot help or would delete remote data.
+        delete_before: Option<Offset>,
+    },
+    /// The records of a compacted partition are in the active segment, which the log cleaner never reads.
+    ActiveSegment,
+}
+
+impl Surprise {
+    /// Returns the cause, if there is one. `judged` must follow the partition's own limits.
+    pub(crate) fn of(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Self> {
+        if is_internal(&log.facts.topic_partition.topic) {
+            return None;
+        }
+        old_timestamps(log, judged, now)
+            .or_else(|| future_timestamp(log, judged, now))
+            .or_else(|| active_segment(log, judged))
+    }
+
+    /// Returns its name in JSON.
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Self::OldTimestamps(_) => "old_timestamps",
+            Self::FutureTimestamp { .. } => "future_timestamp",
+            Self::ActiveSegment => "active_segment",
+        }
+    }
+
+    /// Returns its place in a list. Lost records come before a growing disk.
+    pub(crate) fn rank(self) -> u8 {
+        match self {
+            Self::OldTimestamps(_) => 0,
+            Self::FutureTimestamp { .. } => 1,
+            Self::ActiveSegment => 2,
+        }
+    }
+}
+
+fn old_timestamps(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Surprise> {
+    let write = log.limits.evidence.late_write?;
+    let segment = judged.segments.get(write.segment)?;
+    let deleted_by_tomorrow = judged.totals.delete.segments + judged.totals.next_day.segments;
+    let is_by_time_alone = segment.reason != RetentionReason::LogStart
+        && segment.over_bytes.is_none_or(|over| over < 0);
+    let age = now.0.saturating_sub(write.at.0);
+    let is_new = (-CHECKPOINT_MS..log.limits.retention_ms).contains(&age);
+    // A tiered segment only leaves the local disk.
+    let is_lost = (write.segment as u64) < deleted_by_tomorrow && !log.limits.tiered;
+    (is_lost && is_by_time_alone && is_new).then_some(Surprise::OldTimestamps(write))
+}
+
+fn future_timestamp(log: &RetainedLog, judged: &LogRetention, now: Timestamp) -> Option<Surprise> {
+    let (facts, first) = (&log.facts, judged.deleted());
+    let ahead = facts.segments.get(first)?.largest_timestamp.0;
+    if judged.segments.get(first)?.reason != RetentionReason::FutureTimestamp
+        || ahead.saturating_sub(now.0) <= USUAL_SKEW_MS
+    {
+        return None;
+    }
+    let is_possible = |offset: &Offset| {
+        facts.high_watermark.offset() >= Some(*offset) && !log.limits.may_be_tiered()
+    };
+    Some(Surprise::FutureTimestamp {
+        segment: first,
+        delete_before: end_of_obstacle(facts, judged, now).filter(is_possible),
+    })
+}
+
+/// Returns the offset after the last future segment that blocks an expired one, or else after the first future segment.
+///
+/// No segment with a valid, unexpired timestamp is before it. Returns `None` if the obstacle is the active segment.
+fn end_of_obstacle(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> Option<Offset> {
+    let first = judged.deleted();
+    let mut end = facts.segments.get(first + 1)?.base_offset;
+    let mut follows_future = false;
+    for (segment, verdict) in facts.segments.iter().zip(&judged.segments).skip(first) {
+        let is_future = segment.largest_timestamp > now;
+        if !is_future && verdict.over_ms.is_none_or(|over| over <= 0) {
+            break;
+        }
+        if follows_future && !is_future {
+            end = segment.base_offset;
+        }
+        follows_future = is_future;
+    }
+    Some(end)
+}
+
+fn active_segment(log: &RetainedLog, judged: &LogRetention) -> Option<Surprise> {
+    let (facts, active) = (&log.facts, log.facts.segments.last()?);
+    let offsets = facts.log_end_offset?.0.saturating_sub(active.base_offset.0);
+    let has_nearly_all = facts.bytes() - active.bytes <= active.bytes / 10;
+    let can_be_compacted = log.limits.is_visited()
+        && log.limits.evidence.policy == PolicyEvidence::Known
+        && facts.open_transaction.is_none()
+        && judged.active_rolls_at.is_some();
+    let is_kept = judged.segments.last()?.reason == RetentionReason::Active;
+    (judged.dirty.is_some() && offsets > 1 && has_nearly_all && can_be_compacted && is_kept)
+        .then_some(Surprise::ActiveSegment)
+}
