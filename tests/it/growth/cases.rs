@@ -5,7 +5,8 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 /// The options of every run.
-const GLOBAL: &str = "--state-dir state --config primary/server.properties --kafka-version 4.3.1";
+pub(crate) const GLOBAL: &str =
+    "--state-dir state --config primary/server.properties --kafka-version 4.3.1";
 /// The time of the demo. A cleanup cannot be applied with it.
 const NOW: &str = "--now=1796079275020";
 /// The sources of every `mirror` command.
