@@ -141,16 +141,17 @@ fn take_care(log_dir: &Path, care: Care) {
     }
 }
 
-fn with_watched<T>(path: &Path, take: impl FnOnce(&Path, Care) -> T) -> Option<T> {
+/// Checks whether `path` is `dir` or is spelled as a path below it.
+pub(super) fn is_inside(path: &Path, dir: &Path) -> bool {
     // Comparing bytes is several times faster than comparing components, and every call on a file gets here.
-    let bytes = path.as_os_str().as_encoded_bytes();
-    let contains = |dir: &Path| {
-        let dir = dir.as_os_str().as_encoded_bytes();
-        let rest = bytes.strip_prefix(dir.strip_suffix(b"/").unwrap_or(dir));
-        rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'/')))
-    };
+    let [path, dir] = [path, dir].map(|it| it.as_os_str().as_encoded_bytes());
+    let rest = path.strip_prefix(dir.strip_suffix(b"/").unwrap_or(dir));
+    rest.is_some_and(|rest| matches!(rest.first(), None | Some(b'/')))
+}
+
+fn with_watched<T>(path: &Path, take: impl FnOnce(&Path, Care) -> T) -> Option<T> {
     let watched = WATCHED.read().unwrap_or_else(PoisonError::into_inner);
-    let (dir, care) = watched.iter().find(|(dir, _)| contains(dir))?;
+    let (dir, care) = watched.iter().find(|(dir, _)| is_inside(path, dir))?;
     Some(take(dir, *care))
 }
 

@@ -19,6 +19,7 @@ mod page_cache;
 mod plain_file;
 mod private_mount;
 mod rate_limit;
+mod read_once;
 mod reclaimable;
 mod segment_bytes;
 mod session;
@@ -46,6 +47,7 @@ pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writ
 pub use ownership::{Inheritance, Ownership};
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use rate_limit::ReadRateLimiter;
+pub(crate) use read_once::ReadOnce;
 pub use reclaimable::reclaimable_files;
 pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};

@@ -57,36 +57,68 @@ impl PlainFile {
         })
     }
 
-    /// Checks whether the end of a range is missing from the page cache, so that its read has to wait for the disk.
-    fn must_wait(&self, position: u64, len: usize) -> bool {
-        let end = position.saturating_add(len as u64).min(self.opened_len);
-        let mut byte = [0];
-        let last = &mut [io::IoSliceMut::new(&mut byte)];
-        end > position
-            && rustix::io::preadv2(&*self.file, last, end - 1, ReadWriteFlags::NOWAIT)
-                == Err(Errno::AGAIN)
+    /// Reads the bytes that need no helper thread. Returns their number, and the path if the rest needs one.
+    fn read_here(&self, buffer: &mut [u8], position: u64) -> io::Result<(usize, Option<&Path>)> {
+        let cached = match &self.watched {
+            None => 0,
+            Some((path, Care::UncachedReads)) => {
+                let whole = &mut [io::IoSliceMut::new(buffer)];
+                let read =
+                    rustix::io::preadv2(&*self.file, whole, position, ReadWriteFlags::NOWAIT);
+                let len = buffer.len();
+                let is_short = |read| read < len && position + (read as u64) < self.opened_len;
+                match read {
+                    Ok(read) if is_short(read) => return Ok((read, Some(path))),
+                    Err(Errno::AGAIN) => return Ok((0, Some(path))),
+                    // Some file systems cannot read without waiting.
+                    read => read.unwrap_or(0),
+                }
+            }
+            Some((path, _)) => return Ok((0, Some(path))),
+        };
+        Ok((read_full(&self.file, buffer, position, cached)?, None))
+    }
+
+    /// Fills `bytes` after the first `done` on the helper thread, and shortens it to what was read.
+    ///
+    /// A read that is abandoned can still write to its buffer, so it has to own it.
+    fn read_on_helper(
+        &self,
+        path: &Path,
+        (mut bytes, done): (Vec<u8>, usize),
+        position: u64,
+    ) -> io::Result<Vec<u8>> {
+        let file = Arc::clone(&self.file);
+        on_helper(DiskAction::Read, path, move |_| {
+            let read = read_full(&file, &mut bytes, position, done)?;
+            bytes.truncate(read);
+            Ok(bytes)
+        })?
+    }
+
+    /// Works like [`ReadAt::read_at`] without a second copy, and returns `bytes` shortened to what was read.
+    pub(super) fn read_owned(&self, mut bytes: Vec<u8>, position: u64) -> io::Result<Vec<u8>> {
+        match self.read_here(&mut bytes, position)? {
+            (done, Some(path)) => self.read_on_helper(path, (bytes, done), position),
+            (read, None) => {
+                bytes.truncate(read);
+                Ok(bytes)
+            }
+        }
     }
 }
 
 impl ReadAt for PlainFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        let len = buffer.len();
-        let may_hang = |care: Care| care > Care::UncachedReads || self.must_wait(position, len);
-        let Some((path, _)) = self.watched.as_ref().filter(|(_, care)| may_hang(*care)) else {
-            return read_full(&self.file, buffer, position);
+        let (done, waits) = self.read_here(buffer, position)?;
+        let (Some(path), Some(rest)) = (waits, buffer.get_mut(done..)) else {
+            return Ok(done);
         };
-        // A read that is abandoned can still write to its buffer, so it needs one of its own.
-        let file = Arc::clone(&self.file);
-        let bytes = on_helper(DiskAction::Read, path, move |_| {
-            let mut bytes = vec![0; len];
-            let read = read_full(&file, &mut bytes, position)?;
-            bytes.truncate(read);
-            io::Result::Ok(bytes)
-        })??;
-        if let Some(start) = buffer.get_mut(..bytes.len()) {
-            start.copy_from_slice(&bytes);
+        match self.read_on_helper(path, (vec![0; rest.len()], 0), position + done as u64) {
+            Ok(bytes) => Ok(done + io::Read::read(&mut bytes.as_slice(), rest)?),
+            Err(error) if done > 0 && error.kind() != io::ErrorKind::TimedOut => Ok(done),
+            Err(error) => Err(error),
         }
-        Ok(bytes.len())
     }
 
     fn file_len(&self) -> io::Result<u64> {
@@ -134,11 +166,10 @@ impl ReadAt for PlainFile {
     }
 }
 
-/// Reads until `buffer` is full or the file ends, continuing after signals and short reads.
+/// Reads after the first `done` bytes until `buffer` is full or the file ends, continuing after signals and short reads.
 ///
 /// After an I/O error it reads past the page cache, so that only the pages with bad sectors fail.
-fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-    let mut done = 0;
+fn read_full(file: &File, buffer: &mut [u8], position: u64, mut done: usize) -> io::Result<usize> {
     while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
         match FileExt::read_at(file, rest, position + done as u64) {
             Ok(0) => break,

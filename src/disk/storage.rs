@@ -2,6 +2,7 @@
 //!
 //! Tests wrap [`RealStorage`] to stop after the n-th change, which simulates SIGKILL.
 
+use std::cell::Cell;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
 use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
@@ -11,10 +12,10 @@ use rustix::io::retry_on_intr;
 
 use super::error::{DiskAction, DiskError};
 use super::hang::{Care, guarded};
-use super::listing;
 use super::ownership::Ownership;
 use super::plain_file::PlainFile;
 use super::session::check_writable;
+use super::{listing, read_once};
 
 /// The type of a directory entry. Symlinks are followed, as Java's `File` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -173,6 +174,10 @@ pub trait Storage: Send + Sync {
 pub struct RealStorage;
 
 impl Storage for RealStorage {
+    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+        read_once::list(dir, || Ok(self.list_sparing(dir, |_| false)?.0))
+    }
+
     fn list_sparing(
         &self,
         dir: &Path,
@@ -190,8 +195,7 @@ impl Storage for RealStorage {
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
-        let file = PlainFile::open(path).map_err(DiskError::of(DiskAction::Open, path))?;
-        Ok(Box::new(file))
+        read_once::open(path).map_err(DiskError::of(DiskAction::Open, path))
     }
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
@@ -324,41 +328,37 @@ impl Storage for RealStorage {
     }
 }
 
+thread_local! {
+    /// A new buffer for each piece would cost a page fault for every 4 KiB of it.
+    static COPY_BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
+}
+
 /// Copies a range of a regular file into an open file.
 fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(), DiskError> {
     /// The disk starts writing after this many bytes, and at the end of a large piece.
     const WRITEBACK_STEP: u64 = 16 << 20;
     let source = PlainFile::open(from).map_err(DiskError::of(DiskAction::Open, from))?;
-    let mut buffer = vec![
-        0_u8;
-        usize::try_from(piece.len)
-            .unwrap_or(usize::MAX)
-            .min(1 << 20)
-    ];
+    let mut bytes = COPY_BUFFER.take();
     let mut done = 0;
     while done < piece.len {
-        let window = usize::try_from(piece.len - done)
-            .unwrap_or(usize::MAX)
-            .min(buffer.len());
-        let window = buffer.get_mut(..window).unwrap_or_default();
+        let window = usize::try_from(piece.len - done).unwrap_or(usize::MAX);
+        bytes.resize(window.min(1 << 20), 0);
         let at = piece.from.saturating_add(done);
-        let read = source
-            .read_at(window, at)
-            .map_err(|error| DiskError::new(DiskAction::Read, from, error).at(at))?;
-        if read == 0 {
-            let error = io::Error::from(io::ErrorKind::UnexpectedEof);
-            return Err(DiskError::new(DiskAction::Read, from, error).at(at));
+        let failed = |error| DiskError::new(DiskAction::Read, from, error).at(at);
+        bytes = source.read_owned(bytes, at).map_err(failed)?;
+        if bytes.is_empty() {
+            return Err(failed(io::ErrorKind::UnexpectedEof.into()));
         }
-        let bytes = window.get(..read).unwrap_or_default();
         let at = piece.to.saturating_add(done);
         target
-            .write_all_at(bytes, at)
+            .write_all_at(&bytes, at)
             .map_err(|error| DiskError::new(DiskAction::Write, to, error).at(at))?;
-        done += read as u64;
+        done += bytes.len() as u64;
         if done.is_multiple_of(WRITEBACK_STEP) || done == piece.len && done >= WRITEBACK_STEP / 8 {
             super::page_cache::start_writeback(target, piece.to, done);
         }
     }
+    COPY_BUFFER.set(bytes);
     Ok(())
 }
 

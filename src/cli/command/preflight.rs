@@ -13,6 +13,7 @@ use crate::cli::output::Style;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::planning::{ScanProgress, make_plan};
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
+use crate::disk::ReadOnce;
 use crate::engine::Reading;
 use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult};
@@ -78,6 +79,7 @@ fn start(
     } else {
         Depth::Batches
     };
+    let once = ReadOnce::of(&inspection.log_dirs);
     let check = StartCheck::run_rules(run.context, inspection, depth);
     let line = check
         .broker()
@@ -88,6 +90,7 @@ fn start(
         None => None,
     };
     let result = check.result(run.context, plan.as_ref());
+    drop(once);
     let verdict = result.assessment.verdict;
     let mut listed = result.problems.clone();
     let is_running = running_broker(check.broker()).is_some();

@@ -11,6 +11,7 @@ use crate::disk::{
     EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
 };
 use crate::engine::segments::{compacted_gaps, offset_gaps};
+use crate::engine::store::parallel::parallel_map;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK,
     LOG_START_CHECKPOINT, META_PROPERTIES, PARTITION_METADATA, QUORUM_STATE,
@@ -160,50 +161,43 @@ fn read_dir(
         (Ok(LockState::Free), false) => LockFacts::Absent,
         (Err(_), _) => LockFacts::Unknown,
     };
-    let is_log = |entry: &Listed, parsed: &DirName| {
-        let is_other = matches!(parsed, DirName::Invalid | DirName::RemoteLogIndexCache);
-        entry.stat.kind == EntryKind::Dir && !is_other
-    };
-    let logs = listed.iter();
-    let logs = logs.filter(|entry| is_log(entry, &DirName::parse(&entry.name)));
-    read.logs.fetch_add(logs.count() as u64, Ordering::Relaxed);
-    for entry in listed {
-        if read.is_stopped() {
-            break;
-        }
-        let parsed = DirName::parse(&entry.name);
-        let is_dir = entry.stat.kind == EntryKind::Dir;
-        let mut facts_of_it = entry_facts(&entry);
-        if is_log(&entry, &parsed) {
-            let point = parsed
-                .partition()
-                .and_then(|partition| points.get(partition));
-            let point = point.unwrap_or(Offset::ZERO);
-            // Logs that a broker is writing are not read.
-            let is_still = matches!(facts.lock, LockFacts::Free | LockFacts::Absent);
-            let gaps = match (&parsed, &cleaned) {
-                (DirName::Normal(partition), Some(cleaned)) if is_still => {
-                    let is_internal = partition.topic.starts_with("__");
-                    let dirty_from = cleaned.get(partition);
-                    let dirty_from = dirty_from.or(is_internal.then_some(Offset::ZERO));
-                    dirty_from.map_or(Gaps::Any, Gaps::NotByCleaner)
-                }
-                _ => Gaps::None,
-            };
-            let gaps = if parsed.is_cluster_metadata() {
-                Gaps::None
-            } else {
-                gaps
-            };
-            let log = read_partition(storage, path, &entry, parsed, point, gaps, read);
-            facts.partitions.push(log);
-            read.logs_done.fetch_add(1, Ordering::Relaxed);
-        } else if is_dir && parsed == DirName::Invalid {
-            let names = storage.list(&path.join(&entry.name));
-            facts_of_it.children = names.ok().map(|names| names.len() as u64);
+    // Logs that a broker is writing are not read.
+    let is_still = matches!(facts.lock, LockFacts::Free | LockFacts::Absent);
+    let cleaned = cleaned.filter(|_| is_still);
+    let mut logs = Vec::new();
+    for entry in &listed {
+        let mut facts_of_it = entry_facts(entry);
+        match DirName::parse(&entry.name) {
+            _ if entry.stat.kind != EntryKind::Dir => {}
+            DirName::RemoteLogIndexCache => {}
+            DirName::Invalid => {
+                let names = storage.list(&path.join(&entry.name));
+                facts_of_it.children = names.ok().map(|names| names.len() as u64);
+            }
+            parsed => logs.push((entry, parsed)),
         }
         facts.entries.push(facts_of_it);
     }
+    read.logs.fetch_add(logs.len() as u64, Ordering::Relaxed);
+    let read_log = |(entry, parsed): &(&Listed, DirName)| {
+        if read.is_stopped() {
+            return None;
+        }
+        let point = parsed.partition().and_then(|it| points.get(it));
+        let point = point.unwrap_or(Offset::ZERO);
+        let gaps = Gaps::of(parsed, cleaned.as_ref());
+        let log = read_partition(storage, path, entry, parsed.clone(), point, gaps, read);
+        read.logs_done.fetch_add(1, Ordering::Relaxed);
+        Some(log)
+    };
+    facts.partitions = if Volume::of(path).is_ok_and(|it| it.rotational == Some(true)) {
+        logs.iter().filter_map(read_log).collect()
+    } else {
+        parallel_map(&logs, read_log)
+            .into_iter()
+            .flatten()
+            .collect()
+    };
     if let Some(log) = facts.partitions.iter().find(|log| log.is_metadata_log()) {
         facts.quorum_state = small(
             storage,
@@ -232,6 +226,21 @@ enum Gaps {
     Any,
     /// The log is compacted up to this offset.
     NotByCleaner(Offset),
+}
+
+impl Gaps {
+    /// `cleaned` is the cleaner's checkpoint, or `None` if no segment may be read.
+    fn of(parsed: &DirName, cleaned: Option<&OffsetCheckpoint>) -> Self {
+        match (parsed, cleaned) {
+            (DirName::Normal(partition), Some(cleaned)) if !parsed.is_cluster_metadata() => {
+                let is_internal = partition.topic.starts_with("__");
+                let dirty_from = cleaned.get(partition);
+                let dirty_from = dirty_from.or(is_internal.then_some(Offset::ZERO));
+                dirty_from.map_or(Self::Any, Self::NotByCleaner)
+            }
+            _ => Self::None,
+        }
+    }
 }
 
 fn read_partition(

@@ -16,6 +16,7 @@ use crate::cli::planning::ScanProgress;
 use crate::cli::report::balance::end_without_moves;
 use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
+use crate::disk::ReadOnce;
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
 use crate::ops::broker::{Candidate, Inspection};
 use crate::ops::next_step::Advisor;
@@ -151,7 +152,9 @@ impl<'a> PlanRun<'a> {
             earlier: None,
             observer: &mut printer,
         };
+        let once = ReadOnce::of(&inspection.log_dirs);
         let prepared = planner.prepare(&request);
+        drop(once);
         match (prepared, printer.balance) {
             (Ok(Some(prepared)), _) => self.show(inspection, &prepared),
             (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),

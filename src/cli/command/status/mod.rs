@@ -13,6 +13,7 @@ use crate::cli::args::StatusArgs;
 use crate::cli::planning::make_plan;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, RunLine};
+use crate::disk::ReadOnce;
 use crate::engine::Reading;
 use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates};
 use crate::ops::status::textfile::write_metrics;
@@ -43,6 +44,7 @@ pub(in crate::cli) fn status(
     }
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
     let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
+    let once = ReadOnce::of(&inspection.log_dirs);
     let listing = make_plan(inspection.structure_spec(context), |_| Ok(()))?.plan;
     let log_ends = if args.json {
         LogEnds::Read
@@ -50,6 +52,7 @@ pub(in crate::cli) fn status(
         LogEnds::Skip
     };
     let report = inspect(context, &inspection, &listing, log_ends);
+    drop(once);
     if let Some(path) = &args.prometheus {
         write_metrics(context, &inspection, &report.status, path)?;
     }
