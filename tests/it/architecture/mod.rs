@@ -226,3 +226,13 @@ fn files_stay_short() {
         (lines > MAX_LINES).then(|| format!("{}: {lines} lines", file.path.display()))
     }));
 }
+
+/// Each call would add a copy of the stable sort to the binary and to the build time.
+#[test]
+fn slices_are_sorted_through_one_copy_of_the_stable_sort() {
+    let call = regex::Regex::new(r"\.sort_by(_key|_cached_key)?\(\s*\|").unwrap();
+    let files = all_files();
+    let sorting = files.iter().filter(|file| call.is_match(&file.code));
+    let paths: Vec<_> = sorting.map(|file| file.path.to_str().unwrap()).collect();
+    assert_eq!(paths, ["terms/order.rs"], "use the methods of terms::Order");
+}
