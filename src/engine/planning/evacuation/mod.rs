@@ -325,7 +325,7 @@ impl<'a> Survey<'a> {
         };
         if log.arrival.allowed.is_empty() {
             return refused(
-                "the only target has a -future dir of it. Delete that with krescue cleanup --leftovers".to_owned(),
+                "the only target has a -future dir of it. Delete that with krescue cleanup --stale-files".to_owned(),
             );
         }
         self.resume(log);
