@@ -2,6 +2,7 @@
 //!
 //! Reads use `pread`. Mapping the file would turn a bad sector, or a concurrent truncation by the broker, into SIGBUS.
 
+use std::cell::Cell;
 use std::io;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,6 +27,20 @@ const PAGE: usize = 4096;
 /// page as in the file, because some processors copy six times slower when the two offsets differ by a few bytes.
 #[derive(Debug, Default)]
 pub struct WindowBuffer(Option<MmapMut>);
+
+thread_local! {
+    /// The mapping of this thread's last buffer. Making one for each partition stalls all other threads twice.
+    static SPARE: Cell<Option<MmapMut>> = const { Cell::new(None) };
+}
+
+impl Drop for WindowBuffer {
+    fn drop(&mut self) {
+        if let Some(map) = self.0.take().filter(|map| map.len() == WINDOW + PAGE) {
+            // This fails only while the thread ends.
+            let _ = SPARE.try_with(|spare| spare.set(Some(map)));
+        }
+    }
+}
 
 impl WindowBuffer {
     #[inline]
@@ -166,7 +181,8 @@ impl<'a> SegmentBytes<'a> {
         let capacity = self.buffer.bytes().len();
         if capacity < needed || (capacity > 4 * WINDOW && size <= WINDOW) {
             let valid = self.buffer_start()..self.buffer_start() + self.filled;
-            let mut map = MmapMut::map_anon(needed)?;
+            let spare = SPARE.take().filter(|map| map.len() == needed);
+            let mut map = spare.map_or_else(|| MmapMut::map_anon(needed), Ok)?;
             if let (Some(new), Some(old)) =
                 (map.get_mut(valid.clone()), self.buffer.bytes().get(valid))
             {

@@ -134,6 +134,24 @@ impl PartitionFile {
 
     /// Parses a file's name.
     pub fn parse(name: &str) -> Self {
+        Self::parse_usual(name).unwrap_or_else(|| Self::parse_any(name))
+    }
+
+    /// A shortcut for the names that Kafka writes, which an inspection parses a million times.
+    fn parse_usual(name: &str) -> Option<Self> {
+        let (digits, suffix) = name.as_bytes().split_first_chunk::<OFFSET_WIDTH>()?;
+        let mut kinds = FileKind::ALL.into_iter();
+        let kind = kinds.find(|kind| suffix == kind.suffix().as_bytes())?;
+        let ([b'0', b'0', digits @ ..], true) = (digits, digits.iter().all(u8::is_ascii_digit))
+        else {
+            return None;
+        };
+        let add = |value: i64, digit: &u8| value * 10 + i64::from(digit - b'0');
+        let offset = Offset(digits.iter().fold(0, add));
+        Some(Self::Segment { offset, kind })
+    }
+
+    fn parse_any(name: &str) -> Self {
         if name.ends_with(".checkpoint.deleted") {
             return Self::MetadataSnapshotDeleted;
         }
@@ -207,6 +225,15 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    proptest! {
+        #[test]
+        fn the_shortcut_agrees_with_the_full_rules(
+            name in "0{0,3}[0-9]{16,19}[0-9x.-]\\.(log|index|timeindex|txnindex|snapshot)(\\.swap)?"
+        ) {
+            prop_assert_eq!(PartitionFile::parse(&name), PartitionFile::parse_any(&name));
+        }
+    }
 
     #[test]
     fn names_are_classified_as_kafka_does_at_startup() {

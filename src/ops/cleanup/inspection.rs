@@ -17,7 +17,7 @@ use crate::engine::{
 use crate::log::{Finding, UsageKind};
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::offline::account::known_commits;
+use crate::ops::offline::account::{DiskReading, known_commits};
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
@@ -90,9 +90,20 @@ impl CleanupInspection {
     pub(crate) fn read(
         context: &Context,
         inspection: &Inspection,
-        (request, choices): (&CleanupRequest, &Choices),
+        asked: (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<Self, OpError> {
+        Ok(Self::read_with_facts(context, inspection, asked, beside_broker)?.0)
+    }
+
+    /// Works like [`Self::read`], and also returns what the loss account would otherwise read again.
+    pub(crate) fn read_with_facts(
+        context: &Context,
+        inspection: &Inspection,
+        (request, choices): (&CleanupRequest, &Choices),
+        beside_broker: bool,
+    ) -> Result<(Self, DiskReading), OpError> {
+        let mut from_files = None;
         let mut spec = cleanup_spec(context, inspection, request, beside_broker)?;
         let may_read = inspection.presence == Presence::Down || beside_broker;
         let (mut deletable, mut findings, mut logs) =
@@ -101,6 +112,7 @@ impl CleanupInspection {
             let read = read_logs_with_cluster(context, inspection, None)?;
             deletable =
                 deletable_logs(context, inspection, &request.ask, &spec.on, &read, may_read)?;
+            from_files = read.sources.asked.is_none().then(|| read.clone());
             findings = read.findings;
             logs = read.host.logs;
             logs.retain(|RetainedLog { facts, .. }| {
@@ -155,7 +167,8 @@ impl CleanupInspection {
             read.read_groups(context, inspection);
             read.selection = read.select(request, choices)?;
         }
-        Ok(read)
+        let logs = from_files;
+        Ok((read, DiskReading { facts, logs }))
     }
 
     /// Reads the commits of the consumer groups if the proposal for this volume needs them.

@@ -9,7 +9,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::cleanup::group_reader;
 use crate::ops::preflight::config::lost_partitions;
 use crate::ops::preflight::{Ports, startup_facts};
-use crate::ops::retention::{Unsure, read_host_logs};
+use crate::ops::retention::{HostLogs, Unsure, read_host_logs};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{
     AcceptedKind, Cause, Copies, Holders, LossAccount, LossEntry, Outlook, RecordState, Unchecked,
@@ -34,19 +34,35 @@ pub(crate) enum Effort {
     Full,
 }
 
-/// Returns the account that holds once `plan` is applied and the broker has started.
-pub(crate) fn account_after(
-    context: &Context,
-    inspection: &Inspection,
-    plan: &RecoveryPlan,
-) -> LossAccount {
-    let facts = startup_facts(context, inspection, Ports::Leave);
-    let books = Books {
-        context,
-        inspection,
-        facts: &facts,
-    };
-    books.account(Some(plan), Outlook::AfterPlan, Effort::Full)
+/// What the account of a plan needs from the log dirs.
+pub(crate) struct DiskReading {
+    pub(crate) facts: StartupFacts,
+    /// The partitions according to the files alone, if they were read already.
+    pub(crate) logs: Option<HostLogs>,
+}
+
+impl DiskReading {
+    pub(crate) fn of(context: &Context, inspection: &Inspection) -> Self {
+        Self {
+            facts: startup_facts(context, inspection, Ports::Leave),
+            logs: None,
+        }
+    }
+
+    /// Returns the account that holds once `plan` is applied and the broker has started.
+    pub(crate) fn account_after(
+        self,
+        context: &Context,
+        inspection: &Inspection,
+        plan: &RecoveryPlan,
+    ) -> LossAccount {
+        let books = Books {
+            context,
+            inspection,
+            facts: &self.facts,
+        };
+        books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs)
+    }
 }
 
 /// The sources of an account.
@@ -63,6 +79,16 @@ impl Books<'_> {
         plan: Option<&RecoveryPlan>,
         outlook: Outlook,
         effort: Effort,
+    ) -> LossAccount {
+        self.account_with(plan, outlook, effort, None)
+    }
+
+    fn account_with(
+        &self,
+        plan: Option<&RecoveryPlan>,
+        outlook: Outlook,
+        effort: Effort,
+        read: Option<HostLogs>,
     ) -> LossAccount {
         let holders = self.inspection.holders();
         let mut account = plan.map_or_else(LossAccount::default, |plan| {
@@ -101,7 +127,13 @@ impl Books<'_> {
         }
         // Reading the commits is too slow to do it for retention alone, which is due at most startups.
         let needs_groups = !account.entries.is_empty();
-        self.add_retention(&mut account, plan);
+        match read.map_or_else(
+            || read_host_logs(self.context, self.inspection, None, &|| true),
+            Ok,
+        ) {
+            Ok(read) => add_retention(&mut account, plan, &read),
+            Err(_) => account.unchecked.extend([Unchecked::Retention]),
+        }
         if needs_groups {
             let (commits, is_complete) = self.commits(&account);
             let ends = offsets_of(plan, |log| log.log_end_offset);
@@ -149,41 +181,6 @@ impl Books<'_> {
         entries
     }
 
-    fn add_retention(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
-        let Ok(read) = read_host_logs(self.context, self.inspection, None, &|| true) else {
-            account.unchecked.insert(Unchecked::Retention);
-            return;
-        };
-        if read.unsure.values().any(|it| *it == Unsure::Unknown) {
-            account.unchecked.insert(Unchecked::Retention);
-        }
-        let starts = offsets_of(plan, |log| log.log_start_offset);
-        let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
-        let expired = read
-            .host
-            .logs
-            .iter()
-            .zip(judged)
-            .filter_map(|(log, judged)| {
-                let (name, segments) = (&log.facts.dir_name, &log.facts.segments);
-                let planned = starts.get(name.as_str()).copied().unwrap_or_default();
-                let (first, end) = (
-                    log.facts.log_start_offset.max(planned),
-                    judged.log_start_offset,
-                );
-                let inside = segments
-                    .iter()
-                    .filter(|it| (planned..end).contains(&it.base_offset));
-                let range = (Some(first), Some(end));
-                (first < end).then(|| LossEntry {
-                    bytes: inside.map(|it| it.bytes).sum(),
-                    other_copies: Copies::None,
-                    ..LossEntry::new(name, range, Cause::StartupRetention, RecordState::Expired)
-                })
-            });
-        account.merge(expired);
-    }
-
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
     fn commits(&self, account: &LossAccount) -> (GroupCommits, bool) {
         let inspection = self.inspection;
@@ -207,6 +204,38 @@ impl Books<'_> {
         };
         (commits, is_complete)
     }
+}
+
+/// Adds what retention deletes soon after the startup.
+fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &HostLogs) {
+    if read.unsure.values().any(|it| *it == Unsure::Unknown) {
+        account.unchecked.insert(Unchecked::Retention);
+    }
+    let starts = offsets_of(plan, |log| log.log_start_offset);
+    let judged = read.host.judge(WhatIf::default(), &WhatIfScope::Host);
+    let expired = read
+        .host
+        .logs
+        .iter()
+        .zip(judged)
+        .filter_map(|(log, judged)| {
+            let (name, segments) = (&log.facts.dir_name, &log.facts.segments);
+            let planned = starts.get(name.as_str()).copied().unwrap_or_default();
+            let (first, end) = (
+                log.facts.log_start_offset.max(planned),
+                judged.log_start_offset,
+            );
+            let inside = segments
+                .iter()
+                .filter(|it| (planned..end).contains(&it.base_offset));
+            let range = (Some(first), Some(end));
+            (first < end).then(|| LossEntry {
+                bytes: inside.map(|it| it.bytes).sum(),
+                other_copies: Copies::None,
+                ..LossEntry::new(name, range, Cause::StartupRetention, RecordState::Expired)
+            })
+        });
+    account.merge(expired);
 }
 
 /// How complete the known commits of the consumer groups are.

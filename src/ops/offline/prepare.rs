@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::accept::plan_acceptance;
-use super::account::account_after;
+use super::account::DiskReading;
 use super::balance::plan_balance;
 use super::gate::{check_dirs_offline, check_stopped};
 use super::relocation::{check_movable, destination, plan_move};
@@ -204,8 +204,9 @@ impl Draft {
         context: &Context,
         inspection: &Inspection,
     ) -> Result<Prepared, OpError> {
-        let loss =
-            (self.loss).unwrap_or_else(|| account_after(context, inspection, &self.made.plan));
+        let loss = (self.loss).unwrap_or_else(|| {
+            DiskReading::of(context, inspection).account_after(context, inspection, &self.made.plan)
+        });
         let kept = if self.is_preview {
             PreparedPlan::shown(self.made)
         } else {
@@ -370,8 +371,12 @@ impl Planner<'_> {
         beside_broker: bool,
     ) -> Result<Draft, OpError> {
         let (context, inspection) = (self.context, self.inspection);
-        let mut read =
-            CleanupInspection::read(context, inspection, (request, choices), beside_broker)?;
+        let (mut read, on_disk) = CleanupInspection::read_with_facts(
+            context,
+            inspection,
+            (request, choices),
+            beside_broker,
+        )?;
         let made = read.plan(context, inspection)?;
         self.observer.on_cleanup(&read, &made)?;
         let must_be_enough = self.purpose != Purpose::Review && !choices.is_lossless;
@@ -379,9 +384,11 @@ impl Planner<'_> {
             return Err(shortfall_refusal(&shortfall, made.chosen.freed));
         }
         let is_in_use = !inspection.presence.is_down() && !beside_broker;
+        let account = || on_disk.account_after(context, inspection, &made.made.plan);
         Ok(Draft {
             is_preview: is_in_use || depends_on_given_time(context, &made),
-            ..made.made.into()
+            loss: (self.purpose != Purpose::Trial).then(account),
+            made: made.made,
         })
     }
 

@@ -243,12 +243,14 @@ impl EffectiveConfig {
             return false;
         };
         image.partition(partition).is_some_and(|of_partition| {
-            let (config, _) = self.of(&partition.topic);
-            let replicas = i32::try_from(of_partition.replicas.len()).unwrap_or(i32::MAX);
-            let min_isr = config.min_insync_replicas;
-            let is_known = min_isr.source != ConfigSource::Default || self.has_server_properties;
+            let one_is_enough = || {
+                let min_isr = self.of(&partition.topic).0.min_insync_replicas;
+                let is_known =
+                    min_isr.source != ConfigSource::Default || self.has_server_properties;
+                is_known && min_isr.value <= 1
+            };
             of_partition.leader_candidates() == [id]
-                && (replicas == 1 || (is_known && min_isr.value <= 1))
+                && (of_partition.replicas.len() == 1 || one_is_enough())
         })
     }
 

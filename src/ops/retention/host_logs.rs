@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::evidence::assess;
 use super::hanging::report_hanging;
@@ -305,19 +305,17 @@ fn retention_spec(
     selection: Option<BTreeSet<TopicPartition>>,
 ) -> RetentionSpec {
     let asked = Arc::clone(config);
-    let compacted = Arc::clone(config);
+    let (compacted, known) = (Arc::clone(config), Mutex::new(BTreeMap::new()));
     RetentionSpec {
         log_dirs: inspection.log_dirs.clone(),
         selection,
         beside: beside(context, &inspection.presence),
         is_sole_in_sync: Arc::new(move |partition| asked.is_sole_in_sync(partition)),
         is_compacted: Arc::new(move |partition| {
-            compacted
-                .of(&partition.topic)
-                .0
-                .cleanup_policy
-                .value
-                .compacts()
+            let topic = &partition.topic;
+            let mut known = known.lock().unwrap_or_else(PoisonError::into_inner);
+            let compacts = || compacted.of(topic).0.cleanup_policy.value.compacts();
+            *known.entry(topic.clone()).or_insert_with(compacts)
         }),
         threads: context
             .settings
