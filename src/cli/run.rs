@@ -154,6 +154,7 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
                         &invocation.recover,
                         &invocation.replicas,
                     ),
+                    invocation.story,
                     out,
                 ),
             };
@@ -291,6 +292,7 @@ fn dispatch_added(
 fn dispatch(
     args: Args,
     (choices, donor, reassignment): (&CleanupChoiceArgs, &RecoverDonorArgs, &ReassignmentArgs),
+    #[cfg_attr(not(feature = "tui"), expect(unused_variables))] story: Option<super::args::Story>,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let global = &args.global;
@@ -374,7 +376,7 @@ fn dispatch(
         Some(Command::Completions(args)) => command::completions(&args, out),
         Some(Command::Man) => command::man(out),
         #[cfg(feature = "tui")]
-        Some(Command::Demo(args)) => command::demo(&args, global),
+        Some(Command::Demo(args)) => command::demo(&args, story, global),
         #[cfg(feature = "tui")]
         None if command::has_terminal() => {
             command::dashboard(context(Flags::default())?, global.record.clone(), None)

@@ -1,4 +1,4 @@
-//! The main demo: broker 3 of a real cluster after a crash, with the recorded answers of brokers 1 and 2.
+//! Broker 3 of a real cluster after a crash, with the recorded answers of brokers 1 and 2.
 
 use std::path::Path;
 
@@ -21,7 +21,17 @@ const HOST: &str = "kafka-03";
 ///
 /// A file cannot be written.
 pub fn write_broker(folder: &Path) -> Result<DemoTree, DemoError> {
-    let mut tree = unpack_broker(ARCHIVE, folder)?;
+    write_with_answers(ARCHIVE, folder)
+}
+
+/// Unpacks the last leader of a partition that has none, with a cluster that can elect a better one.
+#[cfg(feature = "tui")]
+pub(crate) fn write_no_leader(folder: &Path) -> Result<DemoTree, DemoError> {
+    write_with_answers(include_bytes!("../../demo-data/no-leader.tar.zst"), folder)
+}
+
+fn write_with_answers(archive: &[u8], folder: &Path) -> Result<DemoTree, DemoError> {
+    let mut tree = unpack_broker(archive, folder)?;
     let about = read_properties(&folder.join("about.properties"))?;
     let recorded_at = about.get("recorded.at").and_then(|it| it.parse().ok());
     tree.now = Timestamp(recorded_at.ok_or(DemoError::Missing("recorded.at"))?);

@@ -173,7 +173,7 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// Writes a partition of `size` bytes and returns its log end offset.
+    /// Writes a partition of `size` bytes and returns its high watermark.
     fn partition(
         &mut self,
         dir: &Path,
@@ -212,7 +212,11 @@ impl Writer<'_> {
                 let path = dir.join(segment_file_name(base, FileKind::Snapshot));
                 write(&path, &producer_snapshot::encode(&[]))?;
             }
-            base = base.plus(offsets);
+            // The broker never acknowledged a batch that it did not finish writing.
+            base = base.plus(match here {
+                Damage::Torn => template.up_to(len - 1).1,
+                _ => offsets,
+            });
             left -= len;
             segment += 1;
             self.written += len as u64;

@@ -4,6 +4,8 @@
 //! offsets.
 
 mod broker;
+#[cfg(feature = "tui")]
+mod dying_disk;
 mod full_disk;
 mod large;
 #[cfg(feature = "tui")]
@@ -19,6 +21,10 @@ mod tree;
 
 pub(crate) use broker::ANSWERS;
 pub use broker::write_broker;
+#[cfg(feature = "tui")]
+pub(crate) use broker::write_no_leader;
+#[cfg(feature = "tui")]
+pub(crate) use dying_disk::{is_evacuated, retire_disk, write_dying_disk};
 #[cfg(feature = "tui")]
 pub(crate) use full_disk::fill_disk;
 pub use full_disk::{FullDisk, FullVolume, write_full_disk};

@@ -137,7 +137,10 @@ pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(
         });
     }
     let text = properties.encode("the demo's log dirs");
-    fs::write(config, text).map_err(DemoError::at(config))
+    // A dashboard may be reading the file.
+    let new = config.with_extension("new");
+    fs::write(&new, text).map_err(DemoError::at(&new))?;
+    fs::rename(&new, config).map_err(DemoError::at(config))
 }
 
 #[cfg(test)]

@@ -45,6 +45,8 @@ pub(crate) use mounts::mounts_seen_from_here;
 pub use mounts::{Mount, mount_of, read_mounts};
 pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writers_in};
 pub use ownership::{Inheritance, Ownership};
+#[cfg(feature = "tui")]
+pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use rate_limit::ReadRateLimiter;
 pub(crate) use read_once::ReadOnce;

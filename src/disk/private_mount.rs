@@ -41,6 +41,26 @@ pub fn resize_private_tmpfs(dir: &Path, bytes: u64) -> io::Result<()> {
     Ok(())
 }
 
+/// Makes a tmpfs from [`mount_private_tmpfs`] read-only.
+#[cfg(feature = "tui")]
+pub(crate) fn remount_read_only(dir: &Path) -> io::Result<()> {
+    let nothing: Option<&str> = None;
+    let flags = MsFlags::MS_REMOUNT | MsFlags::MS_RDONLY;
+    Ok(mount(nothing, dir, nothing, flags, nothing)?)
+}
+
+/// Enters a new user namespace with the same user and group. There, any user may mount a private tmpfs.
+///
+/// After a failure, the process may be unable to create files.
+#[cfg(feature = "tui")]
+pub(crate) fn enter_user_namespace() -> io::Result<()> {
+    let (user, group) = (nix::unistd::geteuid(), nix::unistd::getegid());
+    unshare(CloneFlags::CLONE_NEWUSER)?;
+    std::fs::write("/proc/self/setgroups", "deny")?;
+    std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
+    std::fs::write("/proc/self/gid_map", format!("{group} {group} 1"))
+}
+
 /// Unmounts a private tmpfs, even if files on it are open.
 ///
 /// # Errors

@@ -281,19 +281,22 @@ fn loss_reason<'a>(problems: &[&'a Problem]) -> Option<(String, &'a Problem)> {
         let (sum, _) = records.entry(place).or_insert((0, problem));
         *sum = sum.saturating_add(problem.finding.lost_records.unwrap_or(0));
     }
-    let (worst, (lost, cause)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
-    let main = match *lost {
-        0 => format!("data of {worst} would be lost"),
-        lost => format!(
-            "Kafka would delete {} from {worst}",
-            plural(lost, "valid record", "valid records")
-        ),
-    };
+    let (worst, (_, cause)) = records.iter().rev().max_by_key(|(_, (lost, _))| *lost)?;
+    let total = (records.values()).fold(0, |sum: u64, (lost, _)| sum.saturating_add(*lost));
     let mut others = records.keys().filter(|name| *name != worst);
-    let reason = match (others.next(), others.count() as u64) {
-        (None, _) => main,
-        (Some(other), 0) => format!("{main}. {other} loses data too"),
-        (Some(_), rest) => format!("{main}. {} more partitions lose data too", count(rest + 1)),
+    let places = match (others.next(), others.count() as u64) {
+        (None, _) => worst.clone(),
+        (Some(other), 0) => format!("{worst} and {other}"),
+        (Some(_), rest) => format!("{worst} and {} other partitions", count(rest + 1)),
+    };
+    let is_counted = records.values().all(|(lost, _)| *lost > 0);
+    let bound = if is_counted { "" } else { "at least " };
+    let reason = match total {
+        0 => format!("data of {places} would be lost"),
+        total => format!(
+            "Kafka would delete {bound}{} from {places}",
+            plural(total, "valid record", "valid records")
+        ),
     };
     Some((reason, cause))
 }

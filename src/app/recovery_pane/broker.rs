@@ -157,7 +157,12 @@ fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
         return format!("A job of another session finished {when}.");
     };
     let changed = text::plural(did.changed, "partition", "partitions");
-    let effect = job_effect(world, &ended.job, &did);
+    let is_undo = (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.undoes.is_some());
+    let effect = if is_undo {
+        "Restored the files from the backup.".to_owned()
+    } else {
+        job_effect(world, &ended.job, &did)
+    };
     format!("Changed {changed}{time}, {when}. {effect}")
 }
 

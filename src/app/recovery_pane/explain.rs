@@ -2,10 +2,11 @@
 
 use super::{Note, severity_urgency};
 use crate::app::state::table::digest::Tally;
+use crate::app::state::table::progress;
 use crate::app::state::table::status::Status;
-use crate::app::state::table::{progress, repair};
 use crate::app::state::{DirRow, LogRow, State, World};
 use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::loss::Count;
 use crate::plan::{LossDecision, OnLoss, SegmentSummary, Step, Verdict};
 use crate::present::recovery::{ask_reason, kept, offset, severity_label, step};
 use crate::present::text;
@@ -230,24 +231,7 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
     };
     let text = format!("Kafka would delete {amount} at startup.");
     let mut notes = vec![Note::new("", text).with(Urgency::Danger)];
-    let options = repair::options(ask, state.shown().planned(row));
-    for (index, option) in options.iter().enumerate() {
-        let (loss, urgency) = match (&option.unavailable, option.lost_records) {
-            (Some(_), _) => ("not available".to_owned(), None),
-            (None, Some(0)) if option.decision == OnLoss::Leave => {
-                ("no loss, no repair".to_owned(), None)
-            }
-            (None, Some(0)) => ("no records lost".to_owned(), None),
-            (None, Some(count)) => {
-                let lost = text::plural(count, "record lost", "records lost");
-                (lost, Some(Urgency::Work))
-            }
-            (None, None) => ("not counted yet".to_owned(), Some(Urgency::Work)),
-        };
-        let label = if index == 0 { "Options" } else { " " };
-        let text = format!("{:<OPTION_WIDTH$}  {loss}", option.label);
-        notes.push(Note::new(label, text).with(urgency));
-    }
+    notes.extend(options(state.shown(), row));
     notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
     if let Some(why) = &ask.no_set_aside {
         notes.push(Note::new(
@@ -262,6 +246,29 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
         ));
     }
     notes
+}
+
+/// Lists the repairs that the check has compared. The repair dialog shows the same values.
+fn options(world: &World, row: &LogRow) -> Vec<Note> {
+    let dir = world.logs.dir_of(row).map(|it| &it.path);
+    let mut compared = world.logs.advice().into_iter().flat_map(|it| &it.repairs);
+    let Some(repairs) = compared.find(|it| it.dir_name == row.dir_name && Some(&it.log_dir) == dir)
+    else {
+        return vec![Note::new("Options", "Not compared yet.")];
+    };
+    let mut label = "Options";
+    let options = (repairs.options.iter()).filter(|it| it.decision != OnLoss::Ask);
+    let notes = options.map(|option| {
+        let (loss, urgency) = match option.lost() {
+            _ if option.outcome.is_err() => ("not available".to_owned(), None),
+            Count::Exact(0) => ("loses nothing".to_owned(), None),
+            Count::Unknown => ("loss unknown".to_owned(), Some(Urgency::Work)),
+            _ => (format!("loses {}", option.lost_text()), Some(Urgency::Work)),
+        };
+        let text = format!("{:<OPTION_WIDTH$}  {loss}", option.label());
+        Note::new(std::mem::replace(&mut label, " "), text).with(urgency)
+    });
+    notes.collect()
 }
 
 /// Returns the size and the offsets of a partition, each with its label.

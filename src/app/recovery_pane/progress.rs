@@ -167,15 +167,26 @@ pub(crate) fn result(row: &LogRow, meter: Option<Meter>) -> String {
     }
 }
 
-/// Names the partition in progress that will finish last.
+/// Names what will finish last, with the time left of the whole.
+///
+/// While partitions wait for a thread, those in progress do not decide the end, so it names a log dir.
 pub(crate) fn slowest_text(world: &World, digest: &Digest) -> Option<String> {
     let (row, meter) = slowest(world, digest)?;
-    let left = match (meter.seconds_left, meter.bytes) {
-        (Some(left), _) => format!(", {} left", text::duration(left)),
-        (None, Some(bytes)) => format!(", {} left", text::bytes(bytes.total - bytes.done)),
+    let activity = Activity::of(world);
+    let total = activity.and_then(|it| it.total().seconds_left);
+    let name = if total.is_some() && digest.total.count(Status::Waiting) > 0 {
+        let dirs = world.logs.dirs.iter();
+        let times = dirs.filter_map(|dir| Some((activity?.dir(dir)?.seconds_left?, &dir.label)));
+        times.max()?.1
+    } else {
+        &row.dir_name
+    };
+    let left = match (total.or(meter.seconds_left), meter.bytes) {
+        (Some(left), _) => text::duration(left),
+        (None, Some(bytes)) => text::bytes(bytes.total - bytes.done),
         (None, None) => return None,
     };
-    Some(format!("Slowest: {}{left}", row.dir_name))
+    Some(format!("Slowest: {name}, {left} left"))
 }
 
 /// Says what is going on or what happened last, most important sentence first.

@@ -3,7 +3,7 @@
 //! The check never changes the pane, a dialog or a plan that is on screen.
 
 use super::work::finish_scan;
-use super::{forms, volumes};
+use super::{forms, segments, volumes};
 use crate::app::action::Action;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::{CheckEvent, Level, RuleResults};
@@ -36,6 +36,8 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ve
 }
 
 /// Sums up a sample of the cluster, and logs it if it is the first or differs from the last one.
+///
+/// The verdict on a stopped broker depends on who would lead, so an election starts a new check.
 pub(super) fn on_cluster_sample(
     state: &mut State,
     facts: &ClusterFacts,
@@ -44,6 +46,11 @@ pub(super) fn on_cluster_sample(
     let world = &mut state.world;
     let before = std::mem::replace(&mut world.health, ClusterHealth::of(facts));
     let is_first = world.cluster.facts.is_none() || world.cluster.lost.is_some();
+    let is_stopped = world.presence() == Some(&Presence::Down);
+    let has_job = world.running().is_some_and(Work::is_apply);
+    if is_stopped && !has_job && !is_first && world.health.has_other_leaders(&before) {
+        effects.push(Effect::List);
+    }
     if is_first || world.health.differs_from(&before) {
         let verb = if is_first { "answers" } else { "changed" };
         let text = format!("The cluster {verb}: {}.", world.health.summary());
@@ -79,6 +86,12 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
         CheckEvent::Rules(rules) => {
             effects.extend(new_problems(world.logs.rule_results(), &rules));
             world.logs.on_rules(rules);
+            let mut measured = world.volumes.iter().flat_map(|it| &it.report.rows);
+            // A log dir has left the configuration.
+            if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
+                volumes::read(state, effects);
+                segments::read(state, effects);
+            }
         }
         CheckEvent::ScanStarted(at) => {
             world

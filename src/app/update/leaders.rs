@@ -87,6 +87,8 @@ pub(super) fn obstacle(state: &State, made: &ClusterReview) -> Option<String> {
 
 pub(super) fn apply(state: &mut State, made: &ClusterReview, effects: &mut Vec<Effect>) {
     state.view.overlays.clear();
+    // A demo's hint describes the cluster before the change.
+    state.view.hint = None;
     state.world.live_work = Some(LiveWork {
         what: leaders::action_text(&made.plan),
         since: state.now,

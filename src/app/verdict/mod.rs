@@ -34,6 +34,8 @@ pub(crate) enum Label {
     /// The verdict of `preflight` on a stopped broker.
     Start(StartVerdict),
     Starting,
+    /// A recorded startup has succeeded, and the recording says nothing about the replicas.
+    Started,
     Stopping,
     CrashLoop,
     StartupFailed,
@@ -57,6 +59,7 @@ impl Label {
             Self::Checking => "CHECKING",
             Self::Start(verdict) => verdict.label(),
             Self::Starting => "STARTING",
+            Self::Started => "STARTED",
             Self::Stopping => "STOPPING",
             Self::CrashLoop => "CRASH LOOP",
             Self::StartupFailed => "STARTUP FAILED",
@@ -72,9 +75,10 @@ impl Label {
 
     fn urgency(self) -> Urgency {
         match self {
-            Self::Healthy | Self::NoBroker | Self::Start(StartVerdict::SafeToStart) => {
-                Urgency::Fine
-            }
+            Self::Healthy
+            | Self::Started
+            | Self::NoBroker
+            | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
             Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
             Self::Start(StartVerdict::StartWithCare)
             | Self::CatchingUp
@@ -117,7 +121,8 @@ pub(crate) struct HostVerdict {
 
 impl HostVerdict {
     pub(crate) fn of(state: &State) -> Self {
-        let verdict = Self::of_facts(state);
+        let mut verdict = Self::of_facts(state);
+        verdict.next.adapt_to(state.view.pane);
         match old_facts(state) {
             Some(age) => verdict.before(&age),
             None => verdict,

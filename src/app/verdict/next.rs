@@ -1,5 +1,6 @@
 //! The next step below the verdict.
 
+use crate::app::action::PaneId;
 use crate::app::state::State;
 use crate::app::state::advice::Offer;
 use crate::present::next_step::StepKind;
@@ -11,6 +12,8 @@ pub(crate) struct Next {
     /// The words after "Next: ". They are empty if there is no step.
     pub(crate) text: String,
     pub(crate) key: Option<char>,
+    /// The pane that the step leads to, and the words to show while that pane is open.
+    in_pane: Option<(PaneId, String)>,
 }
 
 impl<T: Into<String>> From<T> for Next {
@@ -18,6 +21,7 @@ impl<T: Into<String>> From<T> for Next {
         Self {
             text: text.into(),
             key: None,
+            in_pane: None,
         }
     }
 }
@@ -27,7 +31,30 @@ pub(super) fn press(key: char, purpose: &str) -> Next {
     Next {
         text: format!("press {key} {purpose}"),
         key: Some(key),
+        in_pane: None,
     }
+}
+
+/// Returns the step that opens `pane`. `then` is the step for an operator who is already there.
+pub(super) fn open(pane: PaneId, purpose: &str, then: &str) -> Next {
+    press(pane.digit(), purpose).in_pane(pane, then)
+}
+
+/// Returns the step for a cause that only the operator can remove.
+pub(super) fn fix_and_check() -> Next {
+    open(
+        PaneId::Recovery,
+        "for details. Fix the cause, then press r to check again.",
+        "fix the cause, then press r to check again.",
+    )
+}
+
+pub(super) fn see_full_volume() -> Next {
+    open(
+        PaneId::Volumes,
+        "to see what fills it.",
+        "press F to free space, or enlarge the volume.",
+    )
 }
 
 impl Next {
@@ -35,6 +62,18 @@ impl Next {
     pub(super) fn after(self, words: &str) -> Self {
         let text = format!("{words} {}", self.text);
         Self { text, ..self }
+    }
+
+    /// Replaces the whole step with `text` while `pane` is open.
+    pub(super) fn in_pane(self, pane: PaneId, text: &str) -> Self {
+        let in_pane = Some((pane, text.to_owned()));
+        Self { in_pane, ..self }
+    }
+
+    pub(super) fn adapt_to(&mut self, shown: PaneId) {
+        if let Some((_, text)) = self.in_pane.take_if(|(pane, _)| *pane == shown) {
+            self.text = text;
+        }
     }
 }
 

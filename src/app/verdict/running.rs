@@ -1,10 +1,11 @@
 //! The verdict on a running broker. HEALTHY needs a current answer from the cluster.
 
-use super::next::advised;
+use super::next::{advised, open, see_full_volume};
 use super::wording::{dir_label, first_sentence, progress, sentence};
 use super::{HostVerdict, Label, Next, press, starting};
+use crate::app::action::PaneId;
 use crate::app::state::replicas::local_broker;
-use crate::app::state::{State, Subject, World};
+use crate::app::state::{Boot, State, Subject, World};
 use crate::app::volume_pane::Projection;
 use crate::observe::CatchUp;
 use crate::observe::cluster::InSyncIn;
@@ -23,8 +24,16 @@ const URGENT_SECONDS: u64 = 3_600;
 /// The ms after a startup in which the cluster need not have answered yet.
 const ANSWER_MS: i64 = 15_000;
 
-fn see_replicas() -> Next {
-    press('5', "to see the replicas.")
+/// The step in a pane that gives the cause.
+const FIX_CAUSE: &str = "fix the cause. The verdict then changes by itself.";
+const WAIT_FOR_SYNC: &str = "wait until the replicas are in sync.";
+
+fn see_replicas(then: &str) -> Next {
+    open(PaneId::Replicas, "to see the replicas.", then)
+}
+
+fn see_partitions(purpose: &str) -> Next {
+    open(PaneId::Recovery, purpose, "select a partition for details.")
 }
 
 /// How the cluster sees this host's broker.
@@ -96,6 +105,11 @@ impl ClusterHealth {
             || (self.under_replicated == 0) != (other.under_replicated == 0)
     }
 
+    /// Checks whether partitions have gained or lost their leader.
+    pub(crate) fn has_other_leaders(&self, other: &Self) -> bool {
+        self.sums.without_leader != other.sums.without_leader
+    }
+
     pub(crate) fn summary(&self) -> String {
         let brokers = plural(self.brokers_up, "broker is", "brokers are");
         match self.under_replicated {
@@ -159,10 +173,12 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         .and_then(starting::losses);
     match (verdict, losses) {
         (Some(verdict), Some(losses)) => verdict.after(&losses).with_urgency(Urgency::Danger),
-        (None, Some(losses)) => {
-            HostVerdict::new(Label::Degraded, losses, press('2', "to see what was lost."))
-                .with_urgency(Urgency::Danger)
-        }
+        (None, Some(losses)) => HostVerdict::new(
+            Label::Degraded,
+            losses,
+            see_partitions("to see what was lost."),
+        )
+        .with_urgency(Urgency::Danger),
         (Some(verdict), None) => verdict,
         (None, None) => without_problems(state),
     }
@@ -194,7 +210,7 @@ fn full_volume(state: &State) -> Option<HostVerdict> {
             .or_else(|| Some(press('W', "to lower retention, or enlarge the volume."))),
         _ => advised(state),
     };
-    let next = next.unwrap_or_else(|| press('4', "to see what fills it."));
+    let next = next.unwrap_or_else(see_full_volume);
     Some(HostVerdict::new(Label::DiskFull, reason, next))
 }
 
@@ -210,7 +226,13 @@ fn failed_volume(state: &State) -> Option<HostVerdict> {
         worst.state.label().to_lowercase()
     );
     let next = advised(state).filter(|_| worst.state == DirState::Offline);
-    let next = next.unwrap_or_else(|| press('4', "to see the cause."));
+    let next = next.unwrap_or_else(|| {
+        open(
+            PaneId::Volumes,
+            "to see the cause.",
+            "repair or replace the disk, then restart the broker.",
+        )
+    });
     let verdict = HostVerdict::new(Label::Degraded, reason, next);
     Some(verdict.with_urgency(Urgency::Danger))
 }
@@ -224,8 +246,10 @@ fn filling_volume(state: &State, within_seconds: u64) -> Option<HostVerdict> {
             dir_label(world, &row.facts.dir),
             duration(seconds)
         );
-        let next = balance(world, row)
-            .unwrap_or_else(|| press('W', "to lower retention, or press 4 to see what fills it."));
+        let next = balance(world, row).unwrap_or_else(|| {
+            press('W', "to lower retention, or press 4 to see what fills it.")
+                .in_pane(PaneId::Volumes, "press W to lower retention.")
+        });
         HostVerdict::new(Label::DiskFilling, reason, next)
     })
 }
@@ -233,9 +257,11 @@ fn filling_volume(state: &State, within_seconds: u64) -> Option<HostVerdict> {
 /// Returns the step to a balance if that takes partitions off the log dir `row`. It comes first, because it loses nothing.
 fn balance(world: &World, row: &VolumeRow) -> Option<Next> {
     exceeds_share(&world.volumes.as_ref()?.report, &row.facts.dir).then(|| {
-        press(
-            '4',
-            "and then b to move partitions to a log dir with more space.",
+        let step = "b to move partitions to a log dir with more space.";
+        open(
+            PaneId::Volumes,
+            &format!("and then {step}"),
+            &format!("press {step}"),
         )
     })
 }
@@ -251,7 +277,8 @@ fn absent(world: &World) -> Option<HostVerdict> {
         }
         _ => return None,
     };
-    Some(HostVerdict::new(Label::Degraded, reason, see_replicas()).with_urgency(Urgency::Danger))
+    let next = see_replicas("read the broker's server log, and check its network.");
+    Some(HostVerdict::new(Label::Degraded, reason, next).with_urgency(Urgency::Danger))
 }
 
 /// Returns the verdict on a cluster in which some partitions reject writes.
@@ -262,7 +289,8 @@ fn unavailable(world: &World) -> Option<HostVerdict> {
         (0, below) => format!("{} below min.insync.replicas.", partitions_are(below)),
         (offline, _) => format!("{} offline, without a leader.", partitions_are(offline)),
     };
-    Some(HostVerdict::new(Label::Degraded, reason, see_replicas()).with_urgency(Urgency::Danger))
+    let next = see_replicas("bring back the replicas that are down or behind.");
+    Some(HostVerdict::new(Label::Degraded, reason, next).with_urgency(Urgency::Danger))
 }
 
 fn catching_up(state: &State) -> Option<HostVerdict> {
@@ -291,18 +319,31 @@ fn catching_up(state: &State) -> Option<HostVerdict> {
             ),
         }
     };
-    let next = press('5', "to watch the lag. Do not stop another broker yet.");
+    let warning = "Do not stop another broker yet.";
+    let next = open(
+        PaneId::Replicas,
+        &format!("to watch the lag. {warning}"),
+        &format!("{WAIT_FOR_SYNC} {warning}"),
+    );
     Some(HostVerdict::new(Label::CatchingUp, reason, next))
 }
 
 fn under_replicated(world: &World) -> Option<HostVerdict> {
     let count = Some(health(world)?.under_replicated).filter(|count| *count > 0)?;
     let reason = format!("{} under-replicated.", partitions_are(count));
-    let purpose = match health(world)?.dead_peer {
-        Some(id) => format!("to see broker {id}, which is down."),
-        None => "to see who is behind.".to_owned(),
+    let (purpose, then) = match health(world)?.dead_peer {
+        Some(id) => (
+            format!("to see broker {id}, which is down."),
+            format!("start broker {id}."),
+        ),
+        None => ("to see who is behind.".to_owned(), WAIT_FOR_SYNC.to_owned()),
     };
-    let next = press('5', &format!("{purpose} Do not stop this broker yet."));
+    let warning = "Do not stop this broker yet.";
+    let next = open(
+        PaneId::Replicas,
+        &format!("{purpose} {warning}"),
+        &format!("{then} {warning}"),
+    );
     Some(HostVerdict::new(Label::Degraded, reason, next))
 }
 
@@ -329,15 +370,20 @@ fn damaged(world: &World) -> Option<HostVerdict> {
     Some(HostVerdict::new(
         Label::Degraded,
         reason,
-        press('2', "for details."),
+        see_partitions("for details."),
     ))
 }
 
 /// Returns the verdict when no problem is known.
 fn without_problems(state: &State) -> HostVerdict {
     let world = state.shown();
-    let unknown =
-        |reason: &str| HostVerdict::new(Label::Unknown, reason, press('5', "to see why."));
+    let unknown = |reason: &str| {
+        HostVerdict::new(
+            Label::Unknown,
+            reason,
+            open(PaneId::Replicas, "to see why.", FIX_CAUSE),
+        )
+    };
     let Some(health) = health(world) else {
         // No broker answers while the only one is starting.
         let lost = world.cluster.lost.as_ref().filter(|_| {
@@ -348,6 +394,13 @@ fn without_problems(state: &State) -> HostVerdict {
         return match (lost, state.setup.subject) {
             (Some(_), _) => {
                 unknown("krescue cannot reach the cluster, so the replicas' state is unknown.")
+            }
+            (None, Subject::Recording) if world.boot.as_ref().is_some_and(Boot::is_up) => {
+                HostVerdict::new(
+                    Label::Started,
+                    "Kafka has started. The recording holds no answer from the cluster.",
+                    "",
+                )
             }
             (None, Subject::Recording) => HostVerdict::new(
                 Label::Unknown,

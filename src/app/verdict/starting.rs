@@ -1,7 +1,9 @@
 //! The verdict on a broker that is starting, or whose startup failed.
 
+use super::next::fix_and_check;
 use super::wording::{progress, sentence};
 use super::{HostVerdict, Label, Next, press};
+use crate::app::action::PaneId;
 use crate::app::state::{Boot, State, World};
 use crate::engine::JobOutcome;
 use crate::observe::BootReport;
@@ -40,7 +42,9 @@ pub(super) fn in_progress(state: &State) -> Option<HostVerdict> {
         None => HostVerdict::new(
             Label::Starting,
             reason,
-            press('2', "to watch each partition.").after("wait, or"),
+            press('2', "to watch each partition.")
+                .after("wait, or")
+                .in_pane(PaneId::Recovery, "wait. This screen follows the startup."),
         ),
     };
     Some(match losses(boot) {
@@ -120,13 +124,10 @@ pub(super) fn with_failures(state: &State, disk: HostVerdict) -> HostVerdict {
         Some(advice) if advice.offer.is_some() => disk.next,
         // A recovery does not help against an error.
         Some(_) if last_stop.is_some_and(|it| it.is_error && it.problem.is_some()) => disk.next,
-        Some(advice) if advice.can_recover => {
-            press('R', "to recover offline.").after("press 2 for details, or")
-        }
-        _ => press(
-            '2',
-            "for details. Fix the cause, then press r to check again.",
-        ),
+        Some(advice) if advice.can_recover => press('R', "to recover offline.")
+            .after("press 2 for details, or")
+            .in_pane(PaneId::Recovery, "press R to recover offline."),
+        _ => fix_and_check(),
     };
     HostVerdict::new(label, reason, next)
 }

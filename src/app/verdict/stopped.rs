@@ -1,8 +1,9 @@
 //! The verdict on a stopped broker. It is that of `preflight`, and so is its next step.
 
-use super::next::{Next, advised, press, start_command};
+use super::next::{Next, advised, fix_and_check, open, press, see_full_volume, start_command};
 use super::wording::{dir_label, first_sentence, gist, place, sentence, work_progress};
 use super::{CheckStage, HostVerdict, Label, jobs, starting};
+use crate::app::action::PaneId;
 use crate::app::state::{Logs, State, Subject, WorkKind, World};
 use crate::plan::loss::LossAccount;
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
@@ -77,7 +78,7 @@ fn of_disk(state: &State) -> HostVerdict {
             HostVerdict::new(
                 Label::START_WITH_CARE,
                 reason,
-                press('2', "to see what was recorded."),
+                open(PaneId::Recovery, "to see what was recorded.", ""),
             )
         }
         (None, _) => assessed(),
@@ -137,7 +138,7 @@ fn measured_full_volume(world: &World) -> Option<HostVerdict> {
     Some(HostVerdict::new(
         Label::DO_NOT_START,
         reason,
-        press('4', "to see what fills it."),
+        see_full_volume(),
     ))
 }
 
@@ -200,12 +201,11 @@ fn next_step(state: &State) -> Next {
         }
         StartVerdict::SafeToStart => start_command(state).into(),
         StartVerdict::StartWithCare => {
-            press('2', &format!("for details, or {}", start_command(state)))
+            let start = start_command(state);
+            let then = format!("read the findings, then {start}");
+            open(PaneId::Recovery, &format!("for details, or {start}"), &then)
         }
-        StartVerdict::DoNotStart => press(
-            '2',
-            "for details. Fix the cause, then press r to check again.",
-        ),
+        StartVerdict::DoNotStart => fix_and_check(),
     })
 }
 

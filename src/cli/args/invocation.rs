@@ -11,6 +11,7 @@ use super::{
     AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, OutputArgs, ReassignmentArgs,
     RecoverDonorArgs, ReferenceCommand,
 };
+use crate::cli::args::Story;
 use crate::cli::help;
 use crate::cli::output::{Colored, Console, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
@@ -42,6 +43,8 @@ pub(in crate::cli) struct Invocation {
     pub(in crate::cli) recover: RecoverDonorArgs,
     /// The options that `replicas` has gained since the release.
     pub(in crate::cli) replicas: ReassignmentArgs,
+    /// The scenario of `demo`.
+    pub(in crate::cli) story: Option<Story>,
     /// The command's name, or an empty string if none was given.
     pub(in crate::cli) name: String,
     /// The partitions that were named by the path of their dir.
@@ -85,6 +88,7 @@ impl Invocation {
             name,
             partition_paths: partition_paths(&matches),
             json: has_json_flag(&matches),
+            story: Story::of(&matches),
         })
     }
 
@@ -127,6 +131,7 @@ impl Invocation {
             name: name.to_owned(),
             partition_paths: partition_paths(&matches),
             json: false,
+            story: None,
         })
     }
 

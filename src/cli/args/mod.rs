@@ -49,6 +49,7 @@ pub use balance::BalanceArgs;
 pub(super) use cleanup::CleanupChoiceArgs;
 pub use cleanup::{CleanupArgs, CleanupWhat};
 pub use completions::CompletionsArgs;
+pub(super) use demo::Story;
 pub use demo::{DemoArgs, Scenario};
 pub use dump::DumpArgs;
 pub(super) use evacuate::EvacuateArgs;

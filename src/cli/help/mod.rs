@@ -10,7 +10,7 @@ use clap::{Arg, ArgAction, Args as _, Command, CommandFactory as _, Subcommand a
 
 use super::args::{
     AddedCommand, Args, CleanupChoiceArgs, OutputArgs, ReassignmentArgs, RecoverDonorArgs,
-    ReferenceCommand,
+    ReferenceCommand, Story,
 };
 
 const PAGES: &str = include_str!("pages.txt");
@@ -32,6 +32,7 @@ pub(super) fn documented() -> Command {
     let root =
         ReferenceCommand::augment_subcommands(AddedCommand::augment_subcommands(root)).about(about);
     let root = root.mut_subcommand("recover", RecoverDonorArgs::add_to);
+    let root = root.mut_subcommand("demo", Story::add_to);
     let root = root.mut_subcommand("replicas", ReassignmentArgs::add_to);
     with_pages(
         root.mut_subcommand("cleanup", CleanupChoiceArgs::add_to),

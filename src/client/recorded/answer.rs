@@ -7,7 +7,8 @@ use std::any::Any;
 use kafka_protocol::messages::{
     ApiVersionsRequest, DescribeAclsRequest, DescribeConfigsRequest, DescribeConfigsResponse,
     DescribeLogDirsRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
-    DescribeTopicPartitionsResponse, ListOffsetsRequest, ListOffsetsResponse, MetadataRequest,
+    DescribeTopicPartitionsResponse, FetchRequest, FetchResponse, ListGroupsRequest,
+    ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest, MetadataRequest,
     MetadataResponse, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
 };
 
@@ -16,11 +17,13 @@ use crate::client::api::Api;
 use crate::client::error::ClientError;
 
 /// The APIs that krescue always sends for everything. The recorded cluster has no authorizer, so ACL filters do not matter.
-const UNFILTERED: [i16; 4] = [
+const UNFILTERED: [i16; 6] = [
     ApiVersionsRequest::KEY,
     DescribeAclsRequest::KEY,
     DescribeLogDirsRequest::KEY,
     DescribeQuorumRequest::KEY,
+    ListGroupsRequest::KEY,
+    ListPartitionReassignmentsRequest::KEY,
 ];
 
 impl RecordedBroker<'_> {
@@ -33,7 +36,9 @@ impl RecordedBroker<'_> {
                 .or_else(|| self.dispatch(request, Self::partitions))
                 .or_else(|| self.dispatch(request, Self::offsets))
                 .or_else(|| self.dispatch(request, Self::epoch_ends))
+                .or_else(|| self.dispatch(request, Self::divergence))
                 .or_else(|| self.dispatch(request, Self::configs))
+                .or_else(|| self.change(request))
         };
         response.ok_or(ClientError::NotRecorded { what: A::NAME })
     }
@@ -114,6 +119,26 @@ impl RecordedBroker<'_> {
                 response.topics.push(topic);
             }
         }
+        Some(response)
+    }
+
+    /// Only a fetch that asks for the end of an epoch is recorded. A fetch of records names no epoch.
+    fn divergence(self, request: &FetchRequest) -> Option<FetchResponse> {
+        let mut response = FetchResponse::default();
+        for wanted in &request.topics {
+            for partition in &wanted.partitions {
+                let query = format!("epoch {}", partition.last_fetched_epoch);
+                let all = self.response::<FetchRequest>(&query)?;
+                let mut topic = all
+                    .responses
+                    .into_iter()
+                    .find(|it| it.topic == wanted.topic)?;
+                (topic.partitions).retain(|it| it.partition_index == partition.partition);
+                topic.partitions.first()?;
+                response.responses.push(topic);
+            }
+        }
+        response.responses.first()?;
         Some(response)
     }
 

@@ -3,11 +3,16 @@
 //! A recording has one JSON object per line. The first line maps each address to a broker id. Every other line is a response
 //! frame in hex, with the broker that sent it, its time, its API and version, and a query that distinguishes requests of
 //! the same API. A broker without any frame was down.
+//!
+//! A recording can include changes, such as an election. Their query is the request in hex, and every frame
+//! counts the changes before it. The cluster accepts exactly those requests, in their order.
 
 mod answer;
 
 use std::collections::BTreeMap;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
 use serde::Deserialize;
@@ -29,6 +34,8 @@ pub(crate) struct RecordedCluster {
     brokers: BTreeMap<String, i32>,
     frames: Vec<Frame>,
     clock: fn() -> Timestamp,
+    /// The file with a line for each change so far. Through it, all processes see the same cluster.
+    journal: PathBuf,
 }
 
 #[derive(Deserialize)]
@@ -39,6 +46,8 @@ struct Header {
 #[derive(Debug, Deserialize)]
 struct Frame {
     at: i64,
+    #[serde(default)]
+    changes: usize,
     broker: i32,
     api: String,
     query: String,
@@ -61,14 +70,23 @@ pub(crate) fn installed() -> Option<&'static RecordedCluster> {
 
 impl RecordedCluster {
     /// Parses a recording. Each request gets the newest answer that was recorded at or before `clock`.
-    pub(crate) fn parse(text: &str, clock: fn() -> Timestamp) -> serde_json::Result<Self> {
+    pub(crate) fn parse(
+        text: &str,
+        clock: fn() -> Timestamp,
+        journal: PathBuf,
+    ) -> serde_json::Result<Self> {
         let mut lines = text.lines();
         let header: Header = serde_json::from_str(lines.next().unwrap_or_default())?;
         Ok(Self {
             brokers: header.brokers,
             frames: lines.map(serde_json::from_str).collect::<Result<_, _>>()?,
             clock,
+            journal,
         })
+    }
+
+    fn changes(&self) -> usize {
+        fs::read_to_string(&self.journal).map_or(0, |text| text.lines().count())
     }
 
     /// Makes this cluster answer all requests of this process to its addresses.
@@ -103,11 +121,38 @@ impl RecordedBroker<'_> {
     /// Returns the full response that is current at the cluster's clock. Before the first sample, that is the first one.
     fn response<A: Api>(self, query: &str) -> Option<A::Response> {
         let now = (self.cluster.clock)().0;
-        let mut frames = (self.cluster.frames.iter())
-            .filter(|it| it.broker == self.id && it.api == A::NAME && it.query == query);
+        let changes = self.cluster.changes();
+        let mut frames = self.cluster.frames.iter().filter(|it| {
+            it.broker == self.id && it.api == A::NAME && it.query == query && it.changes <= changes
+        });
         let first = frames.next()?;
-        let frame = frames.rfind(|it| it.at <= now).unwrap_or(first);
-        decode_response::<A>(&from_hex(&frame.hex)?, frame.version, CORRELATION).ok()
+        // The answers after a change hold whenever that change is made.
+        let frame = frames.rfind(|it| it.at <= now || it.changes > 0);
+        frame.unwrap_or(first).decode::<A>()
+    }
+
+    /// Moves on to the state after `request`, if that is the next change of the recording.
+    fn change<A: Api>(self, request: &A) -> Option<A::Response> {
+        let changes = self.cluster.changes();
+        let is_request = |frame: &Frame| {
+            let mut body = Vec::new();
+            request.encode(&mut body, frame.version).is_ok() && from_hex(&frame.query) == Some(body)
+        };
+        let mut frames = self.cluster.frames.iter();
+        let frame =
+            frames.find(|it| it.changes == changes && it.api == A::NAME && is_request(it))?;
+        let journal = File::options()
+            .create(true)
+            .append(true)
+            .open(&self.cluster.journal);
+        writeln!(journal.ok()?, "{}", A::NAME).ok()?;
+        frame.decode::<A>()
+    }
+}
+
+impl Frame {
+    fn decode<A: Api>(&self) -> Option<A::Response> {
+        decode_response::<A>(&from_hex(&self.hex)?, self.version, CORRELATION).ok()
     }
 }
 

@@ -14,6 +14,9 @@ use crate::ops::{OpError, clock};
 /// The reason that every attempt to connect reports.
 const REASON: &str = "a demo never opens a network connection";
 
+/// The file in the demo's folder that lists the changes to its recorded cluster.
+const CHANGES: &str = "changes.txt";
+
 /// Disables the network for this process because it shows a demo.
 #[cfg(feature = "tui")]
 pub(crate) fn disable_network() {
@@ -49,7 +52,7 @@ pub(super) fn enter<'a>(
     if recorded::installed().is_none() && answers.exists() {
         let failed = || OpError::failed(format!("cannot read {}", answers.display()));
         let text = fs::read_to_string(&answers).map_err(|error| failed().because(&error))?;
-        let cluster = RecordedCluster::parse(&text, clock::now);
+        let cluster = RecordedCluster::parse(&text, clock::now, folder.join(CHANGES));
         cluster.map_err(|error| failed().because(&error))?.install();
     }
     Ok(Some(marker))

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
+use std::time::{Duration, Instant};
 
 use kafka_protocol::messages::describe_configs_request::DescribeConfigsResource;
 use kafka_protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use kafka_protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use kafka_protocol::messages::metadata_request::MetadataRequestTopic;
 use kafka_protocol::messages::offset_for_leader_epoch_request::{
@@ -14,7 +16,7 @@ use kafka_protocol::messages::offset_for_leader_epoch_request::{
 };
 use kafka_protocol::messages::{
     ApiVersionsRequest, BrokerId, DescribeAclsRequest, DescribeConfigsRequest,
-    DescribeLogDirsRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
+    DescribeLogDirsRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest, FetchRequest,
     ListOffsetsRequest, MetadataRequest, MetadataResponse, OffsetForLeaderEpochRequest,
     RequestHeader, TopicName,
 };
@@ -22,7 +24,7 @@ use kafka_protocol::protocol::{Encodable as _, StrBytes};
 use krescue::client::{Api, decode_response};
 use serde_json::json;
 
-use crate::support::broker::Broker;
+use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 
 /// The pairs of replica id and timestamp that krescue sends in `ListOffsets`, apart from searches by time.
 const OFFSET_QUERIES: [(i32, i64); 5] = [(-2, -1), (-2, -4), (-1, -2), (-1, -1), (-1, -3)];
@@ -38,6 +40,8 @@ pub(super) struct Recorder {
     /// The last frame of each API and query. An unchanged answer is not recorded again.
     last: BTreeMap<(&'static str, String), Vec<u8>>,
     at: i64,
+    /// The number of changes that the cluster has had since the first sample.
+    pub(super) changes: usize,
     pub(super) lines: String,
 }
 
@@ -51,6 +55,7 @@ impl Recorder {
             max_versions: BTreeMap::from([(ApiVersionsRequest::KEY, 3)]),
             last: BTreeMap::new(),
             at,
+            changes: 0,
             lines: String::new(),
         };
         let request = ApiVersionsRequest::default()
@@ -94,7 +99,34 @@ impl Recorder {
         let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
         for epoch in 0..=partitions.map(|it| it.leader_epoch).max().unwrap() {
             self.record(&format!("epoch {epoch}"), &epoch_ends(&metadata, epoch));
+            self.record(&format!("epoch {epoch}"), &divergence(&metadata, epoch));
         }
+    }
+
+    /// Waits until this broker's metadata satisfies `holds`. Nothing is recorded.
+    pub(super) fn wait_until(&mut self, holds: impl Fn(&MetadataResponse) -> bool) {
+        let (begin, version) = (Instant::now(), self.version::<MetadataRequest>());
+        loop {
+            let frame = self.exchange(&MetadataRequest::default().with_topics(None), version);
+            let metadata = decode_response::<MetadataRequest>(&frame, version, 1).unwrap();
+            if holds(&metadata) {
+                return;
+            }
+            assert!(begin.elapsed() < STARTUP_TIMEOUT, "{metadata:?}");
+            std::thread::sleep(Duration::from_millis(200));
+        }
+    }
+
+    /// Sends a request that changes the cluster, and records it together with its response.
+    pub(super) fn change<A: Api>(&mut self, request: &A) {
+        let mut body = Vec::new();
+        request.encode(&mut body, self.version::<A>()).unwrap();
+        self.last.retain(|(api, _), _| *api != A::NAME);
+        self.record(&hex(&body), request);
+    }
+
+    fn version<A: Api>(&self) -> i16 {
+        self.max_versions[&A::KEY].min(A::VERSIONS.max).min(A::MOST)
     }
 
     fn metadata(&mut self) -> MetadataResponse {
@@ -117,19 +149,16 @@ impl Recorder {
         self.record("", &request);
     }
 
-    fn record<A: Api>(&mut self, query: &str, request: &A) -> A::Response {
-        let version = self.max_versions[&A::KEY].min(A::VERSIONS.max).min(A::MOST);
+    pub(super) fn record<A: Api>(&mut self, query: &str, request: &A) -> A::Response {
+        let version = self.version::<A>();
         let frame = self.exchange(request, version);
         let frame = self.rename_log_dirs(frame);
         let response = decode_response::<A>(&frame, version, 1).unwrap();
         let key = (A::NAME, query.to_owned());
         if self.last.get(&key) != Some(&frame) {
-            let hex = frame.iter().fold(String::new(), |mut hex, byte| {
-                write!(hex, "{byte:02x}").unwrap();
-                hex
-            });
             let line = json!({
-                "at": self.at, "broker": self.id, "api": A::NAME, "query": query, "version": version, "frame": hex,
+                "at": self.at, "changes": self.changes, "broker": self.id, "api": A::NAME, "query": query,
+                "version": version, "frame": hex(&frame),
             });
             writeln!(self.lines, "{line}").unwrap();
             self.last.insert(key, frame);
@@ -202,6 +231,25 @@ fn epoch_ends(metadata: &MetadataResponse, epoch: i32) -> OffsetForLeaderEpochRe
         .with_topics(topics.collect())
 }
 
+/// Returns a fetch from beyond the log end. Any replica answers it with the end of `epoch`, and without records.
+fn divergence(metadata: &MetadataResponse, epoch: i32) -> FetchRequest {
+    let topics = metadata.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|partition| {
+            FetchPartition::default()
+                .with_partition(partition.partition_index)
+                .with_fetch_offset(1 << 62)
+                .with_last_fetched_epoch(epoch)
+        });
+        FetchTopic::default()
+            .with_topic(topic.name.clone().unwrap())
+            .with_partitions(partitions.collect())
+    });
+    FetchRequest::default()
+        .with_replica_id(BrokerId(-1))
+        .with_session_epoch(-1)
+        .with_topics(topics.collect())
+}
+
 /// Replaces every compact string `old` in a frame, together with its length prefix.
 fn replace_string(mut frame: Vec<u8>, old: &str, new: &str) -> Vec<u8> {
     let (old, new) = (compact_string(old), compact_string(new));
@@ -222,6 +270,13 @@ fn compact_string(text: &str) -> Vec<u8> {
     bytes
 }
 
-fn text(text: &str) -> StrBytes {
+fn hex(bytes: &[u8]) -> String {
+    bytes.iter().fold(String::new(), |mut hex, byte| {
+        write!(hex, "{byte:02x}").unwrap();
+        hex
+    })
+}
+
+pub(super) fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }

@@ -18,10 +18,10 @@ use crate::loading::work_folder;
 use crate::support::admin::Admin;
 use crate::support::batches::batches;
 use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
-use crate::support::kafka::Kafka;
+use crate::support::kafka::{Kafka, run};
 use crate::support::pack::pack;
 use crate::support::source::now_ms;
-use crate::support::tree;
+use crate::support::{isolation, tree};
 
 pub(super) const VERSION: &str = "4.4.0";
 const SETTINGS: [&str; 5] = [
@@ -32,7 +32,7 @@ const SETTINGS: [&str; 5] = [
     "transaction.state.log.replication.factor=3",
 ];
 /// Settings that only steer the generation. The demo's `server.properties` leaves them out.
-const GENERATOR_SETTINGS: [&str; 5] = [
+pub(super) const GENERATOR_SETTINGS: [&str; 5] = [
     // No retention check runs, and only a clean shutdown writes the recovery points.
     "log.initial.task.delay.ms=3600000",
     // The `.deleted` files of the log cleaner are still there at the kill.
@@ -42,7 +42,7 @@ const GENERATOR_SETTINGS: [&str; 5] = [
     "auto.leader.rebalance.enable=false",
 ];
 /// Each topic with the replicas of its partitions, its segment size in KiB, and its other settings.
-const TOPICS: [(&str, &str, u32, &str); 10] = [
+pub(super) const TOPICS: [(&str, &str, u32, &str); 10] = [
     (
         "orders",
         "1,2,3/2,3,1/3,1,2",
@@ -71,8 +71,11 @@ struct Cluster {
 #[test]
 #[ignore = "writes demo-data/broker.tar.zst; needs GNU tar and zstd"]
 fn generates_the_demo_broker() {
+    let Some(kafka) = isolated_kafka() else {
+        return;
+    };
     let folder = work_folder("demo-broker");
-    let mut cluster = Cluster::start(&folder);
+    let mut cluster = Cluster::start(&kafka, &folder);
     cluster.write_old_records();
     cluster.restart_broker_3();
     cluster.write_recent_records();
@@ -80,43 +83,71 @@ fn generates_the_demo_broker() {
     let (recorded_at, answers) = cluster.record_answers();
 
     let demo = folder.join("demo");
-    fs::create_dir(&demo).unwrap();
-    let killed = &cluster.brokers[2];
+    let times = (killed_at, recorded_at);
+    copy_broker(&cluster.brokers[2], &demo, times);
+    fs::write(demo.join("answers.jsonl"), answers).unwrap();
+    drop(cluster);
+    hurt(&demo);
+    assert!(pack_demo(&demo, "broker") < 1_300_000);
+    fs::remove_dir_all(&folder).unwrap();
+}
+
+/// Copies a killed broker into the new folder `demo`.
+pub(super) fn copy_broker(killed: &Broker, demo: &Path, (killed_at, recorded_at): (i64, i64)) {
+    fs::create_dir(demo).unwrap();
     for dir in ["data1", "data2"] {
         tree::copy(&killed.folder().join(dir), &demo.join(dir));
         backdate_segments(&demo.join(dir));
     }
     fs::write(demo.join("server.properties"), demo_properties(killed)).unwrap();
-    fs::write(demo.join("answers.jsonl"), answers).unwrap();
     let about = format!(
         "# Times are in milliseconds since 1970. The demo's clock starts at recorded.at.\n\
          kafka.version={VERSION}\nkilled.at={killed_at}\nrecorded.at={recorded_at}\n"
     );
     fs::write(demo.join("about.properties"), about).unwrap();
-    drop(cluster);
-    hurt(&demo);
+}
 
-    let names = [
+/// Packs the folder `demo` as `demo-data/NAME.tar.zst`, and returns the size of the archive.
+pub(super) fn pack_demo(demo: &Path, name: &str) -> u64 {
+    let mut names = vec![
         "about.properties",
         "answers.jsonl",
         "server.properties",
         "data1",
         "data2",
     ];
-    let length = pack(&demo, &names, "demo-data/broker.tar.zst");
-    eprintln!("broker.tar.zst: {length} bytes");
-    assert!(length < 1_300_000);
-    fs::remove_dir_all(&folder).unwrap();
+    names.retain(|it| demo.join(it).exists());
+    pack(demo, &names, &format!("demo-data/{name}.tar.zst"))
+}
+
+/// Returns Kafka inside the test's own namespaces. Outside, it runs the calling test there and returns `None`.
+pub(super) fn isolated_kafka() -> Option<Arc<Kafka>> {
+    let kafka = Kafka::resolve(VERSION);
+    if isolation::is_inside() {
+        return Some(kafka);
+    }
+    let mut command = isolation::test_command(std::thread::current().name().unwrap());
+    let output = run(command.arg("--ignored"), "the generator");
+    assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
+    None
+}
+
+/// Returns `answers.jsonl` with the lines of `recorders`.
+pub(super) fn answers_file(brokers: &[Broker], recorders: [Recorder; 2]) -> String {
+    let brokers = brokers.iter();
+    let addresses: BTreeMap<_, _> = brokers.map(|it| (it.bootstrap(), it.seat.id)).collect();
+    let header = json!({ "brokers": addresses });
+    let [one, two] = recorders.map(|recorder| recorder.lines);
+    format!("{header}\n{one}{two}")
 }
 
 impl Cluster {
-    fn start(folder: &Path) -> Self {
-        let kafka = Kafka::resolve(VERSION);
+    fn start(kafka: &Arc<Kafka>, folder: &Path) -> Self {
         let settings = [SETTINGS, GENERATOR_SETTINGS].concat();
         let brokers = ClusterMember::of_cluster(3).into_iter().map(|seat| {
             let folder = folder.join(format!("node{}", seat.id));
             fs::create_dir(&folder).unwrap();
-            let broker = Broker::for_member(Arc::clone(&kafka), &folder, seat, &settings);
+            let broker = Broker::for_member(Arc::clone(kafka), &folder, seat, &settings);
             broker.format(&[]);
             broker
         });
@@ -124,7 +155,7 @@ impl Cluster {
         brokers.iter_mut().for_each(Broker::launch);
         brokers.iter_mut().for_each(Broker::wait_until_up);
         let bootstrap = format!("{},{}", brokers[0].bootstrap(), brokers[1].bootstrap());
-        let mut admin = Admin::start(&kafka, &bootstrap);
+        let mut admin = Admin::start(kafka, &bootstrap);
         for (topic, replicas, kib, setting) in TOPICS {
             let segment = format!("{}={}", kafka.segment_key(), kib * 1024);
             admin.run(&format!("create {topic} {replicas} {segment} {setting}"));
@@ -132,7 +163,7 @@ impl Cluster {
         Self {
             brokers,
             admin,
-            traffic: Admin::start_class(&kafka, "DemoTraffic", &bootstrap),
+            traffic: Admin::start_class(kafka, "DemoTraffic", &bootstrap),
         }
     }
 
@@ -216,11 +247,7 @@ impl Cluster {
             std::thread::sleep(SAMPLE_INTERVAL.saturating_sub(started.elapsed()));
             at = now_ms();
         }
-        let brokers = self.brokers.iter();
-        let addresses: BTreeMap<_, _> = brokers.map(|it| (it.bootstrap(), it.seat.id)).collect();
-        let header = json!({ "brokers": addresses });
-        let [one, two] = recorders.map(|recorder| recorder.lines);
-        (first, format!("{header}\n{one}{two}"))
+        (first, answers_file(&self.brokers, recorders))
     }
 
     fn signal_others(&self, signal: Signal) {

@@ -1,5 +1,7 @@
-//! The data of `krescue demo`: a broker that was killed in a cluster of three, and the answers of the other two.
+//! The data of the demos that show one broker's disk, and the answers of its cluster.
 
 mod answers;
 mod damage;
+mod dying_disk;
 mod generate;
+mod no_leader;

@@ -92,6 +92,13 @@ public final class DemoTraffic {
                 KafkaProducer<byte[], byte[]> producer = producer("acks-one", Map.of("acks", "1", "enable.idempotence", "false"));
                 await(send(producer, words[1], 0, Integer.parseInt(words[2]), System.currentTimeMillis()));
             }
+            // batches TOPIC COUNT: batches of current records for partition 0, which all replicas in sync acknowledge
+            case "batches" -> {
+                for (int number = 0; number < Integer.parseInt(words[2]); number++) {
+                    KafkaProducer<byte[], byte[]> producer = producer("none", Map.of());
+                    await(send(producer, words[1], 0, 5 + random.nextInt(10), System.currentTimeMillis()));
+                }
+            }
             // delete-records TOPIC OFFSET: of partition 0
             case "delete-records" -> {
                 try (Admin admin = Admin.create(Map.of("bootstrap.servers", bootstrap))) {

@@ -438,14 +438,21 @@ fn each_partition_in_progress_has_a_rate_and_the_slowest_is_named() {
     session.type_keys("2");
     for (width, height) in [(80, 24), (120, 32), (200, 50)] {
         let screen = session.screen(width, height);
-        // payments-1 has the most bytes left, but orders-2 reads its last 31 KiB at 1 KiB/s.
-        assert!(screen.contains("Slowest: orders-2, 31 s left"), "{screen}");
+        // Three partitions wait, so the end depends on more than those in progress.
+        assert!(screen.contains("Slowest: data2, 36 s left"), "{screen}");
         let row = line_with(&screen, "clicks-0 ");
         assert!(row.contains("66%") && row.contains("5.00 KiB/s"), "{row}");
         assert!(screen.contains("3 OK, 6 to go"), "{screen}");
     }
     assert!(session.screen(120, 32).contains("████████ 24.0 KiB/s"));
     assert!(session.screen(200, 50).contains("24.0 KiB/s ┤"));
+
+    let mut report = session.state.world.boot.as_ref().unwrap().report.clone();
+    report.progress = None;
+    session.event(Event::Boot(Box::new(report)));
+    // payments-1 has the most bytes left, but orders-2 reads its last 31 KiB at 1 KiB/s.
+    let screen = session.screen(120, 32);
+    assert!(screen.contains("Slowest: orders-2, 31 s left"), "{screen}");
 }
 
 #[test]

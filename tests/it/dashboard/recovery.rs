@@ -53,18 +53,13 @@ fn the_smallest_overview_names_the_worst_partition_and_its_loss() {
 }
 
 #[test]
-fn the_smallest_pane_shows_the_loss_and_the_options() {
+fn the_smallest_pane_shows_the_loss_and_counts_no_option_itself() {
     let screen = scanned().screen(80, 24);
     line_with(&screen, "Kafka would delete 642 valid records (96.0 KiB)");
-    for (option, loss) in [
-        ("Salvage the damaged batches", "not counted yet"),
-        ("Move it away and refetch it", "not available"),
-        // Of the 642 records, 430 are in the later segment.
-        ("Truncate only the damaged segment", "212 records lost"),
-        ("Do what Kafka would do", "642 records lost"),
-    ] {
-        assert!(line_with(&screen, option).contains(loss), "{screen}");
-    }
+    assert!(
+        line_with(&screen, "Options").contains("Not compared yet"),
+        "{screen}"
+    );
     let counts = "5 OK, 1 to trim, 1 needs a decision, 1 cannot load, 1 unreadable";
     line_with(&screen, counts);
 }
@@ -237,7 +232,7 @@ fn a_scan_shows_a_bar_for_each_log_dir_and_each_partition_in_progress() {
     }
     assert!(line_with(&screen, "Scanning").contains("50%"), "{screen}");
     assert!(screen.contains("scanning, about 18 s left"), "{screen}");
-    line_with(&screen, "█ 60.0 KiB/s  Slowest: payments-1");
+    line_with(&screen, "█ 60.0 KiB/s  Slowest: data2, 18 s left");
 }
 
 /// Applies `plan` in 2.5 seconds and opens the Broker page.
@@ -287,21 +282,6 @@ fn every_view_fits_every_size_with_long_names() {
             }
         }
     }
-}
-
-#[test]
-fn a_damaged_later_segment_leaves_the_loss_of_a_local_truncation_open() {
-    let mut plan = plan();
-    let mut partitions = plan.log_dirs[0].partitions.iter_mut();
-    let payments = partitions.find(|it| it.dir_name == "payments-1").unwrap();
-    // Only 64 KiB of this segment are valid.
-    payments.segments[2].base_offset = krescue::terms::Offset(1530);
-    payments.segments[2].bytes = 70 * 1024;
-    let mut session = with_plan(plan);
-    session.type_keys("2");
-    let screen = session.screen(80, 24);
-    let option = line_with(&screen, "Truncate only the damaged segment");
-    assert!(option.contains("not counted yet"), "{option}");
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use tempfile::TempDir;
 
 use super::*;
+use crate::support::namespace::needs_root;
 
 const PANES: [&str; 4] = [
     "┌ 2 Recovery",
@@ -182,6 +183,8 @@ fn the_help_describes_each_scenario() {
         "crashed",
         "retention",
         "full-disk",
+        "dying-disk",
+        "no-leader",
         "mirror",
         "large",
         "boot",
@@ -203,4 +206,163 @@ fn the_lost_metadata_log_of_the_demo_is_rebuilt() {
     confirm(&mut terminal);
     terminal.see("START WITH CARE  Kafka will start, with 1 warning. Retention");
     quit(terminal);
+}
+
+/// Returns the line of the next step.
+fn next_line(screen: &str) -> &str {
+    let mut lines = screen.lines();
+    lines.find(|it| it.contains("Next: ")).unwrap_or_default()
+}
+
+/// Returns the folder of a running demo, with the volumes that only its process sees.
+fn folder_of(temp: &TempDir, terminal: &Terminal) -> PathBuf {
+    let entries = std::fs::read_dir(temp.path()).unwrap();
+    let mut folders = entries.map(|it| it.unwrap().path());
+    let folder = folders.find(|it| it.join("data1").exists()).unwrap();
+    let pid = terminal.child.process_id().unwrap();
+    PathBuf::from(format!("/proc/{pid}/root{}", folder.display()))
+}
+
+fn apply_next_step(terminal: &mut Terminal, step: &str) {
+    terminal.see(&format!("Next: press R to {step}"));
+    terminal.type_keys("R");
+    terminal.see("w Enable changes");
+    confirm(terminal);
+}
+
+#[test]
+fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
+    if !needs_root() {
+        return;
+    }
+    let (temp, mut terminal) = demo(&["dying-disk"], (80, 24));
+    terminal.see("DO NOT START");
+    let folder = folder_of(&temp, &terminal);
+    assert!(std::fs::write(folder.join("data2/probe"), "").is_err());
+    apply_next_step(&mut terminal, "copy the partitions off");
+    terminal.wait_for("a safe start without data2", |it| {
+        it.contains("SAFE TO START") && !it.contains("data2")
+    });
+    let entries = std::fs::read_dir(folder.join("data2")).unwrap();
+    let dirs = entries.map(|it| it.unwrap().path());
+    let partitions: Vec<_> = dirs.filter(|it| it.is_dir()).collect();
+    assert_eq!(partitions.len(), 7);
+    for old in partitions {
+        let new = folder.join("data1").join(old.file_name().unwrap());
+        assert!(contents(&old) == contents(&new), "{}", new.display());
+    }
+    let config = std::fs::read_to_string(folder.join("server.properties")).unwrap();
+    assert!(!config.contains("data2"), "{config}");
+    quit(terminal);
+}
+
+#[test]
+fn the_partition_without_a_leader_gets_the_best_one_and_the_broker_may_start() {
+    let (_temp, mut terminal) = demo(&["no-leader"], (80, 24));
+    terminal.see("DO NOT START");
+    apply_next_step(&mut terminal, "elect");
+    terminal.see("Applied: the best replica now leads");
+    terminal.see("SAFE TO START");
+    quit(terminal);
+}
+
+/// Returns the number after `words`.
+fn number_after(text: &str, words: &str) -> Option<u64> {
+    let word = text.split_once(words)?.1.split_whitespace().next()?;
+    word.replace(',', "").parse().ok()
+}
+
+#[test]
+fn the_headline_of_the_large_demo_counts_all_partitions() {
+    let (temp, mut terminal) = demo(&["large", "--size", "24MiB"], (160, 45));
+    let screen = terminal.see("Next: press R to salvage 5 partitions");
+    let rows = screen.lines().filter(|it| it.contains("Needs decision"));
+    let losses: Vec<_> = rows.filter_map(|it| number_after(it, "iB ")).collect();
+    assert_eq!(losses.len(), 5, "{screen}");
+    let total = losses.iter().sum();
+    assert_eq!(number_after(&screen, " records ("), Some(total), "{screen}");
+    let config = folder_of(&temp, &terminal).join("server.properties");
+    let words = ["--config", config.to_str().unwrap(), "preflight"];
+    let printed = run(temp.path(), &words).out;
+    assert_eq!(
+        number_after(&printed, " records ("),
+        Some(total),
+        "{printed}"
+    );
+    quit(terminal);
+}
+
+#[test]
+fn the_recovery_pane_shows_the_losses_of_the_repair_dialog() {
+    let (_temp, mut terminal) = demo(&[], (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys("2");
+    let pane = terminal.see("Truncate only the damaged segment  loses");
+    // The leader has the records that Kafka would delete here.
+    assert!(
+        pane.contains("Do what Kafka would do             loses nothing"),
+        "{pane}"
+    );
+    let option = "Truncate only the damaged segment";
+    let in_pane = number_after(&pane, &format!("{option}  loses"));
+    terminal.type_keys("R");
+    let dialog = terminal.see("(best)");
+    assert_eq!(
+        (in_pane, number_after(&dialog, option)),
+        (Some(123), Some(123)),
+        "{dialog}"
+    );
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
+#[test]
+fn the_recovery_pane_says_that_an_undo_restored_the_files() {
+    let (_temp, mut terminal) = demo(&["metadata"], (160, 45));
+    apply_next_step(&mut terminal, "repair");
+    terminal.see("START WITH CARE");
+    terminal.type_keys("2U");
+    terminal.see("Enter Review the undo");
+    terminal.type_keys("\r");
+    terminal.see("Undo: ");
+    confirm(&mut terminal);
+    terminal.see("Restored the files from the backup.");
+    quit(terminal);
+}
+
+/// Watches a recorded demo in `pane` until it shows `end`. Returns every screen before that.
+fn watch(name: &str, pane: char, end: &str) -> Vec<String> {
+    let (_temp, mut terminal) = demo(&[name], (160, 45));
+    let mut screens = vec![terminal.see(&format!("┌ {pane} "))];
+    while let Some(last) = screens.last().filter(|it| !it.contains(end)) {
+        assert!(
+            !next_line(last).contains(&format!("press {pane} ")),
+            "{last}"
+        );
+        assert!(screens.len() < 5000, "{last}");
+        screens.push(terminal.wait_for("another screen", |it| it != last));
+    }
+    quit(terminal);
+    screens
+}
+
+#[test]
+fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
+    let screens = watch("boot", '2', "STARTED  Kafka has started");
+    let times = screens.iter().filter_map(|screen| {
+        let left = |start| Some(screen.split_once(start)?.1.split_once(" left")?.0);
+        Some((left("%, about ")?, left("Slowest: ")?.split_once(", ")?.1))
+    });
+    let times: Vec<_> = times.collect();
+    assert!(!times.is_empty());
+    assert!(
+        times.iter().all(|(total, slowest)| total == slowest),
+        "{times:?}"
+    );
+}
+
+#[test]
+fn the_cluster_demo_ends_with_a_broker_that_has_caught_up() {
+    let screens = watch("cluster", '5', "CATCHING UP");
+    assert!(screens.iter().any(|it| it.contains("DEGRADED")));
 }

@@ -191,7 +191,8 @@ fn the_metadata_demo_ends_with_a_broker_that_may_start() {
 #[test]
 fn the_large_demo_ends_with_a_broker_that_may_start() {
     let told = [
-        "At least 11 records of clicks-13 and 4 other partitions",
+        "At least 1 record of orders-2 (from offset 247,",
+        "records of audit-12 and 8 other partitions",
         "Not read yet by audit-0",
     ];
     assert_demo_can_start(&["large", "--size", "24MiB"], 1, &told);

@@ -271,6 +271,7 @@ impl Logs {
         for row in &mut self.rows {
             row.place = Place::Gone;
         }
+        self.forget_dirs_not_in(listing);
         for facts in listing {
             let dir = self.dir_at(&facts.path).unwrap_or_else(|| {
                 self.dirs.push(DirRow {
@@ -309,6 +310,23 @@ impl Logs {
         }
         self.refresh_damage(listing);
         self.name_dirs();
+    }
+
+    /// Removes the log dirs that the broker no longer has. Their rows keep their ids, and belong to no log dir.
+    fn forget_dirs_not_in(&mut self, listing: &[LogDirFacts]) {
+        let is_listed = |dir: &DirRow| listing.iter().any(|it| it.path == dir.path);
+        if self.dirs.iter().all(is_listed) {
+            return;
+        }
+        let old = std::mem::take(&mut self.dirs);
+        self.dirs = old.iter().filter(|it| is_listed(it)).cloned().collect();
+        let moved: Vec<_> = old.iter().map(|it| self.dir_at(&it.path)).collect();
+        self.by_name.clear();
+        for row in &mut self.rows {
+            let dir = moved.get(row.dir).copied().flatten();
+            row.dir = dir.unwrap_or(usize::MAX);
+            (self.by_name).extend(dir.map(|dir| ((dir, row.dir_name.clone()), row.id)));
+        }
     }
 
     /// Returns the listed rows by name. `ids` keeps the order from call to call, which makes sorting cheap.

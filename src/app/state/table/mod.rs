@@ -4,7 +4,6 @@ mod column;
 pub(crate) mod digest;
 mod filter;
 pub(crate) mod progress;
-pub(crate) mod repair;
 pub(crate) mod status;
 
 use std::cmp::{Ordering, Reverse};

@@ -1,5 +1,6 @@
 //! `demo`: the dashboard on embedded data, in a temporary folder.
 
+mod dying_disk;
 mod folder;
 mod large;
 mod scenario;
@@ -8,11 +9,11 @@ use std::io::Write as _;
 use std::path::Path;
 
 use super::dashboard::{has_terminal, open, open_recording};
-use crate::cli::args::{DemoArgs, GlobalArgs, Scenario};
+use crate::cli::args::{DemoArgs, GlobalArgs, Scenario, Story};
 use crate::dashboard::Show;
 use crate::demo::{
     DemoError, DemoTree, FullVolume, Marker, fill_disk, write_broker, write_lost_metadata,
-    write_mirror, write_size_limited,
+    write_mirror, write_no_leader, write_size_limited,
 };
 use crate::ops::context::demo_folder;
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
@@ -29,7 +30,12 @@ struct Written {
     mirror: MirrorSources,
 }
 
-pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit, OpError> {
+pub(in crate::cli) fn demo(
+    args: &DemoArgs,
+    story: Option<Story>,
+    global: &GlobalArgs,
+) -> Result<Exit, OpError> {
+    let story = story.unwrap_or(Story::Released(args.scenario));
     demo_folder::disable_network();
     if args.scenario != Scenario::Large && args.size.is_some() {
         return Err(
@@ -40,16 +46,16 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     if !has_terminal() {
         return Err(OpError::usage("the demo needs a terminal").code(ErrorCode::NoTerminal));
     }
-    let mut start = scenario::start(args.scenario);
-    if let Some(recording) = scenario::recording(args.scenario)? {
+    let mut start = scenario::start(story);
+    if let Some(recording) = scenario::recording(story)? {
         return open_recording(recording, 1, start, global);
     }
-    let folder = folder::create(args.scenario)?;
+    let folder = folder::create(story)?;
     let Written {
         tree,
         volume,
         mirror,
-    } = write(args, folder.path())?;
+    } = write(story, args.size, folder.path())?;
     let mut context = context(global, tree, folder.path())?;
     context.mirror = mirror;
     let limit = volume.as_ref().and_then(FullVolume::limit);
@@ -57,7 +63,11 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
         report(limit);
         start.hint = Some(scenario::NOT_FULL_HINT.to_owned());
     }
-    let exit = open(context, Show::Host, limit, start)?;
+    let show = || open(context, Show::Host, limit, start);
+    let exit = match story {
+        Story::DyingDisk => dying_disk::with_operator(folder.path(), show)?,
+        Story::Released(_) | Story::NoLeader => show()?,
+    };
     if folder::has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
         let kept = folder.keep();
@@ -69,21 +79,27 @@ pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit,
     Ok(exit)
 }
 
-fn write(args: &DemoArgs, folder: &Path) -> Result<Written, OpError> {
+fn write(story: Story, size: Option<u64>, folder: &Path) -> Result<Written, OpError> {
     Marker::default().write(folder).map_err(failed)?;
     let (mut volume, mut mirror) = (None, MirrorSources::default());
-    let tree = match args.scenario {
-        Scenario::Crashed | Scenario::Boot | Scenario::Cluster => {
+    let tree = match story {
+        Story::Released(Scenario::Crashed | Scenario::Boot | Scenario::Cluster) => {
             write_broker(folder).map_err(failed)?
         }
-        Scenario::Retention => write_size_limited(folder).map_err(failed)?,
-        Scenario::Metadata => write_lost_metadata(folder).map_err(failed)?,
-        Scenario::FullDisk => {
+        Story::NoLeader => write_no_leader(folder).map_err(failed)?,
+        Story::DyingDisk => {
+            let (tree, mounted) = dying_disk::write(folder)?;
+            volume = Some(mounted);
+            tree
+        }
+        Story::Released(Scenario::Retention) => write_size_limited(folder).map_err(failed)?,
+        Story::Released(Scenario::Metadata) => write_lost_metadata(folder).map_err(failed)?,
+        Story::Released(Scenario::FullDisk) => {
             let full = fill_disk(folder, write_broker).map_err(failed)?;
             volume = Some(full.volume);
             full.tree
         }
-        Scenario::Mirror => {
+        Story::Released(Scenario::Mirror) => {
             let demo = write_mirror(folder).map_err(failed)?;
             mirror.mm2 = Some(demo.mm2);
             let place = |(alias, dirs)| ClusterSource {
@@ -93,7 +109,7 @@ fn write(args: &DemoArgs, folder: &Path) -> Result<Written, OpError> {
             mirror.cluster = demo.clusters.into_iter().map(place).collect();
             demo.tree
         }
-        Scenario::Large => large::write(folder, args.size)?,
+        Story::Released(Scenario::Large) => large::write(folder, size)?,
     };
     Ok(Written {
         tree,

@@ -1,7 +1,7 @@
 //! Where each scenario starts, and what it suggests.
 
 use crate::app::PaneId;
-use crate::cli::args::Scenario;
+use crate::cli::args::{Scenario, Story};
 use crate::dashboard::Start;
 use crate::demo::{boot_recording, cluster_recording};
 use crate::ops::OpError;
@@ -13,37 +13,45 @@ pub(super) const NOT_FULL_HINT: &str =
     "Demo: data1 is full only if root runs this. To free space anyway, press F.";
 
 /// Returns the pane that a scenario opens on, and its hint.
-pub(super) fn start(scenario: Scenario) -> Start {
-    let (pane, hint) = match scenario {
-        Scenario::Crashed => (
+pub(super) fn start(story: Story) -> Start {
+    let (pane, hint) = match story {
+        Story::Released(Scenario::Crashed) => (
             PaneId::Overview,
             "Demo: a crashed broker that is safe to play with. To recover it, press R.",
         ),
-        Scenario::Retention => (
+        Story::Released(Scenario::Retention) => (
             PaneId::Segments,
             "Demo: press W and type 1d to see what a retention of one day would free.",
         ),
-        Scenario::FullDisk => (
+        Story::Released(Scenario::FullDisk) => (
             PaneId::Volumes,
             "Demo: data1 is full. Press R for the safest way, or F to choose yourself.",
         ),
-        Scenario::Metadata => (
+        Story::DyingDisk => (
+            PaneId::Overview,
+            "Demo: data2 is dying. Press R to copy it. The demo then edits log.dirs.",
+        ),
+        Story::NoLeader => (
+            PaneId::Overview,
+            "Demo: payments-0 has no leader, and this broker lost records. Press R.",
+        ),
+        Story::Released(Scenario::Metadata) => (
             PaneId::Overview,
             "Demo: the metadata log is lost. To rebuild it from the partitions, press R.",
         ),
-        Scenario::Mirror => (
+        Story::Released(Scenario::Mirror) => (
             PaneId::Mirror,
             "Demo: the primary cluster is lost. To fail over to the secondary, press f.",
         ),
-        Scenario::Large => (
+        Story::Released(Scenario::Large) => (
             PaneId::Recovery,
             "Demo: watch the scan find the damaged partitions, then press R to recover.",
         ),
-        Scenario::Boot => (
+        Story::Released(Scenario::Boot) => (
             PaneId::Recovery,
             "Demo: a real broker recovers 3.3 GiB. Watch each partition, or press 1.",
         ),
-        Scenario::Cluster => (
+        Story::Released(Scenario::Cluster) => (
             PaneId::Replicas,
             "Demo: broker 3 fails and catches up. To see its partitions, press Enter.",
         ),
@@ -55,11 +63,13 @@ pub(super) fn start(scenario: Scenario) -> Start {
 }
 
 /// Returns the recording that a scenario replays, or `None` if it works on files.
-pub(super) fn recording(scenario: Scenario) -> Result<Option<Recording>, OpError> {
+pub(super) fn recording(story: Story) -> Result<Option<Recording>, OpError> {
     let name = "the demo";
-    Ok(match scenario {
-        Scenario::Boot => Some(skip_to_recovery(Recording::read(boot_recording(), name)?)),
-        Scenario::Cluster => Some(Recording::read(cluster_recording(), name)?),
+    Ok(match story {
+        Story::Released(Scenario::Boot) => {
+            Some(skip_to_recovery(Recording::read(boot_recording(), name)?))
+        }
+        Story::Released(Scenario::Cluster) => Some(Recording::read(cluster_recording(), name)?),
         _ => None,
     })
 }
@@ -91,8 +101,8 @@ mod tests {
 
     #[test]
     fn every_hint_fits_on_a_screen_of_80_columns() {
-        for scenario in Scenario::value_variants() {
-            let hint = start(*scenario).hint.unwrap();
+        for story in Story::value_variants() {
+            let hint = start(*story).hint.unwrap();
             assert!(hint.chars().count() <= 76, "{hint}");
         }
     }

@@ -1,0 +1,50 @@
+//! Writes the data of `demo dying-disk`, and takes the one step of an evacuation that krescue leaves to the operator.
+
+use std::path::Path;
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::Duration;
+
+use super::failed;
+use super::folder::has_running_job;
+use crate::demo::{DemoTree, FullVolume, is_evacuated, retire_disk, write_dying_disk};
+use crate::ops::OpError;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How long the dashboard gets to show the instruction before the demo follows it.
+const READING_TIME: Duration = Duration::from_secs(6);
+
+pub(super) fn write(folder: &Path) -> Result<(DemoTree, FullVolume), OpError> {
+    write_dying_disk(folder).map_err(failed)?.map_err(|error| {
+        OpError::refused("cannot mount the read-only volume of this demo")
+            .because(&error)
+            .hint("Run it as root, or on a host that allows user namespaces.")
+    })
+}
+
+/// Runs `show`, and removes the dying disk from `log.dirs` once it is evacuated.
+pub(super) fn with_operator<T>(folder: &Path, show: impl FnOnce() -> T) -> T {
+    let (open, closed) = channel::<()>();
+    let operator = move || {
+        let pause = |time| closed.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
+        let is_done = || is_evacuated(folder) && !has_running_job(folder);
+        while pause(POLL_INTERVAL) {
+            if is_done() && pause(READING_TIME) && is_done() {
+                match retire_disk(folder) {
+                    Ok(()) => {
+                        tracing::info!(target: "krescue", "The demo removed data2 from log.dirs for you.");
+                    }
+                    Err(error) => {
+                        tracing::warn!(target: "krescue", "The demo cannot edit log.dirs: {error}");
+                    }
+                }
+                return;
+            }
+        }
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(operator);
+        // Dropping the sender ends the thread, also after a panic.
+        let _open = open;
+        show()
+    })
+}
