@@ -41,7 +41,7 @@ pub(crate) use hang::{
 pub use io_priority::become_idle_reader;
 pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};
-pub(crate) use mounts::mounts_seen_from_here;
+pub(crate) use mounts::{mounts_seen_from_here, parse_mount};
 pub use mounts::{Mount, mount_of, read_mounts};
 pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writers_in};
 pub use ownership::{Inheritance, Ownership};
@@ -55,7 +55,7 @@ pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};
 pub use session::{changes_forbidden, forbid_changes};
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
-pub(crate) use superblock::ext_bytes;
+pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};
 pub use unpack::{UnpackError, unpack};
 pub(crate) use volume::is_on_parents_mount;

@@ -97,7 +97,7 @@ fn missing_of(fstab: &str, mounts: &[Mount], path: &Path) -> Option<PathBuf> {
     (!is_mounted).then_some(deepest)
 }
 
-fn parse_mount(line: &[u8]) -> Option<Mount> {
+pub(crate) fn parse_mount(line: &[u8]) -> Option<Mount> {
     let fields: Vec<&[u8]> = line.split(|byte| *byte == b' ').collect();
     let separator = fields.iter().position(|field| *field == b"-")?;
     let text = |field: Option<&&[u8]>| Some(String::from_utf8_lossy(field?).into_owned());

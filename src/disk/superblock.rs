@@ -24,10 +24,11 @@ pub(crate) fn ext_bytes(device: &Path, dir: &Path) -> Option<u64> {
     let mut block = [0; 1024];
     let file = File::open(device).ok()?;
     file.read_exact_at(&mut block, START).ok()?;
-    decode(&block)
+    ext_bytes_in(&block)
 }
 
-fn decode(block: &[u8]) -> Option<u64> {
+/// Returns the size that a superblock states.
+pub(crate) fn ext_bytes_in(block: &[u8]) -> Option<u64> {
     let number = |at: usize, len: usize| {
         let bytes = block.get(at..at + len)?.iter().rev();
         Some(bytes.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))

@@ -6,6 +6,8 @@
 mod boot;
 pub mod cluster;
 mod compat;
+#[doc(hidden)]
+pub mod fuzzing;
 mod heap;
 mod host;
 mod jar;

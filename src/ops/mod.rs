@@ -14,6 +14,8 @@ pub(crate) mod diagnostics;
 pub(crate) mod error;
 mod error_code;
 pub(crate) mod export;
+#[doc(hidden)]
+pub mod fuzzing;
 pub(crate) mod leaders;
 pub(crate) mod metadata;
 pub mod mirror;

@@ -30,20 +30,12 @@ fn regression_inputs_pass() {
     }
 }
 
+/// `tests/fuzz/run.py` takes the names of the targets from these directories.
 #[test]
-fn each_check_is_a_target_and_each_target_a_check() {
-    let targets = std::fs::read_dir(fuzz_dir().join("targets")).unwrap();
-    let mut targets: Vec<String> = targets
-        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
-        .collect();
-    targets.sort();
-    let mut checks = CHECKS.map(|(name, _)| format!("{name}.rs"));
-    checks.sort();
-    assert_eq!(targets, checks);
-    for target in targets {
-        let text = std::fs::read_to_string(fuzz_dir().join("targets").join(&target)).unwrap();
-        let name = target.strip_suffix(".rs").unwrap();
-        assert!(text.contains(&format!("checks::run(\"{name}\", bytes)")));
+fn each_regression_dir_has_a_check() {
+    for entry in std::fs::read_dir(fuzz_dir().join("regressions")).unwrap() {
+        let dir = entry.unwrap().file_name();
+        assert!(CHECKS.iter().any(|(name, _)| dir == *name), "{}", dir.display());
     }
 }
 

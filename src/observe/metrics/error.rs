@@ -7,7 +7,7 @@ use super::agent::MetricsAgent;
 
 /// A failed request to a metrics agent.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum MetricsError {
+pub(in crate::observe) enum MetricsError {
     #[error("did not respond within {} s", .0.as_secs())]
     Timeout(Duration),
     #[error(transparent)]

@@ -77,7 +77,7 @@ fn left(end: Instant) -> io::Result<Duration> {
 }
 
 /// Returns the body of a complete response.
-fn body(answer: &[u8]) -> Result<Vec<u8>, MetricsError> {
+pub(in crate::observe) fn body(answer: &[u8]) -> Result<Vec<u8>, MetricsError> {
     let head = answer.get(..MAX_HEADER_BYTES).unwrap_or(answer);
     let end = memchr::memmem::find(head, b"\r\n\r\n").ok_or(MetricsError::NotHttp)?;
     let (head, body) = answer.split_at(end + 4);

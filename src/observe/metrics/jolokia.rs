@@ -14,7 +14,7 @@ pub(super) const REQUEST: &str = "/read/kafka.log:type=LogManager,name=remaining
 /// # Errors
 ///
 /// Fails if the text is not JSON or Jolokia reports an error.
-pub(super) fn parse(text: &[u8]) -> Result<BootMetrics, MetricsError> {
+pub(in crate::observe) fn parse(text: &[u8]) -> Result<BootMetrics, MetricsError> {
     let answer: Value = serde_json::from_slice(text).map_err(MetricsError::NotJolokia)?;
     let mut metrics = BootMetrics::default();
     match answer.get("status").and_then(Value::as_u64) {

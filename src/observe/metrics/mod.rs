@@ -5,11 +5,11 @@
 
 mod agent;
 mod error;
-mod http;
-mod jolokia;
+pub(super) mod http;
+pub(super) mod jolokia;
 mod object_name;
 mod poll;
-mod prometheus;
+pub(super) mod prometheus;
 mod sample;
 
 pub use agent::{AgentKind, MetricsAgent, agents_of_process};

@@ -9,7 +9,7 @@ use super::object_name::unquoted;
 use super::sample::{BootMetrics, Gauge, count, plain};
 
 /// Returns the recovery gauges in the exporter's `text`. Other lines are skipped.
-pub(super) fn parse(text: &str) -> BootMetrics {
+pub(in crate::observe) fn parse(text: &str) -> BootMetrics {
     let mut metrics = BootMetrics::default();
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         // A cheap filter: most lines are other metrics.

@@ -85,6 +85,13 @@ impl Script {
         })
     }
 
+    /// Reads the script `text` alone. No path exists below its root, so it reads no file.
+    pub(super) fn of_text(text: &str) -> Self {
+        Self::explore(Path::new("/dev/null"), |script| {
+            script.run(Path::new("/script"), text);
+        })
+    }
+
     /// Calls `read` with every assignment, and again without each one that is in a branch.
     fn explore(root: &Path, read: impl Fn(&mut Self)) -> Self {
         let pass = |left_out| {

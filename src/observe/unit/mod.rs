@@ -2,7 +2,7 @@
 
 mod files;
 mod service;
-mod words;
+pub(super) mod words;
 
 use std::collections::BTreeMap;
 use std::io;

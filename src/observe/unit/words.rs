@@ -4,7 +4,7 @@ use std::iter::Peekable;
 use std::str::Chars;
 
 /// Splits a setting at blanks outside quotes, and removes the quotes.
-pub(super) fn split_words(text: &str) -> Vec<String> {
+pub(in crate::observe) fn split_words(text: &str) -> Vec<String> {
     let mut words = Vec::new();
     let mut word = String::new();
     let mut quote = None;
@@ -24,7 +24,7 @@ pub(super) fn split_words(text: &str) -> Vec<String> {
 }
 
 /// Returns the assignments of an `EnvironmentFile=`. Values are literal: systemd expands no variables in them.
-pub(super) fn environment_file(text: &str) -> Vec<(String, String)> {
+pub(in crate::observe) fn environment_file(text: &str) -> Vec<(String, String)> {
     let text = text.replace("\r\n", "\n");
     let mut chars = text.chars().peekable();
     let mut found = Vec::new();

@@ -10,7 +10,10 @@ use krescue::format::file_name::{DirName, PartitionFile, leading_offset, segment
 use krescue::format::leader_epoch_checkpoint;
 use krescue::format::legacy_message::{base_offset, messages};
 use krescue::format::meta_properties::MetaProperties;
-use krescue::format::metadata_record::MetadataRecord;
+use krescue::format::metadata_record::{
+    MetadataRecord, decode_kraft_version, decode_leader_change, decode_snapshot_header,
+    decode_voters,
+};
 use krescue::format::offset_checkpoint::OffsetCheckpoint;
 use krescue::format::partition_metadata::PartitionMetadata;
 use krescue::format::producer_snapshot::{decode, encode};
@@ -154,6 +157,10 @@ pub(crate) fn file_names(bytes: &[u8]) {
 
 /// Decodes a KRaft metadata record.
 pub(crate) fn metadata_record(bytes: &[u8]) {
+    let _ = decode_kraft_version(bytes);
+    let _ = decode_voters(bytes);
+    let _ = decode_leader_change(bytes);
+    let _ = decode_snapshot_header(bytes);
     if MetadataRecord::decode(bytes).is_ok() {
         assert!(MetadataRecord::decode_type(bytes).is_ok());
     }
@@ -161,11 +168,18 @@ pub(crate) fn metadata_record(bytes: &[u8]) {
 
 /// Builds the image from a metadata log and a snapshot.
 pub(crate) fn metadata_image(bytes: &[u8]) {
+    let (snapshot, log) = bytes.split_at(bytes.len() / 2);
+    fold(snapshot, log);
+    let whole = super::sealed(bytes);
+    fold(&whole, &[]);
+    fold(&[], &whole);
+}
+
+fn fold(snapshot: &[u8], log: &[u8]) {
     let names = [
         "00000000000000000000.log".to_owned(),
         "00000000000000000007-0000000001.checkpoint".to_owned(),
     ];
-    let (snapshot, log) = bytes.split_at(bytes.len() / 2);
     let folded = fold_dir(&names, None, |name, position, count| {
         let file = if name.contains('-') { snapshot } else { log };
         let from =

@@ -4,12 +4,16 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt as _;
 
 use krescue::cli::args::normalized;
+use krescue::client::Address;
 use krescue::format::argument::{parse_duration_ms, parse_partition, parse_percent, parse_time};
-use krescue::format::quantity::parse_size;
+use krescue::format::properties::Properties;
+use krescue::format::quantity::{parse_rate, parse_size};
 use krescue::format::text::{decode, host_output as find_hosts};
-use krescue::mirror::ConnectFile;
+use krescue::mirror::{ConnectFile, NamePattern};
 use krescue::observe::server_log::LogReader;
-use krescue::settings::parse_topic_config;
+use krescue::observe::{MetricsAgent, seconds_of, version_of_jar_name};
+use krescue::settings::{ConfigCheck, parse_topic_config};
+use krescue::terms::KafkaVersion;
 
 const LIMIT: usize = 1 << 20;
 
@@ -33,6 +37,12 @@ pub(crate) fn values(bytes: &[u8]) {
                 .is_none_or(|it| it.partition >= 0 && !it.topic.contains('/'))
         );
         let _ = parse_time(text);
+        let _ = parse_rate(text);
+        let _ = seconds_of(text);
+        let _ = text.parse::<KafkaVersion>();
+        let _ = version_of_jar_name(text);
+        let _ = Address::parse_list(text);
+        let _ = MetricsAgent::parse_url(text);
     }
 }
 
@@ -89,5 +99,33 @@ pub(crate) fn connect_file(bytes: &[u8]) {
                 .get("clusters")
                 .is_some_and(|list| list.contains(','))
         );
+    }
+}
+
+/// Checks a `server.properties` against three releases. Each issue has a text.
+pub(crate) fn broker_config(bytes: &[u8]) {
+    // With these keys the check would open the paths that the input names.
+    let names_files = |key: &str| key.contains("providers") || key.contains("location");
+    if !Properties::parse(bytes)
+        .is_ok_and(|file| !file.entries.iter().any(|it| names_files(&it.key)))
+    {
+        return;
+    }
+    let check = ConfigCheck::new(bytes, Vec::new());
+    for (major, minor, patch) in [(2, 8, 2), (3, 9, 1), (4, 4, 0)] {
+        let issues = check.issues(KafkaVersion::new(major, minor, patch));
+        assert!(issues.iter().all(|issue| !issue.text.is_empty()));
+    }
+}
+
+/// Compiles the first line as a list of Java patterns, and matches the other lines.
+pub(crate) fn name_patterns(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(&bytes[..bytes.len().min(200)]);
+    let mut lines = text.lines();
+    if let Ok(pattern) = NamePattern::parse(lines.next().unwrap_or_default()) {
+        for name in lines {
+            let _ = pattern.matches(name);
+            let _ = pattern.item_that_matches(name);
+        }
     }
 }

@@ -40,6 +40,11 @@ pub(crate) fn batch_search(bytes: &[u8]) {
 
 /// Scans any bytes as a segment. The prefix that the scanner accepts must also be valid when it is scanned alone.
 pub(crate) fn segment_scan(bytes: &[u8]) {
+    scan_twice(bytes);
+    scan_twice(&super::sealed(bytes));
+}
+
+fn scan_twice(bytes: &[u8]) {
     let whole = scan(Offset(0), bytes);
     let valid = usize::try_from(whole.valid_up_to.0).unwrap();
     let again = scan(Offset(0), &bytes[..valid]);

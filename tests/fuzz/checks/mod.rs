@@ -2,8 +2,11 @@
 
 mod credentials;
 mod decoders;
+mod host;
 mod input;
 mod logs;
+mod records;
+mod stored;
 mod texts;
 mod wire;
 
@@ -11,7 +14,7 @@ mod wire;
 pub(crate) type Check = (&'static str, fn(&[u8]));
 
 /// All checks.
-pub(crate) const CHECKS: [Check; 29] = [
+pub(crate) const CHECKS: [Check; 40] = [
     ("batch_framing", decoders::batch_framing),
     ("record_batch", decoders::record_batch),
     ("control_record", decoders::control_record),
@@ -41,14 +44,32 @@ pub(crate) const CHECKS: [Check; 29] = [
     ("connect_file", input::connect_file),
     ("frames", wire::frames),
     ("responses", wire::responses),
+    ("internal_topics", records::internal_topics),
+    ("mirror_records", records::mirror_records),
+    ("metadata_backup", stored::metadata_backup),
+    ("stored_texts", stored::stored_texts),
+    ("archive", stored::archive),
+    ("pod", host::pod),
+    ("shell_script", host::shell_script),
+    ("host_files", host::host_files),
+    ("metrics", host::metrics),
+    ("broker_config", input::broker_config),
+    ("name_patterns", input::name_patterns),
 ];
 
-/// Runs the check of a target.
-#[cfg_attr(test, expect(dead_code, reason = "for the fuzzer's targets"))]
-pub(crate) fn run(name: &str, bytes: &[u8]) {
-    for (known, check) in CHECKS {
-        if known == name {
-            check(bytes);
+/// Returns `log` with the checksum of each batch corrected, so that a changed batch reaches the code after that check.
+fn sealed(log: &[u8]) -> Vec<u8> {
+    let mut log = log.to_vec();
+    let mut rest = log.as_mut_slice();
+    while let Some(length) = rest.get(8..12) {
+        let length = u32::from_be_bytes(length.try_into().unwrap()) as usize + 12;
+        if length < 61 || length > rest.len() {
+            break;
         }
+        let (batch, after) = rest.split_at_mut(length);
+        let crc = krescue::format::checksum::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+        rest = after;
     }
+    log
 }

@@ -1,0 +1,44 @@
+//! Fuzz checks for what krescue reads about a broker's host.
+
+use std::fs;
+
+use krescue::observe::{self, kernel_io_errors, supervision_of};
+use krescue::ops;
+
+/// Reads a broker's pod. A rescue pod has a name that Kubernetes accepts as a host name.
+pub(crate) fn pod(bytes: &[u8]) {
+    if let Some(manifest) = ops::fuzzing::rescue_pod(bytes) {
+        let name = manifest["metadata"]["name"].as_str().unwrap();
+        assert!(name.starts_with("krescue-") && name.len() <= 63, "{name}");
+    }
+}
+
+/// Reads a start script and the quoted words of systemd, none of which is empty.
+pub(crate) fn shell_script(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    observe::fuzzing::shell_script(&text);
+    assert!(!observe::fuzzing::unit_words(&text).contains(&String::new()));
+}
+
+/// Reads the input as a systemd unit, as the kernel's log, as a mount and as a superblock.
+pub(crate) fn host_files(bytes: &[u8]) {
+    let root = tempfile::tempdir().unwrap();
+    let root = root.path();
+    for (file, bytes) in [
+        ("proc/1/cgroup", &b"0::/system.slice/kafka.service\n"[..]),
+        ("etc/systemd/system/kafka.service", bytes),
+        ("dev/kmsg", bytes),
+    ] {
+        fs::create_dir_all(root.join(file).parent().unwrap()).unwrap();
+        fs::write(root.join(file), bytes).unwrap();
+    }
+    assert!(supervision_of(root, 1).unit.is_some());
+    kernel_io_errors(&root.join("dev/kmsg"));
+    ops::fuzzing::mount(bytes);
+    ops::fuzzing::superblock(bytes);
+}
+
+/// Reads the response of Jolokia or of the JMX exporter.
+pub(crate) fn metrics(bytes: &[u8]) {
+    observe::fuzzing::metrics(bytes);
+}

@@ -1,0 +1,62 @@
+//! Fuzz checks for the files that krescue writes and reads again.
+
+use std::path::{Component, Path};
+
+use krescue::format::archive::{Node, entries};
+use krescue::ops::fuzzing;
+use krescue::plan::Content;
+use krescue::present::recording::{Header, Recorded};
+
+/// The length of the last line of a backup.
+const CHECKSUM_LEN: usize = 72;
+
+/// Reads a metadata backup, also with corrected checksums. A backup that is accepted survives its encoding, and its file
+/// name has no directory.
+pub(crate) fn metadata_backup(bytes: &[u8]) {
+    let covered = &bytes[..bytes.len().saturating_sub(CHECKSUM_LEN)];
+    let header = covered.iter().position(|byte| *byte == b'\n');
+    let (header, files) = covered.split_at(header.map_or(0, |end| end + 1));
+    let covered = [header, &super::sealed(files)].concat();
+    let checksum = format!("sha256:{}\n", Content::new(covered.clone()).sha256);
+    for bytes in [bytes, &[&covered, checksum.as_bytes()].concat()] {
+        if let Some(read) = fuzzing::metadata_backup(bytes) {
+            assert!(!read.1.contains('/'));
+            assert!(fuzzing::metadata_backup(&read.0) == Some(read));
+        }
+    }
+}
+
+/// Reads an evacuation's gap map, the accepted losses and a recording. The first two survive their encoding.
+pub(crate) fn stored_texts(bytes: &[u8]) {
+    if let Some(text) = fuzzing::gap_map(bytes) {
+        assert_eq!(fuzzing::gap_map(text.as_bytes()), Some(text));
+    }
+    let text = fuzzing::accepted_losses(bytes);
+    assert_eq!(fuzzing::accepted_losses(text.as_bytes()), text);
+    for line in String::from_utf8_lossy(bytes).lines() {
+        let _ = Header::parse(line);
+        let _ = Recorded::parse(line);
+    }
+}
+
+/// Lists a tar archive, with the checksum of its first header corrected. No entry lies outside the archive's folder, and no
+/// data outside its file.
+pub(crate) fn archive(bytes: &[u8]) {
+    let mut bytes = bytes.to_vec();
+    if let Some(header) = bytes.get_mut(..512) {
+        header[148..156].fill(b' ');
+        let sum: u32 = header.iter().copied().map(u32::from).sum();
+        header[148..155].copy_from_slice(format!("{sum:06o}\0").as_bytes());
+    }
+    for entry in entries(&bytes).flatten() {
+        let mut names = Path::new(&*entry.path).components();
+        assert!(names.all(|it| matches!(it, Component::Normal(_) | Component::CurDir)));
+        if let Node::File { length, parts } = entry.node {
+            assert!(
+                parts
+                    .iter()
+                    .all(|(at, part)| at + part.len() as u64 <= length)
+            );
+        }
+    }
+}
