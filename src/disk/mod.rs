@@ -41,8 +41,8 @@ pub(crate) use hang::{
 pub use io_priority::become_idle_reader;
 pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};
-pub(crate) use mounts::{mounts_seen_from_here, parse_mount};
 pub use mounts::{Mount, mount_of, read_mounts};
+pub(crate) use mounts::{mounts_seen_from_here, parse_mount};
 pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writers_in};
 pub use ownership::{Inheritance, Ownership};
 #[cfg(feature = "tui")]

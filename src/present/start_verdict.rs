@@ -18,6 +18,8 @@ use crate::terms::Order;
 pub(crate) const CONFIG_UNCHECKED: &str = "config_unchecked";
 /// The rule that reports that no batch was read.
 pub(crate) const BATCHES_UNREAD: &str = "batches_unread";
+/// The rule that reports a segment which an interrupted job left half split.
+pub(crate) const HALF_SPLIT: &str = "half_split";
 /// The rule name of the findings that come from reading the partitions.
 pub(crate) const LOG_RULE: &str = "log";
 
@@ -242,8 +244,9 @@ pub(crate) fn subject(problem: &Problem) -> Option<String> {
 }
 
 /// Describes what startup does about a fatal problem.
-pub(crate) fn failure_text(at_boot: StartupEffect) -> &'static str {
-    match at_boot {
+pub(crate) fn failure_text(problem: &Problem) -> &'static str {
+    match problem.at_boot {
+        _ if problem.rule == HALF_SPLIT => "Kafka's recovery could go wrong",
         StartupEffect::EmptiesSegments => "Kafka would empty segments",
         StartupEffect::DirOffline => "Kafka would take a log dir offline",
         StartupEffect::MarksStray => "Kafka would discard partitions as stray",
@@ -258,7 +261,7 @@ pub(crate) fn failure_text(at_boot: StartupEffect) -> &'static str {
 
 fn failure_reason<'a>(fatal: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     let first = *fatal.first()?;
-    let outcome = failure_text(first.at_boot);
+    let outcome = failure_text(first);
     let file = first.finding.file.as_deref().filter(|file| *file != ".");
     let cause = match (subject(first), file) {
         (Some(subject), Some(file)) if !file.starts_with('/') => {

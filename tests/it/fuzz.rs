@@ -35,7 +35,11 @@ fn regression_inputs_pass() {
 fn each_regression_dir_has_a_check() {
     for entry in std::fs::read_dir(fuzz_dir().join("regressions")).unwrap() {
         let dir = entry.unwrap().file_name();
-        assert!(CHECKS.iter().any(|(name, _)| dir == *name), "{}", dir.display());
+        assert!(
+            CHECKS.iter().any(|(name, _)| dir == *name),
+            "{}",
+            dir.display()
+        );
     }
 }
 

@@ -6,11 +6,13 @@ use std::io::{BufRead, BufReader, Read as _};
 use std::path::PathBuf;
 use std::process::{Child, Stdio};
 
+use krescue::engine::{Confirmed, JobOutcome, JobSpec, PlanStore, Who, apply_here};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::signal::Signal;
 
 use crate::support::apply::{contents, copy_tree};
-use crate::support::fixture::Tree;
+use crate::support::faults::{Fault, FaultyStorage};
+use crate::support::fixture::{BatchSpec, Tree, segment};
 use crate::support::jobs::{StartedJob, damaged_logs, halt_job, kill_after_bytes, progress_bytes};
 use crate::support::program::{RunOutput, program, run, run_output};
 
@@ -18,6 +20,8 @@ const LOGS: usize = 50;
 const ROUNDS: u64 = 20;
 /// The number of attempts for a round in which the job finishes before the kill.
 const TRIES: usize = 10;
+/// An offset that no segment of the fixture can index.
+const FAR: i64 = 1 << 32;
 
 type Files = BTreeMap<PathBuf, Vec<u8>>;
 
@@ -245,4 +249,102 @@ fn storing_a_plan_creates_a_missing_state_dir() {
         let ran = recover(&tree, &["--state-dir", state]).exits(3);
         assert_eq!(ran.summary()["stored"], true, "{state}");
     }
+}
+
+/// Applies the stored plan `hash` as a job that dies once `file` has appeared or disappeared.
+fn die_at(tree: &Tree, hash: &str, file: PathBuf) {
+    let state = tree.path("state");
+    let stored = PlanStore::new(&state).find(hash).unwrap();
+    let spec = JobSpec::of(
+        &stored,
+        stored.plan.now,
+        Who::named("a test"),
+        Confirmed::YesToAll,
+    );
+    let job = state.join("jobs").join(&hash[..8]);
+    fs::create_dir_all(&job).unwrap();
+    fs::write(job.join("spec.json"), serde_json::to_vec(&spec).unwrap()).unwrap();
+    let existed = file.exists();
+    let storage = FaultyStorage::new(move |_| {
+        if file.exists() == existed {
+            Fault::None
+        } else {
+            Fault::Fails(nix::libc::EIO)
+        }
+    });
+    assert_ne!(
+        apply_here(&storage, &state, &stored, &spec, |_| ()),
+        JobOutcome::Done
+    );
+}
+
+fn with_state(tree: &Tree, arguments: &[&str]) -> RunOutput {
+    let options = ["--state-dir", "state", "--json"];
+    run(
+        &tree.path("."),
+        &[&RECOVER[..6], &options, arguments].concat(),
+    )
+}
+
+/// Returns a log whose split has written the second piece and not yet shortened the first, and the hash of that plan.
+fn half_split() -> (Tree, String) {
+    let tree = Tree::t4_unflushed();
+    tree.edit(&tree.t0(3000, "log"), |bytes| {
+        bytes.extend(BatchSpec::new(FAR).encode());
+    });
+    let plan = with_state(&tree, &["recover"]).summary();
+    let hash = plan["plan"].as_str().unwrap().to_owned();
+    die_at(&tree, &hash, tree.t0(FAR, "log"));
+    (tree, hash)
+}
+
+/// Returns the arguments of the command that finishes a split, if `command` reports one.
+fn finishing_command(tree: &Tree, command: &str) -> Option<Vec<String>> {
+    let ran = with_state(tree, &[command]);
+    let last = ran.lines().pop().unwrap();
+    let (_, command) = last["next_text"].as_str()?.split_once("job: krescue ")?;
+    assert_eq!(last["verdict"], "do_not_start");
+    assert_eq!(last["next_code"], "offset_overflow");
+    shlex::split(command)
+}
+
+fn finish(tree: &Tree) {
+    let words = finishing_command(tree, "preflight").unwrap();
+    assert_eq!(finishing_command(tree, "status").as_ref(), Some(&words));
+    let words: Vec<_> = words.iter().map(String::as_str).collect();
+    let ran = run(&tree.path("."), &words);
+    assert_eq!(
+        finishing_command(tree, "preflight"),
+        None,
+        "{}{}",
+        ran.out,
+        ran.err
+    );
+}
+
+#[test]
+fn a_half_split_segment_forbids_the_start_until_its_job_is_finished() {
+    let (tree, _) = half_split();
+    finish(&tree);
+    assert_eq!(fs::read(tree.t0(3000, "log")).unwrap(), segment(3000));
+}
+
+#[test]
+fn a_half_undone_split_forbids_the_start_until_the_undo_is_finished() {
+    let (tree, hash) = half_split();
+    finish(&tree);
+    let undo = with_state(&tree, &["undo", &hash]).summary();
+    die_at(&tree, undo["plan"].as_str().unwrap(), tree.t0(FAR, "log"));
+    finish(&tree);
+    let whole = [segment(3000), BatchSpec::new(FAR).encode()].concat();
+    assert_eq!(fs::read(tree.t0(3000, "log")).unwrap(), whole);
+}
+
+#[test]
+fn a_split_that_cannot_be_resumed_is_not_offered() {
+    let (tree, _) = half_split();
+    tree.edit(&tree.t0(FAR, "log"), |bytes| {
+        bytes.extend(BatchSpec::new(FAR + 10).encode());
+    });
+    assert_eq!(finishing_command(&tree, "preflight"), None);
 }

@@ -309,7 +309,7 @@ pub(super) fn check_volume(
 
 /// Checks that a log dir's top-level files and its set of partitions match the plan. Changes made by an interrupted run
 /// of the same plan are accepted.
-fn check_unchanged(
+pub(super) fn check_unchanged(
     storage: &dyn Storage,
     plan: &RecoveryPlan,
     dir: &LogDirPlan,
@@ -331,6 +331,43 @@ fn check_unchanged(
         .map_err(|error| with_replan_hint(&error.message()))
 }
 
+/// Checks that a partition matches the plan. Returns the steps that an interrupted run applied.
+pub(super) fn applied_steps(
+    storage: &dyn Storage,
+    dir: &LogDirPlan,
+    plan: &PartitionPlan,
+    interrupted: Option<&JournalContents>,
+) -> Result<AppliedSteps, String> {
+    if !plan.verdict.reaches_end() {
+        return Ok(AppliedSteps::default());
+    }
+    let has_steps = plan.verdict.is_applied() && !plan.steps.is_empty();
+    let path = dir.path.join(&plan.dir_name);
+    let unchanged = check_partition(storage, &path, &plan.stamps);
+    // A moved partition stays unchanged until its copy is in place.
+    let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
+    let done = if interrupted.is_some() && has_steps && may_be_done {
+        let steps = StepMatcher {
+            storage,
+            dir: path,
+            plan,
+            backups: None,
+            final_stamps: None,
+            identity: Identity::Same,
+        };
+        steps.done().inspect(|done| {
+            tracing::debug!(
+                target: "engine",
+                dir = ?plan.dir_name, applied = done.count(), planned = plan.steps.len(),
+                "Found the progress of an interrupted run"
+            );
+        })
+    } else {
+        unchanged.map(|()| AppliedSteps::default())
+    };
+    done.map_err(|error| with_replan_hint(&error.message()))
+}
+
 /// Checks that a partition matches the plan and that its steps are permitted. Returns the steps that an interrupted run
 /// applied and, if the directory exists and has steps, its device.
 fn check_log(
@@ -339,37 +376,8 @@ fn check_log(
     plan: &PartitionPlan,
     interrupted: Option<&JournalContents>,
 ) -> Result<(AppliedSteps, Option<u64>), String> {
-    let mut done = AppliedSteps::default();
-    let applied = plan.verdict.is_applied() && !plan.steps.is_empty();
-    if plan.verdict.reaches_end() {
-        let path = dir.path.join(&plan.dir_name);
-        let unchanged = check_partition(storage, &path, &plan.stamps);
-        // A moved partition stays unchanged until its copy is in place.
-        let may_be_done = unchanged.is_err() || matches!(plan.verdict, Verdict::Move(_));
-        match (unchanged, interrupted) {
-            (_, Some(_)) if applied && may_be_done => {
-                let steps = StepMatcher {
-                    storage,
-                    dir: path,
-                    plan,
-                    backups: None,
-                    final_stamps: None,
-                    identity: Identity::Same,
-                };
-                done = steps
-                    .done()
-                    .map_err(|error| with_replan_hint(&error.message()))?;
-                tracing::debug!(
-                    target: "engine",
-                    dir = ?plan.dir_name, applied = done.count(), planned = plan.steps.len(),
-                    "Found the progress of an interrupted run"
-                );
-            }
-            (Ok(()), _) => {}
-            (Err(error), _) => return Err(with_replan_hint(&error.message())),
-        }
-    }
-    if !applied {
+    let done = applied_steps(storage, dir, plan, interrupted)?;
+    if !plan.verdict.is_applied() || plan.steps.is_empty() {
         return Ok((done, None));
     }
     let path = dir.path.join(&plan.dir_name);

@@ -6,6 +6,7 @@ pub(in crate::engine) mod checks;
 pub(in crate::engine) mod dir_files;
 pub(in crate::engine) mod dir_progress;
 mod evacuation;
+mod interrupted;
 pub(in crate::engine) mod log_failure;
 pub(in crate::engine) mod log_progress;
 pub(in crate::engine) mod metadata_log;

@@ -19,7 +19,7 @@ use super::job_spec::{JobId, JobSpec};
 use super::progress_file::read_progress;
 use crate::disk::{DiskAction, DiskError, changes_forbidden};
 use crate::engine::backup::journal::JournalContents;
-use crate::engine::store::plan_store::PlanStore;
+use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
 use crate::terms::{Order, Timestamp};
 
@@ -286,25 +286,7 @@ pub fn list_jobs(state_dir: &Path) -> Result<Vec<JobSummary>, EngineError> {
 ///
 /// A new plan with that time has the same result as the interrupted one, including producer expiry.
 pub fn interrupted_clock(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Timestamp> {
-    let jobs = list_jobs(state_dir).ok()?;
-    // Reading a large plan is slow, so avoid it when no job was interrupted.
-    if !jobs.iter().any(|job| is_interrupted(&job.state)) {
-        return None;
-    }
-    let store = PlanStore::new(state_dir);
-    let (plan, state) = jobs.into_iter().rev().find_map(|job| {
-        let plan = store.find(&job.spec.plan).ok()?.plan;
-        let same = plan.log_dirs.iter().any(|dir| log_dirs.contains(&dir.path));
-        same.then_some((plan, job.state))
-    })?;
-    is_interrupted(&state).then_some(plan.now)
-}
-
-fn is_interrupted(state: &JobState) -> bool {
-    matches!(
-        state,
-        JobState::Killed | JobState::Ended(JobOutcome::Stopped | JobOutcome::Failed { .. })
-    )
+    Some(StoredPlan::interrupted(state_dir, log_dirs)?.plan.now)
 }
 
 impl JobSummary {

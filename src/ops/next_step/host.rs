@@ -24,7 +24,7 @@ use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
-use crate::present::start_verdict::{BATCHES_UNREAD, Impact};
+use crate::present::start_verdict::{BATCHES_UNREAD, HALF_SPLIT, Impact};
 use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::present::text::with_period;
 
@@ -115,6 +115,11 @@ impl Advisor<'_> {
             .partition(|it| it.finding.code == FindingCode::Unreadable && it.partition.is_some());
         if let Some(problem) = others.first() {
             return outside(problem);
+        }
+        // Any other change would keep the interrupted job from being resumed.
+        if let Some(split) = found.problems.iter().find(|it| it.rule == HALF_SPLIT) {
+            let code = code_name(split.finding.code);
+            return NextStep::outside(Some(&code), &split.finding.next).into();
         }
         if let Some(proposal) = self.repair_unreadable(found, &files) {
             return proposal;

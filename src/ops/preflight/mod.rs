@@ -5,6 +5,7 @@ pub(crate) mod config;
 pub(crate) mod facts;
 mod failing_disk;
 pub(crate) mod ports;
+pub(crate) mod split;
 pub(crate) mod start;
 pub(crate) mod stop;
 mod zookeeper;

@@ -12,6 +12,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
 use crate::ops::broker::launch::DAEMON_OUTPUTS;
 use crate::ops::broker::launch::Launch;
+use crate::ops::preflight::split::half_splits;
 use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
 use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
@@ -31,6 +32,9 @@ pub(crate) fn problems_and_last_stop(
     facts: &StartupFacts,
 ) -> (Vec<Problem>, Option<LastStop>) {
     let mut problems = startup_problems(inspection, facts);
+    if inspection.presence.is_down() {
+        problems.splice(0..0, half_splits(context, inspection).unwrap_or_default());
+    }
     // Neither a demo nor log dirs that krescue never saw in use have a server log.
     let is_known =
         inspection.candidate.broker.path.is_some() || !inspection.launch.server_logs.is_empty();

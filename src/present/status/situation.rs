@@ -70,7 +70,7 @@ pub(crate) fn failure(by_rules: &[Problem], others: &[Problem]) -> Option<String
     };
     let problem = serious.or_else(fatal)?;
     let outcome = match problem.finding.severity {
-        Severity::Fatal => failure_text(problem.at_boot),
+        Severity::Fatal => failure_text(problem),
         _ if problem.finding.survives_startup() => "some of its records are damaged",
         _ => "Kafka would lose data",
     };

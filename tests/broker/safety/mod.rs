@@ -3,4 +3,5 @@
 mod deletion;
 mod identity;
 mod metadata;
+mod splits;
 mod startup;

@@ -1,0 +1,43 @@
+//! Reports a segment split that an interrupted job left half done.
+//!
+//! Every other recovery can be left to Kafka after any step. On a half-split segment, Kafka may reach another result or fail.
+
+use crate::engine::{PlanStore, StoredPlan};
+use crate::log::{FindingCode, Severity};
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::ops::offline::resume_command;
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::start_verdict::HALF_SPLIT;
+
+/// Returns a problem for each half-split partition. There is none once the job cannot be resumed, because the scan of the
+/// partition then predicts the startup.
+pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<Vec<Problem>> {
+    let state_dir = &context.settings.state_dir.as_ref()?.value;
+    let stored = StoredPlan::interrupted(state_dir, &inspection.log_dirs)?;
+    let undone = stored.plan.undoes.as_ref();
+    let undone = undone.and_then(|hash| PlanStore::new(state_dir).find(hash).ok());
+    let logs = undone.as_ref().unwrap_or(&stored).plan.partitions();
+    let splits = logs.filter(|log| {
+        let mut findings = log.findings.iter();
+        findings.any(|it| it.code == FindingCode::OffsetOverflow)
+    });
+    let splits: Vec<&str> = splits.map(|log| log.dir_name.as_str()).collect();
+    splits.first()?;
+    let resume = resume_command(context, &stored.plan, &stored.hash);
+    let mut half = stored.half_applied(state_dir)?;
+    half.retain(|(_, name)| splits.contains(name));
+    let problems = half.into_iter().map(|(dir, name)| {
+        let text = "An interrupted job left a segment half split. Kafka may recover it differently, or fail to start.";
+        let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text)
+            .severity(Severity::Fatal)
+            .dir(dir)
+            .partition(name)
+            .next(format!("Finish the job: {resume}"));
+        Problem {
+            rule: HALF_SPLIT,
+            ..problem
+        }
+    });
+    Some(problems.collect())
+}
