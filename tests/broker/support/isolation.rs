@@ -33,6 +33,6 @@ pub(crate) fn run_current_test() {
     let thread = std::thread::current();
     let name = thread.name().unwrap();
     let output = super::kafka::run(test_command(name).arg("--include-ignored"), name);
-    eprint!("{}", String::from_utf8_lossy(&output.stderr));
+    std::io::Write::write_all(&mut std::io::stderr(), &output.stderr).unwrap();
     assert!(String::from_utf8_lossy(&output.stdout).contains("1 passed"));
 }
