@@ -279,10 +279,10 @@ fn die_at(tree: &Tree, hash: &str, file: PathBuf) {
 }
 
 fn with_state(tree: &Tree, arguments: &[&str]) -> RunOutput {
-    let options = ["--state-dir", "state", "--json"];
+    let options = ["--state-dir", "state"];
     run(
         &tree.path("."),
-        &[&RECOVER[..6], &options, arguments].concat(),
+        &[&RECOVER[..6], &options, arguments, &["--json"]].concat(),
     )
 }
 
