@@ -58,7 +58,7 @@ enum Also {
     NoIndex,
     /// The recovery point is in the second piece.
     Flushed,
-    /// The first piece has a corrupt batch.
+    /// The second piece has a corrupt batch. One in the first piece would end the scan before the overflow.
     Corrupt,
     /// A segment with lower offsets than the second piece follows.
     Later,
@@ -225,7 +225,7 @@ impl Host {
             log[batch.position..][..8].copy_from_slice(&offset.to_be_bytes());
         }
         if case.contains(&Corrupt) {
-            log[far[0].position - 1] ^= 1;
+            log[far[2].position - 1] ^= 1;
         }
         if case.contains(&Gap) {
             log.drain(..all[1].position);
