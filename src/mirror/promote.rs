@@ -108,7 +108,7 @@ fn losses(facts: &Facts, flow: &Flow) -> PromoteStep {
     let mut notes = vec![];
     if known > 0 {
         notes.push(format!(
-            "{} of {} not copied, across {}",
+            "{} of {} not copied ({} compared)",
             counted(behind, "record"),
             flow.name.source,
             counted(known, "partition")

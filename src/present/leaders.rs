@@ -86,6 +86,10 @@ pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
 
 pub(crate) fn risk(plan: &ClusterPlan) -> (&'static str, Tone) {
     match plan.class {
+        // The partition may have lost records with its last leader.
+        Class::A if matches!(plan.action, ClusterAction::Elect { .. }) => {
+            ("Adds no loss", Tone::Good)
+        }
         Class::A => (class_word(Some(Class::A)), Tone::Good),
         Class::B => ("Overwrites offsets", Tone::Warn),
         Class::C => (class_word(Some(Class::C)), Tone::Danger),

@@ -189,7 +189,7 @@ pub(crate) fn job_effect(world: &World, job: &str, did: &PlanSummary) -> String 
         did.cut_bytes.saturating_sub(moved_bytes),
     ) {
         (Some(records @ 1..), ..) => {
-            let records = text::plural(records, "valid record", "valid records");
+            let records = text::plural(records, "record", "records");
             parts.push(format!("Deleted {records}."));
         }
         (_, 1.., _) => parts.push(format!("Deleted {} of records.", text::bytes(deleted))),

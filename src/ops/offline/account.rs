@@ -116,6 +116,10 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Retention);
             return account;
         }
+        if let Some(plan) = plan {
+            let entries = &mut account.entries;
+            cluster_losses::check_refetches(self.context, self.inspection, plan, entries);
+        }
         let Truncations {
             entries,
             leader_ends,

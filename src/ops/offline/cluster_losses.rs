@@ -11,6 +11,7 @@ use tokio::time::timeout;
 use crate::client::{Client, OffsetSpec};
 use crate::disk::RealStorage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
+use crate::format::file_name::DirName;
 use crate::ops::Context;
 use crate::ops::admin::groups_below::group_commits;
 use crate::ops::broker::Inspection;
@@ -18,8 +19,8 @@ use crate::ops::cluster::forecast::{PendingSearch, finish_searches, is_stray};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{Cause, Copies, Count, LossEntry, RecordState, is_dense};
 use crate::plan::{
-    FollowerLog, LeaderLog, PartitionPlan, RecoveryPlan, TruncationCause, TruncationForecast,
-    TruncationSearch,
+    FollowerLog, LeaderLog, PartitionPlan, PlanKind, RecoveryPlan, TruncationCause,
+    TruncationForecast, TruncationSearch,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -83,6 +84,30 @@ pub(super) fn truncations(
     }
     found.is_complete = unanswered == 0;
     found
+}
+
+/// Withdraws the promise that the leader has the records of a truncation, if it has other records at their offsets.
+pub(super) fn check_refetches(
+    context: &Context,
+    inspection: &Inspection,
+    plan: &RecoveryPlan,
+    entries: &mut [LossEntry],
+) {
+    let is_promised = |it: &LossEntry| it.cause == Cause::Plan && it.other_copies == Copies::Proved;
+    if plan.act != PlanKind::Truncate {
+        return;
+    }
+    for entry in entries.iter_mut().filter(|it| is_promised(it)) {
+        let name = DirName::parse(&entry.partition);
+        let partitions: Vec<_> = name.partition().into_iter().collect();
+        let untruncated = truncations(context, inspection, None, &partitions);
+        let mut cuts = untruncated.entries.iter();
+        entry.other_copies = match cuts.find(|it| it.state == RecordState::Valid) {
+            Some(cut) if cut.first_offset <= entry.first_offset => cut.other_copies,
+            None if untruncated.is_complete => Copies::Proved,
+            Some(_) | None => Copies::Unknown,
+        };
+    }
 }
 
 /// Returns the commits of all groups in `partitions`, or `None` if the cluster does not answer.

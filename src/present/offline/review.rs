@@ -138,7 +138,7 @@ impl Risk {
                 "No valid record is deleted, but the damage stays in the partition.",
             ),
             (Some(Class::B), _) if any(|log| log.verdict.salvage().is_some()) => (
-                "Keeps all valid records",
+                "Deletes no valid record",
                 Tone::Good,
                 "The damaged bytes are repaired. Only bytes that Kafka would remove too are trimmed.",
             ),

@@ -1,12 +1,14 @@
 //! The footer: a notice or a hint, and the keys of the pane in front.
 
+use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget as _;
 
 use super::header::with_keys;
-use crate::app::State;
+use crate::app::{PaneId, State};
+use crate::tui::drawn::Target;
 use crate::tui::kit::{Prose, clickable_keys, key_lines};
 use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
@@ -37,8 +39,21 @@ pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     } else if let Some(hint) = view.hint.as_ref().filter(|_| is_hint_current) {
         let mark = Span::styled("▸ ", theme.marked);
         text.hanging(vec![mark], with_keys(hint, theme));
+        if let Some(key) = first_key(hint) {
+            text.clickable(Target::Key(key));
+        }
     }
     text
+}
+
+/// Returns the first key that `text` asks the operator to press.
+fn first_key(text: &str) -> Option<KeyCode> {
+    let mut words = text.split([' ', '.', ',']);
+    words.find(|it| it.eq_ignore_ascii_case("press"))?;
+    match words.next()? {
+        "Enter" => Some(KeyCode::Enter),
+        key => key.parse().ok().map(KeyCode::Char),
+    }
 }
 
 /// Draws the keys of the pane and the global ones. An open dialog shows its own keys instead.
@@ -62,7 +77,9 @@ pub(crate) fn render_keys(
     }
     let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
     let mut optional = of_pane.to_vec();
-    optional.extend(GLOBAL.into_iter().filter(is_new));
+    let is_mirror_only = state.world.broker.is_none() && state.view.pane == PaneId::Mirror;
+    let applies = |hint: &KeyHint| !is_mirror_only || matches!(hint.key, "/" | ":");
+    optional.extend(GLOBAL.into_iter().filter(is_new).filter(applies));
     let advice = state.shown().logs.advice();
     if advice.is_some_and(|it| it.offer.is_some() && !it.is_recovery) {
         for hint in optional.iter_mut().filter(|it| it.key == NEXT_STEP.key) {

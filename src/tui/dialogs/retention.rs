@@ -129,7 +129,7 @@ impl FormView<'_> {
                 (Copies::None, true) => ("keep no copy", "cannot be undone"),
                 (Copies::None, false) => (
                     "keep no copy",
-                    "cannot be undone: no space for a copy elsewhere",
+                    "cannot be undone: no other volume has space",
                 ),
             };
             let note = match form.focus {

@@ -257,7 +257,7 @@ fn applied(plan: krescue::plan::RecoveryPlan) -> Session {
 #[test]
 fn a_finished_apply_keeps_its_duration_and_its_loss() {
     let mut session = applied(plan_like_kafka());
-    session.assert_readable("Changed 1 partition in 2.5 s, just now. Deleted 642 valid records.");
+    session.assert_readable("Changed 1 partition in 2.5 s, just now. Deleted 642 records.");
     session.assert_readable("Saved in /var/lib/krescue/quarantine");
 }
 

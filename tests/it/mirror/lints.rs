@@ -279,7 +279,7 @@ fn promotion_steps_are_ordered_and_have_facts() {
     };
     assert_eq!(
         facts("check what is lost")[0],
-        "69 records of primary not copied, across 15 partitions"
+        "69 records of primary not copied (15 partitions compared)"
     );
     assert!(
         facts("start the consumers")

@@ -38,6 +38,16 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
 }
 
 #[test]
+fn a_click_on_a_hint_presses_its_key() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), (120, 32));
+    terminal.see("Next: press R");
+    terminal.click("Demo: before you recover");
+    terminal.see("Retention time");
+    quit(terminal);
+}
+
+#[test]
 fn clicks_select_and_sort_and_the_selection_stays_on_its_row() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = demo(temp.path());

@@ -194,6 +194,20 @@ fn truncating_takes_at_most_15_keys() {
     user.finish_within(15);
 }
 
+/// The recorded leader has other records at these offsets, because it was elected without them.
+#[test]
+fn a_truncation_promises_no_refetch_of_records_that_diverge_from_the_leader() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys(":truncate telemetry-0 to-offset 1900\r");
+    terminal.see("w Enable changes");
+    let screen = terminal.see_wrapped("No other copy of telemetry-0 has these records.");
+    assert!(!screen.contains("again from the leader"), "{screen}");
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
 #[test]
 fn freeing_500_kib_takes_at_most_15_keys() {
     use std::os::unix::fs::MetadataExt as _;

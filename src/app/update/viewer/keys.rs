@@ -117,9 +117,11 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ve
                 .or(state.world.logs.start_loss())
                 .cloned();
             if !loss.is_some_and(|it| open_loss(state, &it, next, effects)) {
-                state
-                    .view
-                    .tell(Level::Note, "No loss is known on this broker.", state.now);
+                state.view.tell(
+                    Level::Note,
+                    "No loss is known. :verify also reads the segments that startup skips.",
+                    state.now,
+                );
             }
         }
         Action::OpenForm(FormKind::Truncate) => forms::open_truncate_at(state, name, here, effects),

@@ -280,7 +280,7 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
         }
         Ok(None) if purpose == Purpose::Search => {
             viewer.message = Some(format!(
-                "No later record contains {}. Press Home to search from the start.",
+                "No later record contains {} (case matters). Press Home to search from the start.",
                 viewer.search
             ));
         }

@@ -21,7 +21,7 @@ pub(super) fn start(story: Story) -> Start {
         ),
         Story::Released(Scenario::Retention) => (
             PaneId::Segments,
-            "Demo: press W and type 1d to see what a retention of one day would free.",
+            "Demo: before you recover, press W and type 1d to see what that would free.",
         ),
         Story::Released(Scenario::FullDisk) => (
             PaneId::Volumes,

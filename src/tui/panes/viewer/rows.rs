@@ -155,6 +155,9 @@ impl Shown<'_> {
                 format!("{} {offsets}. ", loss_labels(loss).1),
                 self.style(loss),
             ));
+        } else if matches!(entry.content, Content::Damage(_)) {
+            let step = "The verdict may not include this damage. Type :verify to check it. ";
+            first.push(Span::styled(step, theme.warn));
         }
         first.push(Span::styled(
             readers_text(&self.viewer.commits, entry.first),
