@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use tempfile::TempDir;
 
-use crate::support::terminal::{Terminal, confirmation_phrase};
+use crate::support::terminal::{TIMEOUT, Terminal, confirmation_phrase};
 
 const ENTER: &str = "\r";
 
@@ -200,10 +201,18 @@ fn a_truncation_promises_no_refetch_of_records_that_diverge_from_the_leader() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&["demo"], temp.path(), (160, 45));
     terminal.see("Next: press R");
-    terminal.type_keys(":truncate telemetry-0 to-offset 1900\r");
-    terminal.see("w Enable changes");
-    let screen = terminal.see_wrapped("No other copy of telemetry-0 has these records.");
-    assert!(!screen.contains("again from the leader"), "{screen}");
+    // The leader's log grows. Only once it passes this replica's end do the offsets suggest a copy.
+    let end = Instant::now() + TIMEOUT;
+    loop {
+        terminal.type_keys(":truncate telemetry-0 to-offset 1900\r");
+        let screen = terminal.see("w Enable changes");
+        assert!(!screen.contains("again from the leader"), "{screen}");
+        if screen.contains("No other copy of telemetry-0 has these records.") {
+            break;
+        }
+        assert!(Instant::now() < end, "{screen}");
+        terminal.cancel_dialog();
+    }
     terminal.type_keys("\x03");
     assert!(terminal.end());
 }
