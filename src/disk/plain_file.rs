@@ -57,68 +57,57 @@ impl PlainFile {
         })
     }
 
-    /// Reads the bytes that need no helper thread. Returns their number, and the path if the rest needs one.
-    fn read_here(&self, buffer: &mut [u8], position: u64) -> io::Result<(usize, Option<&Path>)> {
-        let cached = match &self.watched {
-            None => 0,
-            Some((path, Care::UncachedReads)) => {
-                let whole = &mut [io::IoSliceMut::new(buffer)];
-                let read =
-                    rustix::io::preadv2(&*self.file, whole, position, ReadWriteFlags::NOWAIT);
-                let len = buffer.len();
-                let is_short = |read| read < len && position + (read as u64) < self.opened_len;
-                match read {
-                    Ok(read) if is_short(read) => return Ok((read, Some(path))),
-                    Err(Errno::AGAIN) => return Ok((0, Some(path))),
-                    // Some file systems cannot read without waiting.
-                    read => read.unwrap_or(0),
-                }
-            }
-            Some((path, _)) => return Ok((0, Some(path))),
-        };
-        Ok((read_full(&self.file, buffer, position, cached)?, None))
+    /// Checks whether the end of a range is missing from the page cache, so that its read has to wait for the disk.
+    fn must_wait(&self, position: u64, len: usize) -> bool {
+        let end = position.saturating_add(len as u64).min(self.opened_len);
+        let mut byte = [0];
+        let last = &mut [io::IoSliceMut::new(&mut byte)];
+        end > position
+            && rustix::io::preadv2(&*self.file, last, end - 1, ReadWriteFlags::NOWAIT)
+                == Err(Errno::AGAIN)
     }
 
-    /// Fills `bytes` after the first `done` on the helper thread, and shortens it to what was read.
+    /// Returns the path if the read of this range has to run on a helper thread.
+    fn may_hang(&self, position: u64, len: usize) -> Option<&Path> {
+        let (path, care) = self.watched.as_ref()?;
+        (*care > Care::UncachedReads || self.must_wait(position, len)).then_some(path)
+    }
+
+    /// Returns a call that fills `bytes` and shortens it to what was read.
     ///
     /// A read that is abandoned can still write to its buffer, so it has to own it.
-    fn read_on_helper(
+    fn reader(
         &self,
-        path: &Path,
-        (mut bytes, done): (Vec<u8>, usize),
+        mut bytes: Vec<u8>,
         position: u64,
-    ) -> io::Result<Vec<u8>> {
+    ) -> impl FnOnce() -> io::Result<Vec<u8>> + Send + use<> {
         let file = Arc::clone(&self.file);
-        on_helper(DiskAction::Read, path, move |_| {
-            let read = read_full(&file, &mut bytes, position, done)?;
+        move || {
+            let read = read_full(&file, &mut bytes, position)?;
             bytes.truncate(read);
             Ok(bytes)
-        })?
+        }
     }
 
     /// Works like [`ReadAt::read_at`] without a second copy, and returns `bytes` shortened to what was read.
-    pub(super) fn read_owned(&self, mut bytes: Vec<u8>, position: u64) -> io::Result<Vec<u8>> {
-        match self.read_here(&mut bytes, position)? {
-            (done, Some(path)) => self.read_on_helper(path, (bytes, done), position),
-            (read, None) => {
-                bytes.truncate(read);
-                Ok(bytes)
-            }
+    pub(super) fn read_owned(&self, bytes: Vec<u8>, position: u64) -> io::Result<Vec<u8>> {
+        let path = self.may_hang(position, bytes.len());
+        let read = self.reader(bytes, position);
+        match path {
+            Some(path) => on_helper(DiskAction::Read, path, |_| read())?,
+            None => read(),
         }
     }
 }
 
 impl ReadAt for PlainFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
-        let (done, waits) = self.read_here(buffer, position)?;
-        let (Some(path), Some(rest)) = (waits, buffer.get_mut(done..)) else {
-            return Ok(done);
+        let Some(path) = self.may_hang(position, buffer.len()) else {
+            return read_full(&self.file, buffer, position);
         };
-        match self.read_on_helper(path, (vec![0; rest.len()], 0), position + done as u64) {
-            Ok(bytes) => Ok(done + io::Read::read(&mut bytes.as_slice(), rest)?),
-            Err(error) if done > 0 && error.kind() != io::ErrorKind::TimedOut => Ok(done),
-            Err(error) => Err(error),
-        }
+        let read = self.reader(vec![0; buffer.len()], position);
+        let bytes = on_helper(DiskAction::Read, path, |_| read())??;
+        io::Read::read(&mut bytes.as_slice(), buffer)
     }
 
     fn file_len(&self) -> io::Result<u64> {
@@ -166,10 +155,11 @@ impl ReadAt for PlainFile {
     }
 }
 
-/// Reads after the first `done` bytes until `buffer` is full or the file ends, continuing after signals and short reads.
+/// Reads until `buffer` is full or the file ends, continuing after signals and short reads.
 ///
 /// After an I/O error it reads past the page cache, so that only the pages with bad sectors fail.
-fn read_full(file: &File, buffer: &mut [u8], position: u64, mut done: usize) -> io::Result<usize> {
+fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+    let mut done = 0;
     while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
         match FileExt::read_at(file, rest, position + done as u64) {
             Ok(0) => break,

@@ -16,7 +16,7 @@ use foldhash::fast::FixedState;
 
 use super::direct::PAGE_BYTES;
 use super::error::DiskError;
-use super::hang::is_inside;
+use super::hang::{Care, care_of, is_inside};
 use super::plain_file::PlainFile;
 use super::storage::{Listed, ReadAt};
 
@@ -137,7 +137,8 @@ pub(super) fn open(path: &Path) -> io::Result<Box<dyn ReadAt>> {
     } else {
         let file = PlainFile::open(path)?;
         let len = file.opened_len()?;
-        if len > PAGE_BYTES {
+        // A disk that fails or is remote is asked only for the bytes that are needed.
+        if len > PAGE_BYTES || care_of(path) > Some(Care::UncachedReads) {
             return Ok(Box::new(file));
         }
         (Some((file, results)), len, OnceLock::new())
