@@ -99,6 +99,9 @@ impl Dashboard {
             Event::FormRead(reply) if matches!(**reply, FormReply::Refused(_)) => {
                 self.planning = None;
             }
+            Event::FormRead(reply) if matches!(**reply, FormReply::Query(_)) => {
+                self.flags.at_once = true;
+            }
             // The damage that a verify finds can change the next step.
             Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
                 self.start_inspection(Purpose::Again);

@@ -191,6 +191,8 @@ pub(super) struct Dashboard {
 pub(super) struct Flags {
     /// Draw the screen.
     pub(super) draw: bool,
+    /// Do not wait for the next frame, because the operator waits for this one.
+    pub(super) at_once: bool,
     /// Throw away input that is there.
     pub(super) drain: bool,
     /// End.
@@ -339,12 +341,11 @@ impl Dashboard {
                 event = messages.recv() => Wake::News(event.map(Box::new)),
                 () = sleep_until(due), if self.flags.draw => Wake::Frame,
             };
-            let mut is_key = false;
             match wake {
                 Wake::End | Wake::Input(None) => self.flags.quit = true,
                 Wake::Input(Some(event)) => {
                     self.on_input(&event);
-                    is_key = true;
+                    self.flags.at_once = true;
                 }
                 Wake::News(Some(item)) => self.on_message(*item),
                 Wake::Resize => self.flags.draw = true,
@@ -352,7 +353,8 @@ impl Dashboard {
                 Wake::Tick => self.on_tick(),
             }
             self.drain(&mut input, &mut messages);
-            if self.flags.draw && (is_key || Instant::now() >= due) {
+            let at_once = std::mem::take(&mut self.flags.at_once);
+            if self.flags.draw && (at_once || Instant::now() >= due) {
                 self.draw(screen)?;
             }
         }
