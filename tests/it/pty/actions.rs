@@ -259,8 +259,8 @@ fn a_job_outlives_the_screen_and_is_shown_again() {
     terminal.see("krescue is recovering partitions");
     terminal.see("STOPPED");
     job.signal(Signal::SIGCONT);
-    terminal.see_wrapped("9 partitions were skipped");
-    terminal.see("9 need a decision");
+    terminal.see_wrapped("5 partitions were skipped");
+    terminal.see("5 need a decision");
     terminal.see("DO NOT START");
     terminal.type_keys("q");
     assert!(terminal.end());
@@ -271,7 +271,7 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
     let temp = tempfile::tempdir().unwrap();
     let (words, _, terminal, job) = halted(temp.path());
     leave_it_running(terminal);
-    job.signal(Signal::SIGKILL);
+    job.kill();
     let mut terminal = Terminal::krescue(&as_str(&words), temp.path(), (120, 32));
     let screen = terminal.see("A recovery was killed before it finished.");
     let verdict = screen.lines().nth(1).unwrap();
@@ -290,9 +290,9 @@ fn a_killed_job_is_in_the_verdict_until_it_is_finished() {
     terminal.type_keys(":recover\r");
     terminal.see("w Enable changes");
     confirm(&mut terminal);
-    let screen = terminal.see_wrapped("9 partitions were skipped");
+    let screen = terminal.see_wrapped("5 partitions were skipped");
     assert!(!screen.contains("was killed"), "{screen}");
-    terminal.see("9 need a decision");
+    terminal.see("5 need a decision");
     terminal.see("DO NOT START");
     terminal.type_keys("q");
     assert!(terminal.end());

@@ -45,6 +45,19 @@ impl StartedJob {
     pub(crate) fn signal(&self, signal: Signal) {
         let _ = kill(self.pid, signal);
     }
+
+    /// Kills the job, and waits until it has released its locks.
+    pub(crate) fn kill(&self) {
+        self.signal(Signal::SIGKILL);
+        let end = Instant::now() + TIMEOUT;
+        // The first thread becomes a zombie while the others may still hold the files.
+        let threads = || fs::read_dir(format!("/proc/{}/task", self.pid)).map_or(0, Iterator::count);
+        let status = || fs::read_to_string(format!("/proc/{}/status", self.pid));
+        while threads() > 1 || status().is_ok_and(|it| !it.contains("(zombie)")) {
+            assert!(Instant::now() < end, "the job outlives SIGKILL");
+            std::thread::sleep(Duration::from_millis(1));
+        }
+    }
 }
 
 /// Returns the size of the journals and the audit log. They grow with each partition, whereas events are batched.
