@@ -11,7 +11,7 @@ use crate::ops::Context;
 use crate::ops::broker::{Candidate, Inspection, find_candidates};
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::startup::last_stop::problems_and_last_stop;
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{LogDirFacts, Problem};
 use crate::present::startup::last_stop::LastStop;
 
 use super::inspect::with_current_time;
@@ -69,8 +69,9 @@ pub(super) struct RuleDigest {
 }
 
 impl RuleDigest {
-    pub(super) fn of(problems: &[Problem], last_stop: Option<&LastStop>) -> Self {
-        let serious = problems
+    pub(super) fn of(run: &RuleRun) -> Self {
+        let serious = run
+            .problems
             .iter()
             .filter(|it| it.finding.severity > Severity::Routine);
         let key = |it: &Problem| {
@@ -83,19 +84,31 @@ impl RuleDigest {
         };
         Self {
             problems: serious.map(key).collect(),
-            last_stop: last_stop.cloned(),
+            last_stop: run.last_stop.clone(),
         }
     }
 }
 
-/// Runs the preflight rules. It binds no port, because a broker that starts at the same moment would fail on it.
-pub(super) fn run_rules(
-    context: &Context,
-    inspection: &Inspection,
-) -> (Vec<Problem>, Option<LastStop>) {
-    let context = with_current_time(context);
-    let facts = startup_facts(&context, inspection, Ports::Look);
-    problems_and_last_stop(&context, inspection, &facts)
+/// One run of the preflight rules.
+pub(super) struct RuleRun {
+    pub(super) problems: Vec<Problem>,
+    pub(super) last_stop: Option<LastStop>,
+    /// What the rules read from the log dirs.
+    pub(super) dirs: Vec<LogDirFacts>,
+}
+
+impl RuleRun {
+    /// Runs the rules. It binds no port, because a broker that starts at the same moment would fail on it.
+    pub(super) fn of(context: &Context, inspection: &Inspection) -> Self {
+        let context = with_current_time(context);
+        let facts = startup_facts(&context, inspection, Ports::Look);
+        let (problems, last_stop) = problems_and_last_stop(&context, inspection, &facts);
+        Self {
+            problems,
+            last_stop,
+            dirs: facts.dirs,
+        }
+    }
 }
 
 /// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no

@@ -21,12 +21,12 @@ use crate::ops::preflight::checks::skipped_checks;
 use crate::ops::startup::background::{broker_process, launched_at};
 use crate::ops::startup::lifecycle::locking_krescue;
 use crate::ops::{Context, broker};
-use crate::plan::preflight::Problem;
+use crate::plan::preflight::{LogDirFacts, Problem};
 use crate::present::start_verdict::Impact;
 
 use super::advice::Offered;
 use super::clock::now;
-use super::host_watch::{Modified, RuleDigest, reread, run_rules};
+use super::host_watch::{Modified, RuleDigest, RuleRun, reread};
 use super::listing::add_problems;
 use super::log_view;
 use super::run::ScanMessage;
@@ -43,8 +43,8 @@ pub(super) enum Message {
     Inspected(Arc<Inspection>),
     /// The inspection began with this configuration and these files.
     Began(Box<Candidate>, Modified),
-    /// The preflight rules ran.
-    RulesDone(RuleDigest),
+    /// The preflight rules ran on these log dirs.
+    RulesDone(RuleDigest, Vec<LogDirFacts>),
     /// The rules ran again, in this time. There is no result unless the broker is stopped.
     RulesPolled(Option<RuleDigest>, Duration),
     /// News from the check's scan with this number.
@@ -181,15 +181,15 @@ impl InspectionThread {
         if let Ok(mut listed) = listed
             && checks
         {
-            let (problems, last_stop) = run_rules(context, &inspection);
-            let digest = RuleDigest::of(&problems, last_stop.as_ref());
-            if let Some(stop) = last_stop {
+            let run = RuleRun::of(context, &inspection);
+            let digest = RuleDigest::of(&run);
+            if let Some(stop) = run.last_stop {
                 self.emit(Event::Check(CheckEvent::LastStop(Arc::new(stop))));
             }
-            add_problems(&mut listed, &problems);
+            add_problems(&mut listed, &run.problems);
             self.emit(Event::Listed(listed));
-            self.emit(rules_event(&inspection, problems));
-            self.send(Message::RulesDone(digest));
+            self.emit(rules_event(&inspection, run.problems));
+            self.send(Message::RulesDone(digest, run.dirs));
         }
         if let (Some(unit), broker::Presence::Down) =
             (&inspection.candidate.unit, &inspection.presence)
@@ -209,7 +209,7 @@ impl InspectionThread {
         {
             self.emit(rules_event(
                 &inspection,
-                run_rules(&self.context, &inspection).0,
+                RuleRun::of(&self.context, &inspection).problems,
             ));
         }
         self.emit(Event::ListFailed(cause));

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use super::Dashboard;
 use crate::app::Event;
 use crate::app::event::CheckEvent;
-use crate::dashboard::host_watch::{Modified, RuleDigest, run_rules};
+use crate::dashboard::host_watch::{Modified, RuleDigest, RuleRun};
 use crate::dashboard::inspect::{Message, Purpose};
 use crate::ops::broker::{Inspection, ReadWhileRunning};
 
@@ -74,10 +74,7 @@ impl Dashboard {
             let rules = inspection
                 .ok()
                 .filter(|it| it.presence.is_down())
-                .map(|it| {
-                    let (problems, last_stop) = run_rules(&context, &it);
-                    RuleDigest::of(&problems, last_stop.as_ref())
-                });
+                .map(|it| RuleDigest::of(&RuleRun::of(&context, &it)));
             let polled = Message::RulesPolled(rules, begin.elapsed());
             // Sending fails only after the dashboard has closed.
             let _ = messages.send(Message::Inspection(id, Box::new(polled)));

@@ -16,6 +16,7 @@ use crate::dashboard::advice::Offered;
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::Purpose;
 use crate::plan::RecoveryPlan;
+use crate::plan::preflight::LogDirFacts;
 use crate::plan::volumes::DirState;
 
 /// The state of the automatic check outside of the screen's state.
@@ -49,31 +50,37 @@ impl Dashboard {
         self.check.scan.is_some()
     }
 
-    /// Notes that an inspection has run the rules, so that the scan can follow.
-    pub(super) fn on_rules_done(&mut self) {
+    /// Notes that an inspection has run the rules, so that the scan can follow. A check that starts at once does not read
+    /// `dirs` again.
+    pub(super) fn on_rules_done(&mut self, dirs: Vec<LogDirFacts>) {
         self.check.is_due |= self.check.scan.is_none();
-        self.start_due_check();
+        self.start_check_if_due(Some(dirs));
     }
 
     /// Starts the scan if it is due and nothing that the operator asked for is running.
     pub(super) fn start_due_check(&mut self) {
+        self.start_check_if_due(None);
+    }
+
+    fn start_check_if_due(&mut self, dirs: Option<Vec<LogDirFacts>>) {
         let is_free = self.scan.is_none() && self.state.world.running().is_none();
         if !self.check.is_due || !is_free || !self.is_broker_down() {
             return;
         }
         self.check.is_due = false;
         self.discard_check_result();
-        self.check.scan = self.start_check_thread();
+        self.check.scan = self.start_check_thread(dirs);
         self.update(Event::Check(CheckEvent::ScanStarted(now())));
     }
 
-    fn start_check_thread(&mut self) -> Option<CheckScan> {
+    fn start_check_thread(&mut self, dirs: Option<Vec<LogDirFacts>>) -> Option<CheckScan> {
         self.check.scans_started += 1;
         let (id, inspection) = (self.check.scans_started, self.inspection.as_ref()?);
         Some(CheckScan::start(
             id,
             &self.context,
             inspection,
+            dirs,
             &self.messages,
         ))
     }
@@ -193,7 +200,7 @@ impl Dashboard {
             .is_some_and(|it| it.presence.is_running())
         {
             self.discard_check_result();
-            self.check.adviser = self.start_check_thread();
+            self.check.adviser = self.start_check_thread(None);
         } else {
             match world.logs.advice().map(|it| it.full_dir.is_some()) {
                 None => return,

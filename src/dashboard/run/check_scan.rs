@@ -20,6 +20,7 @@ use crate::ops::preflight::Ports;
 use crate::ops::preflight::start::{Depth, StartCheck};
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
+use crate::plan::preflight::LogDirFacts;
 use crate::present::start_verdict::Assessment;
 
 /// How often the thread reports, and looks whether it was cancelled.
@@ -51,6 +52,7 @@ impl CheckScan {
         id: u64,
         context: &Arc<Context>,
         inspection: &Arc<Inspection>,
+        dirs: Option<Vec<LogDirFacts>>,
         messages: &UnboundedSender<Message>,
     ) -> Self {
         let is_cancelled = Arc::new(AtomicBool::new(false));
@@ -65,7 +67,7 @@ impl CheckScan {
         std::thread::spawn(move || {
             let _alive = alive;
             let result = if scanner.inspection.presence.is_down() {
-                scanner.check_stopped()
+                scanner.check_stopped(dirs)
             } else {
                 scanner.check_running()
             };
@@ -98,7 +100,7 @@ struct Scanner {
 }
 
 impl Scanner {
-    fn check_stopped(&self) -> Result<ScanMessage, OpError> {
+    fn check_stopped(&self, dirs: Option<Vec<LogDirFacts>>) -> Result<ScanMessage, OpError> {
         let asked = self.ask_cluster()?;
         let (context, inspection) = (&*self.context, asked.as_ref().unwrap_or(&self.inspection));
         if !inspection.presence.is_down() {
@@ -112,7 +114,7 @@ impl Scanner {
             return Ok(ScanMessage::PresenceChanged);
         }
         // It binds no port, because a broker that starts at the same moment would fail on it.
-        let check = StartCheck::with_ports(context, inspection, Depth::Batches, Ports::Look);
+        let check = StartCheck::with_ports(context, inspection, Depth::Batches, Ports::Look, dirs);
         let result = check.result(context, Some(&plan));
         let outlook = StartOutlook {
             assessment: Assessment::of(&result.problems),
@@ -131,7 +133,7 @@ impl Scanner {
             return Ok(ScanMessage::PresenceChanged);
         }
         inspection.read_metadata(context)?;
-        let check = StartCheck::with_ports(context, &inspection, Depth::Structure, Ports::Look);
+        let check = StartCheck::with_ports(context, &inspection, Depth::Structure, Ports::Look, None);
         let result = check.result(context, None);
         let (advice, offered) = advise(context, (&check, &result), None, &mut Trials(self));
         Ok(ScanMessage::Advised(Arc::new(advice), offered))

@@ -73,9 +73,9 @@ impl Dashboard {
                     *chosen = *candidate;
                 }
             }
-            Message::RulesDone(rules) => {
+            Message::RulesDone(rules, dirs) => {
                 self.changes.on_rules(rules);
-                self.on_rules_done();
+                self.on_rules_done(dirs);
             }
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_ref(), took),
             Message::Offered(offered) => self.offered = offered,

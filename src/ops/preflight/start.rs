@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::checks::{log_problems, skipped_checks};
+use super::facts::startup_facts_of_dirs;
 use super::{Ports, startup_facts};
 use crate::engine::{PlanSpec, Reading, start_plan};
 use crate::log::Severity;
@@ -16,7 +17,7 @@ use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{LossAccount, Outlook};
-use crate::plan::preflight::{Problem, StartupFacts};
+use crate::plan::preflight::{LogDirFacts, Problem, StartupFacts};
 use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Assessment, LOG_RULE, StartVerdict, is_unreadable};
 use crate::present::startup::last_stop::LastStop;
@@ -85,22 +86,27 @@ impl<'a> StartCheck<'a> {
         if depth == Depth::Batches && inspection.presence.is_down() {
             inspection.ask_cluster(context);
         }
-        Self::with_ports(context, inspection, depth, Ports::Try)
+        Self::with_ports(context, inspection, depth, Ports::Try, None)
     }
 
-    /// Runs the rules on what `inspection` knows already about the other brokers.
+    /// Runs the rules on what `inspection` knows already about the other brokers. Without `dirs`, it reads the log dirs.
     pub(crate) fn with_ports(
         context: &Context,
         inspection: &'a Inspection,
         depth: Depth,
         ports: Ports,
+        dirs: Option<Vec<LogDirFacts>>,
     ) -> Self {
         let reading = if depth == Depth::Batches && inspection.presence.is_down() {
             Reading::AsBoot
         } else {
             Reading::Structure
         };
-        let facts = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
+        let ports = ports.if_stopped(&inspection.presence);
+        let facts = match dirs {
+            Some(dirs) => startup_facts_of_dirs(context, inspection, ports, dirs),
+            None => startup_facts(context, inspection, ports),
+        };
         let (by_rules, last_stop) = problems_and_last_stop(context, inspection, &facts);
         Self {
             inspection,

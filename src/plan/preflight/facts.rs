@@ -321,11 +321,12 @@ impl PartitionFacts {
     /// Returns its segments in order.
     pub fn segments(&self) -> Vec<SegmentFacts> {
         let mut segments: Vec<SegmentFacts> = Vec::new();
-        let files = self
-            .entries
-            .iter()
-            .filter(|entry| entry.kind == EntryKind::File);
-        for entry in files.clone() {
+        // Many rules ask for the segments, and a suffix is much cheaper to compare than a name is to parse.
+        let files = |suffix: &'static str| {
+            let entries = self.entries.iter();
+            entries.filter(move |it| it.kind == EntryKind::File && it.name.ends_with(suffix))
+        };
+        for entry in files(".log") {
             if let PartitionFile::Segment {
                 offset,
                 kind: FileKind::Log,
@@ -340,7 +341,7 @@ impl PartitionFacts {
             }
         }
         segments.order_by_key(|segment| segment.base_offset);
-        for entry in files {
+        for entry in files(".index") {
             if let PartitionFile::Segment {
                 offset,
                 kind: FileKind::Index,

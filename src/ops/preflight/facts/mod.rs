@@ -47,20 +47,29 @@ pub fn startup_facts_with_progress(
     ports: Ports,
     read: &StartupReadProgress,
 ) -> StartupFacts {
+    let dirs = read_startup_facts(
+        &RealStorage,
+        &inspection.candidate.broker.log_dirs.value,
+        configured_metadata_dir(inspection).as_deref(),
+        read,
+    );
+    startup_facts_of_dirs(context, inspection, ports, dirs)
+}
+
+/// Works like [`startup_facts`], with log dirs that were read already.
+pub(crate) fn startup_facts_of_dirs(
+    context: &Context,
+    inspection: &Inspection,
+    ports: Ports,
+    dirs: Vec<LogDirFacts>,
+) -> StartupFacts {
     let broker = &inspection.candidate.broker;
     let ports = if inspection.launch.is_in_container() {
         Ports::Leave
     } else {
         ports
     };
-    let metadata_dir = configured_metadata_dir(inspection);
-    let dirs = read_startup_facts(
-        &RealStorage,
-        &broker.log_dirs.value,
-        metadata_dir.as_deref(),
-        read,
-    );
-    let metadata_dir = metadata_dir.or_else(|| {
+    let metadata_dir = configured_metadata_dir(inspection).or_else(|| {
         let holds = |dir: &&LogDirFacts| {
             let mut logs = dir.partitions.iter();
             logs.any(PartitionFacts::is_metadata_log)
