@@ -149,6 +149,7 @@ impl Assessment {
         if self.verdict == StartVerdict::DoNotStart {
             // A verdict that forbids the start has no use for what is normal after one.
             statements.truncate(usize::from(is_listed));
+            statements.extend(account::lost_before(loss).filter(|it| !statements.contains(it)));
         }
         if !is_about_records || statements.is_empty() {
             statements.insert(0, self.reason);

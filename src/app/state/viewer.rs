@@ -29,6 +29,8 @@ pub(crate) struct Viewer {
     pub(crate) record: Option<usize>,
     /// The id and the purpose of the read that is in progress.
     pub(crate) reading: Option<(u64, Purpose)>,
+    /// The offset that the operator typed, until its window arrives.
+    pub(crate) sought: Option<Offset>,
     pub(crate) input: Option<(InputKind, Field)>,
     pub(crate) search: String,
     /// An error or the result of a search. It is not logged, because it can quote a record.

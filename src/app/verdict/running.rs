@@ -247,6 +247,13 @@ fn filling_volume(state: &State, within_seconds: u64) -> Option<HostVerdict> {
             duration(seconds)
         );
         let next = balance(world, row).unwrap_or_else(|| {
+            if row.foreign.is_some_and(|other| other > row.kafka()) {
+                return open(
+                    PaneId::Volumes,
+                    "to see what fills it. Most of the used space is not Kafka's.",
+                    "press F to free space. Most of the used space is not Kafka's.",
+                );
+            }
             press('W', "to lower retention, or press 4 to see what fills it.")
                 .in_pane(PaneId::Volumes, "press W to lower retention.")
         });

@@ -133,7 +133,8 @@ impl Scanner {
             return Ok(ScanMessage::PresenceChanged);
         }
         inspection.read_metadata(context)?;
-        let check = StartCheck::with_ports(context, &inspection, Depth::Structure, Ports::Look, None);
+        let check =
+            StartCheck::with_ports(context, &inspection, Depth::Structure, Ports::Look, None);
         let result = check.result(context, None);
         let (advice, offered) = advise(context, (&check, &result), None, &mut Trials(self));
         Ok(ScanMessage::Advised(Arc::new(advice), offered))

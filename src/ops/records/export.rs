@@ -56,7 +56,8 @@ impl PartitionRecords {
             ));
         }
         if file.symlink_metadata().is_ok() {
-            return Err(failed(io::ErrorKind::AlreadyExists.into()));
+            let text = format!("{} already exists. Choose another name", file.display());
+            return Err(OpError::refused(text));
         }
         let mut builder = tempfile::Builder::new();
         let partial = builder.prefix("krescue-export-").suffix(".partial");

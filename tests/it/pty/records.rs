@@ -192,6 +192,7 @@ fn an_offset_a_time_and_a_text_are_found() {
         terminal.type_keys(keys);
         at(&mut terminal, offset);
     }
+    terminal.see("The log has no offset 99,999.");
     terminal.type_keys("n");
     terminal.see("No later record contains BBBB");
     terminal.type_keys("gsoon\r");

@@ -190,6 +190,9 @@ fn on_input(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
             match parse_place(text.trim(), day, &state.setup.zone) {
                 Ok(anchor) => {
                     viewer.record = None;
+                    if let Anchor::Offset(offset) = anchor {
+                        viewer.sought = Some(offset);
+                    }
                     let purpose = Purpose::Jump(viewer.grain());
                     return read(state, anchor, purpose, effects);
                 }

@@ -16,6 +16,7 @@ use crate::app::state::{Detail, DetailItem, Field, Overlay, SegmentKey, State, S
 use crate::app::{Effect, PaneId, command, menu};
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::present::records::{Anchor, Grain, Window};
+use crate::present::text;
 use crate::terms::{Offset, Order};
 
 /// Opens the viewer in place of the pane and its dialogs.
@@ -48,6 +49,7 @@ pub(super) fn open(
         cursor: 0,
         record: None,
         reading: None,
+        sought: None,
         input: None,
         search: String::new(),
         message: None,
@@ -259,6 +261,7 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
     let Some((_, purpose)) = viewer.reading.take_if(|it| it.0 == id) else {
         return;
     };
+    let sought = viewer.sought.take();
     match window {
         Ok(Some(window)) => {
             // The cursor may have moved on while the window was read.
@@ -272,6 +275,16 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
                 })
             });
             viewer.cursor = cursor.unwrap_or(window.at);
+            let is_missed = |offset: &Offset| {
+                let found = window.entries.get(window.at);
+                found.is_some_and(|it| !(it.first..=it.last).contains(offset))
+            };
+            if let Some(offset) = sought.filter(is_missed) {
+                viewer.message = Some(format!(
+                    "The log has no offset {}. For a time, type it as 2026-11-30 09:41:07.",
+                    text::offset(offset)
+                ));
+            }
             viewer.page = Some(Page {
                 id,
                 purpose,

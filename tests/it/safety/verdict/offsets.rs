@@ -88,3 +88,20 @@ fn a_torn_tail_is_damage_only_below_the_high_watermark() {
     let ran = run_on(&tree, &["scan", "--json"]).exits(3);
     assert_eq!(ran.finding("torn_tail").get("damage"), None);
 }
+
+#[test]
+fn the_verdict_names_records_that_are_lost_already_beside_those_that_kafka_would_delete() {
+    let tree = Tree::t4_unflushed();
+    corrupt(&tree, 1500);
+    tree.add_partition("d1", "short-0", 1);
+    let high_watermarks = "0\n2\nt 0 4000\nshort 0 1060\n";
+    tree.write("d1/replication-offset-checkpoint", high_watermarks);
+    let out = run_on(&tree, &["preflight"]).exits(3).out;
+    let verdict = out.lines().next().unwrap();
+    for text in [
+        "Kafka would delete 2,500 records",
+        "This broker has lost at least 60 records of short-0.",
+    ] {
+        assert!(verdict.contains(text), "{out}");
+    }
+}

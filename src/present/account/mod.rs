@@ -1,8 +1,11 @@
 //! The text of a loss account. Every statement about lost records comes from here.
 
+mod groups;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use self::groups::{groups_line, groups_text};
 use super::loss::{MAX_NAMES, names_text};
 use super::next_step::NextStep;
 use super::plan_line::{PlanLine, Tone, line};
@@ -325,47 +328,6 @@ pub(crate) fn cleanup_copies_text(is_sole_replica: bool) -> &'static str {
     }
 }
 
-fn groups_line(account: &LossAccount) -> Option<PlanLine> {
-    let entries: Vec<_> = weighed(account)
-        .filter(|it| it.other_copies != Copies::Proved)
-        .collect();
-    entries.first()?;
-    let is_complete = entries.iter().all(|it| it.groups_complete);
-    let (tone, text) = match (groups_text(&entries), is_complete) {
-        (Some(text), true) => (Tone::Warn, text),
-        (Some(text), false) => (Tone::Warn, format!("{text} Other groups are unknown.")),
-        (None, true) => (Tone::Plain, "No consumer group is affected.".to_owned()),
-        (None, false) => (
-            Tone::Plain,
-            "It is unknown which groups are affected.".to_owned(),
-        ),
-    };
-    Some(line("Groups", tone, text))
-}
-
-fn groups_text(entries: &[&LossEntry]) -> Option<String> {
-    let names = |effect| {
-        let groups = entries.iter().flat_map(|it| &it.groups);
-        let groups = groups.filter(move |it| it.effect == effect);
-        let names = groups
-            .map(|it| it.group.as_str())
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .collect::<Vec<_>>();
-        let shown = names.get(..MAX_NAMES).unwrap_or(&names).join(", ");
-        match names.len() {
-            0 => None,
-            1..=MAX_NAMES => Some(shown),
-            all => Some(format!("{shown} and {} more", all - MAX_NAMES)),
-        }
-    };
-    let unread = names(GroupEffect::Unread).map(|it| format!("Not read yet by {it}."));
-    let beyond = names(GroupEffect::BeyondEnd)
-        .map(|it| format!("Committed beyond the new end, and can skip new records: {it}. Once the partition has a leader, run krescue groups --reset."));
-    let sentences: Vec<_> = [unread, beyond].into_iter().flatten().collect();
-    (!sentences.is_empty()).then(|| sentences.join(" "))
-}
-
 /// Returns the step for the groups that an applied plan may have left beyond the end of a log.
 pub(crate) fn reset_step(account: &LossAccount) -> NextStep {
     let is_affected = |it: &LossEntry| {
@@ -428,9 +390,7 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
         statement(Cause::StartupRecovery, false, |it| {
             format!("Kafka would delete {it}")
         }),
-        statement(Cause::AlreadyLost, false, |it| {
-            format!("this broker has lost {it}")
-        }),
+        statement(Cause::AlreadyLost, false, |it| has_lost(&it)),
         statement(Cause::StartupTruncation, false, |it| {
             format!("Kafka will truncate {it} to follow the leader")
         }),
@@ -447,6 +407,20 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
     let mut statements: Vec<_> = statements.into_iter().flatten().collect();
     statements.order_by_key(|(is_later, _)| *is_later);
     statements.into_iter().map(|(_, text)| text).collect()
+}
+
+/// Returns the statement about the counted records that are gone already and cannot be fetched again.
+pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
+    let lost = account.of_cause(Cause::AlreadyLost);
+    let lost: Vec<_> = lost
+        .filter(|it| it.other_copies != Copies::Proved)
+        .collect();
+    let is_counted = |it: &&LossEntry| matches!(it.count, Count::Exact(1..) | Count::AtLeast(1..));
+    (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost)))
+}
+
+fn has_lost(what: &str) -> String {
+    format!("this broker has lost {what}")
 }
 
 /// Says what the start of a broker loses if it becomes leader although another replica is better.
