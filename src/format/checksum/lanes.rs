@@ -10,8 +10,10 @@ use super::{folding, wide_folding};
 pub const LANES: usize = 4;
 
 /// The bytes consumed by one CRC instruction.
+#[cfg(target_arch = "x86_64")]
 pub(super) const WORD: usize = 8;
 /// A remainder of at least this many bytes, after the shortest buffer ends, is passed to the `crc32c` crate.
+#[cfg(target_arch = "x86_64")]
 const LONG_REST: usize = 256;
 
 /// Returns whether [`crc32c_each`] uses the AVX-512 kernel.
