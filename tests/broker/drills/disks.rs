@@ -30,7 +30,8 @@ drill!(replaced, One, Loss, [dashboard_4_4_0], |scene| {
     scene.replace_disk("orders-0");
 });
 
-drill!(replaced_replicated, Three, Loss, [], |scene| {
+// The topic audit has one replica. Its new records get the offsets that the groups have committed already.
+drill!(replaced_replicated, Three, Gap, [], |scene| {
     scene.crash();
     scene.replace_disk("audit-1");
 });

@@ -11,6 +11,7 @@ use super::base;
 use super::cluster::{CLIENT, Shape};
 use super::faults::Scene;
 use super::judge::{Check, Evidence, Judgement, judge};
+use super::node::Node;
 use super::operator::{Operator, Shift};
 use crate::support::isolation;
 use crate::support::kafka::{Kafka, target};
@@ -21,6 +22,8 @@ pub(super) enum Harm {
     Nothing,
     /// Acknowledged records are gone.
     Loss,
+    /// The same, unless the controller happens to fence broker 2 last, and so elects it.
+    LossUnless2Leads,
     /// The cluster does not get healthy, or a consumer gets stuck.
     Outage,
     /// One of those two, depending on a race in Kafka.
@@ -43,6 +46,7 @@ pub(super) struct Drill {
 pub(super) struct Report {
     pub(super) evidence: Evidence,
     pub(super) judgement: Judgement,
+    last_fenced: Option<u32>,
 }
 
 impl Drill {
@@ -59,7 +63,7 @@ impl Drill {
         };
         self.run(run, operator, &version.replace('_', "."), |report| {
             if operator == Operator::Kafka {
-                self.check_harm(&report.judgement);
+                self.check_harm(&report);
             } else if operator == Operator::Unclean {
                 let failed = report.judgement.failures.checks();
                 assert!(
@@ -113,7 +117,8 @@ impl Drill {
         self.module.split_once("drills::").unwrap().1
     }
 
-    fn check_harm(self, judgement: &Judgement) {
+    fn check_harm(self, report: &Report) {
+        let judgement = &report.judgement;
         let failed = judgement.failures.checks();
         let harm = match judgement.lost {
             _ if failed.contains(&Check::Ends) => Harm::Outage,
@@ -123,7 +128,12 @@ impl Drill {
         };
         let is_either =
             self.harm == Harm::LossOrOutage && matches!(harm, Harm::Loss | Harm::Outage);
-        assert!(is_either || harm == self.harm, "the harm is {harm:?}");
+        let expected = match self.harm {
+            Harm::LossUnless2Leads if report.last_fenced.unwrap() == 2 => Harm::Nothing,
+            Harm::LossUnless2Leads => Harm::Loss,
+            harm => harm,
+        };
+        assert!(is_either || harm == expected, "the harm is {harm:?}");
     }
 }
 
@@ -156,6 +166,7 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let report = Report {
         evidence,
         judgement,
+        last_fenced: scene.cluster.nodes.iter().find_map(Node::last_fenced),
     };
     (report, steps.len())
 }

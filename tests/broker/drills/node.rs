@@ -174,6 +174,13 @@ impl Node {
         self.wait_for("Kafka Server started")
     }
 
+    /// Returns the broker whose session timed out last, if this node is the controller.
+    pub(super) fn last_fenced(&self) -> Option<u32> {
+        let output = self.process.as_ref()?.output();
+        let (_, rest) = output.rsplit_once("Fencing broker ")?;
+        rest.split(' ').next()?.parse().ok()
+    }
+
     /// Returns the last errors in its log.
     pub(super) fn errors(&self) -> String {
         let output = self

@@ -32,7 +32,7 @@ drill!(all_killed, Three, Nothing, [], |scene| {
 });
 
 // Only broker 2 keeps its newest records. Kafka 3.9 elects the first broker that starts, and 4.x the last one fenced.
-drill!(all_without_power, Three, Loss, [], |scene| {
+drill!(all_without_power, Three, LossUnless2Leads, [], |scene| {
     scene.use_one_volume(1);
     scene.use_one_volume(3);
     scene.cluster.start();

@@ -351,7 +351,8 @@ impl Host {
             log_dirs: LOG_DIRS.map(|dir| copy.join(dir)).into(),
         };
         let loaded = load(&self.source.kafka, &node);
-        let loaded = |dir: &Path| &loaded[&copy.join(dir.strip_prefix(&self.folder).unwrap())];
+        let copy_of = |dir: &Path| copy.join(dir.strip_prefix(&self.folder).unwrap());
+        let loaded = |dir: &Path| &loaded[&copy_of(dir)];
         for (number, dir) in dirs.iter().enumerate() {
             if *loaded(dir) != Loaded::Yes {
                 self.put(("states", number), &Tree::new(), 0);
@@ -362,7 +363,15 @@ impl Host {
         Admin::start(&self.source.kafka, &broker.bootstrap()).run("offsets states latest");
         broker.stop();
         let outcome = |dir: &PathBuf| match loaded(dir) {
-            Loaded::Yes => Ok(read(dir)),
+            Loaded::Yes => {
+                // A broker expires producers by today's date. The loader's clock is that of the crash.
+                let is_snapshot = |name: &str| name.ends_with(".snapshot");
+                let (mut files, mut snapshots) = (read(dir), read(&copy_of(dir)));
+                files.retain(|name, _| !is_snapshot(name));
+                snapshots.retain(|name, _| is_snapshot(name));
+                files.append(&mut snapshots);
+                Ok(files)
+            }
             Loaded::Refused(cause) => Err(cause.clone()),
         };
         dirs.iter().map(outcome).collect()
