@@ -1,6 +1,6 @@
 //! Reports a segment split that an interrupted job left half done.
 //!
-//! Every other recovery can be left to Kafka after any step. On a half-split segment, Kafka may reach another result or fail.
+//! Every other recovery can be left to Kafka after any step. On a half-split segment, Kafka may reach another result.
 
 use crate::engine::{PlanStore, StoredPlan};
 use crate::log::{FindingCode, Severity};
@@ -28,7 +28,7 @@ pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<
     let mut half = stored.half_applied(state_dir)?;
     half.retain(|(_, name)| splits.contains(name));
     let problems = half.into_iter().map(|(dir, name)| {
-        let text = "An interrupted job left a segment half split. Kafka may recover it differently, or fail to start.";
+        let text = "An interrupted job left a segment half split. Kafka may then index its aborted transactions differently.";
         let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text)
             .severity(Severity::Fatal)
             .dir(dir)
