@@ -9,6 +9,7 @@ use crate::app::event::CheckEvent;
 use crate::dashboard::host_watch::{Modified, RuleDigest, RuleRun};
 use crate::dashboard::inspect::{Message, Purpose};
 use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::plan::preflight::LogDirFacts;
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
@@ -16,8 +17,10 @@ const MIN_INTERVAL: Duration = Duration::from_secs(3);
 const MIN_INTERVAL_RUNNING: Duration = Duration::from_secs(15);
 /// The shortest pause between two runs of the preflight rules on a stopped broker.
 const MIN_RULES_PAUSE: Duration = Duration::from_secs(5);
-/// The pause is also this many times as long as the last run, which limits the load on a large host.
+/// The pause is also this many times as long as the last run, which limits the load on a slow disk.
 const PAUSE_PER_RUN: u32 = 30;
+/// It is also this long for each file, which keeps the rules below 1% of a core.
+const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
 
 /// What the last inspection saw, and when to compare the host with it.
 #[derive(Debug, Default)]
@@ -26,14 +29,20 @@ pub(super) struct Changes {
     rules: Option<RuleDigest>,
     /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.
     rules_due: Option<Instant>,
+    /// The shortest pause between two runs on this host.
+    rules_pause: Duration,
     /// When a change last started an inspection.
     inspected_at: Option<Instant>,
 }
 
 impl Changes {
-    pub(super) fn on_rules(&mut self, rules: RuleDigest) {
+    pub(super) fn on_rules(&mut self, rules: RuleDigest, dirs: &[LogDirFacts]) {
+        let partitions = dirs.iter().flat_map(|dir| &dir.partitions);
+        let files: usize = partitions.map(|it| it.entries.len()).sum();
+        let pause = PAUSE_PER_FILE.saturating_mul(files.try_into().unwrap_or(u32::MAX));
         self.rules = Some(rules);
-        self.rules_due = Some(Instant::now() + MIN_RULES_PAUSE);
+        self.rules_pause = MIN_RULES_PAUSE.max(pause);
+        self.rules_due = Some(Instant::now() + self.rules_pause);
     }
 }
 
@@ -82,7 +91,8 @@ impl Dashboard {
     }
 
     pub(super) fn on_rules_polled(&mut self, rules: Option<&RuleDigest>, took: Duration) {
-        self.changes.rules_due = Some(Instant::now() + MIN_RULES_PAUSE.max(took * PAUSE_PER_RUN));
+        let pause = self.changes.rules_pause.max(took * PAUSE_PER_RUN);
+        self.changes.rules_due = Some(Instant::now() + pause);
         if rules.is_some() && rules != self.changes.rules.as_ref() {
             self.inspect_changed_host(MIN_INTERVAL);
         }

@@ -74,7 +74,7 @@ impl Dashboard {
                 }
             }
             Message::RulesDone(rules, dirs) => {
-                self.changes.on_rules(rules);
+                self.changes.on_rules(rules, &dirs);
                 self.on_rules_done(dirs);
             }
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_ref(), took),

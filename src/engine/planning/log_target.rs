@@ -123,6 +123,7 @@ impl LogTarget {
         self.refused = self
             .broker_user
             .and_then(|user| user.first_refused(dir, &listed));
+        self.entries.reserve_exact(listed.len());
         for entry in listed {
             let is_own = is_temp_file(&entry);
             let stamp = stamp(entry.name, &entry.stat);
