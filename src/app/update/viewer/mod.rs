@@ -281,7 +281,7 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
             };
             if let Some(offset) = sought.filter(is_missed) {
                 viewer.message = Some(format!(
-                    "The log has no offset {}. For a time, type it as 2026-11-30 09:41:07.",
+                    "The log has no offset {}. To go to a time, type one such as 09:41.",
                     text::offset(offset)
                 ));
             }
