@@ -62,7 +62,7 @@ impl Node {
         {
             tracing::debug!(broker = %address, error = %cause, "connection failed again");
         } else {
-            tracing::warn!(broker = %address, error = %cause, "connection failed");
+            tracing::warn!("A broker is unavailable: {cause}");
         }
         let last = self.failure.as_ref().map(|failure| failure.wait * 2);
         self.failure = Some(Failure {
@@ -76,7 +76,7 @@ impl Node {
     /// Resets the backoff.
     pub(super) fn succeeded(&mut self) {
         if let Some(failure) = self.failure.take() {
-            tracing::info!(broker = %failure.address, "connection restored");
+            tracing::info!("The broker at {} answers again.", failure.address);
         }
     }
 }

@@ -29,10 +29,7 @@ pub(super) fn make_checklist(
                     let level = Level::Note;
                     let _ = listener.send(Message::Event(Event::Notice { level, text }));
                 }
-                Event::FormRead(Box::new(FormReply::Checklist(
-                    request.flow,
-                    checklist.lines,
-                )))
+                Event::FormRead(Box::new(FormReply::Checklist(request, checklist.lines)))
             }
             Err(error) => Event::Notice {
                 level: Level::Error,

@@ -137,10 +137,10 @@ impl Worker {
                 context,
                 inspection: &inspection,
                 purpose: Purpose::Review,
-                earlier: self
-                    .scan
-                    .clone()
-                    .map(|plan| EarlierScan { plan, stored: None }),
+                earlier: self.scan.clone().map(|plan| EarlierScan {
+                    plan,
+                    is_for_gate: false,
+                }),
                 observer: &mut Progress(self),
             };
             planner.prepare(&request)

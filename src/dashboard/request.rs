@@ -9,7 +9,7 @@ use crate::ops::cleanup::dirs_of_volume;
 use crate::ops::metadata::{Sources, recommended_action};
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::check_dirs_offline;
-use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
+use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::{Context, OpError};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::{Choices, RowName};
@@ -70,21 +70,16 @@ pub(super) fn request_of(
 }
 
 pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
-    let (from, no_other_copy) = (rescue.from.clone(), rescue.no_other_copy);
+    let choices = rescue.choices.clone();
     Ok(match &rescue.subject {
         RescueSubject::Partition(dir) => {
             let partition = partition_of(dir)
                 .ok_or_else(|| OpError::usage("this directory is not a partition"))?;
-            let choices = SalvageChoices {
-                from,
-                no_other_copy,
-                ..SalvageChoices::default()
-            };
             Request::Salvage(partition, choices)
         }
         RescueSubject::LogDir(dir, targets) => Request::Evacuate(EvacuationRequest {
-            from,
-            no_other_copy,
+            from: choices.from,
+            no_other_copy: choices.no_other_copy,
             ..EvacuationRequest::new(dir.clone(), targets.clone())
         }),
     })

@@ -24,6 +24,31 @@ pub fn write_broker(folder: &Path) -> Result<DemoTree, DemoError> {
     write_with_answers(ARCHIVE, folder)
 }
 
+/// Takes the staged damage out of that broker: corrects the flipped bit, and trims the two tails where Kafka does.
+#[cfg(feature = "tui")]
+pub(super) fn remove_damage(folder: &Path) -> Result<(), DemoError> {
+    use std::fs::File;
+    use std::os::unix::fs::FileExt as _;
+
+    let edit = |partition: &str, base: u32, change: fn(&File) -> std::io::Result<()>| {
+        let path = folder.join(format!("data1/{partition}/{base:020}.log"));
+        let file = File::options().read(true).write(true).open(&path);
+        let edited = file.and_then(|file| {
+            let modified = file.metadata()?.modified()?;
+            change(&file)?;
+            file.set_modified(modified)
+        });
+        edited.map_err(DemoError::at(&path))
+    };
+    edit("notifications-0", 1414, |file| file.set_len(11_093))?;
+    edit("orders-2", 1733, |file| file.set_len(20_233))?;
+    edit("payments-1", 1531, |file| {
+        let (mut byte, position) = ([0], 16_407);
+        file.read_exact_at(&mut byte, position)?;
+        file.write_all_at(&byte.map(|it| it ^ 0x10), position)
+    })
+}
+
 /// Unpacks the last leader of a partition that has none, with a cluster that can elect a better one.
 #[cfg(feature = "tui")]
 pub(crate) fn write_no_leader(folder: &Path) -> Result<DemoTree, DemoError> {

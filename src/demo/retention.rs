@@ -45,10 +45,12 @@ pub fn write_retention(folder: &Path) -> Result<DemoTree, DemoError> {
     Ok(tree)
 }
 
-/// Unpacks the broker of the main demo with a `log.retention.bytes` that its larger partitions exceed.
+/// Unpacks the broker of the main demo without its damage, and with a `log.retention.bytes` that its larger partitions
+/// exceed.
 #[cfg(feature = "tui")]
 pub(crate) fn write_size_limited(folder: &Path) -> Result<DemoTree, DemoError> {
     let tree = super::write_broker(folder)?;
+    super::broker::remove_damage(folder)?;
     set_properties(&tree.config, &[("log.retention.bytes", RETENTION_BYTES)])?;
     Ok(tree)
 }

@@ -4,7 +4,7 @@
 ///
 /// By default each thread gets an arena of its own, and memory that is freed there is not reused by other threads. The
 /// dashboard reads a host in many short-lived threads, so on 10,000 partitions that costs about 60 MiB.
-#[cfg(target_env = "gnu")]
+#[cfg(all(feature = "tui", target_env = "gnu"))]
 #[expect(unsafe_code, reason = "no safe crate offers mallopt")]
 pub(crate) fn share_malloc_arenas() {
     // SAFETY: the call takes two numbers and touches no memory of ours. If it fails, the default stays.
@@ -12,5 +12,17 @@ pub(crate) fn share_malloc_arenas() {
 }
 
 /// Does nothing: only glibc has an arena for each thread.
-#[cfg(not(target_env = "gnu"))]
+#[cfg(all(feature = "tui", not(target_env = "gnu")))]
 pub(crate) fn share_malloc_arenas() {}
+
+/// Gives the free pages of all arenas back to the kernel. Call it after freeing much of what other threads allocated.
+#[cfg(target_env = "gnu")]
+#[expect(unsafe_code, reason = "no safe crate offers malloc_trim")]
+pub(crate) fn release_free_memory() {
+    // SAFETY: the call takes a number, locks each arena, and touches only memory that is free.
+    let _ = unsafe { nix::libc::malloc_trim(0) };
+}
+
+/// Does nothing: only glibc has an arena for each thread.
+#[cfg(not(target_env = "gnu"))]
+pub(crate) fn release_free_memory() {}

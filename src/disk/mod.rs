@@ -2,7 +2,6 @@
 //!
 //! This is the only layer that opens Kafka's files, and it changes them only through [`Storage`].
 
-#[cfg(feature = "tui")]
 mod allocator;
 mod compat;
 mod direct;
@@ -30,6 +29,7 @@ mod unpack;
 mod volume;
 mod watchdog;
 
+pub(crate) use allocator::release_free_memory;
 #[cfg(feature = "tui")]
 pub(crate) use allocator::share_malloc_arenas;
 pub(crate) use direct::PAGE_BYTES;

@@ -20,7 +20,7 @@ use super::hang::{Care, care_of, is_inside};
 use super::plain_file::PlainFile;
 use super::storage::{Listed, ReadAt};
 
-/// After this many bytes, further results are not kept.
+/// After this many bytes, all results are dropped. Such a host needs the memory for its facts and its plan.
 const MAX_BYTES: usize = 48 << 20;
 /// What an allocation and a map entry cost beyond their contents, roughly.
 const OVERHEAD_BYTES: usize = 32;
@@ -98,6 +98,8 @@ impl Results {
             if let Some(mut part) = self.part(path) {
                 part.insert(key, kept);
             }
+        } else {
+            set(None);
         }
     }
 }

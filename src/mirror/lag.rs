@@ -196,6 +196,11 @@ impl FlowStatus {
         self.topics.iter().filter(|(_, it)| copied(it)).count()
     }
 
+    /// Checks whether a connector or a task has failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.tasks.iter().any(|it| it.state == "FAILED")
+    }
+
     /// Returns the worst state of a connector or task: one that failed, else the first that does not run.
     pub fn task_state(&self) -> Option<&StatusFact> {
         let failed = self.tasks.iter().find(|it| it.state == "FAILED");

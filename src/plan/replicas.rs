@@ -123,11 +123,9 @@ impl ReplicaEvidence {
     pub fn elsewhere(&self, now: Timestamp) -> String {
         let others = self
             .others_text()
-            .unwrap_or_else(|| "no other broker".to_owned());
-        format!(
-            "in sync {}: {others}; their data was not verified",
-            self.source(now)
-        )
+            .map(|it| format!("{it}; their data was not verified"));
+        let others = others.as_deref().unwrap_or("no other broker");
+        format!("in sync {}: {others}", self.source(now))
     }
 
     /// Returns the finding that describes the other replicas of a truncated one.

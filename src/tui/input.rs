@@ -48,23 +48,31 @@ impl Root {
         Some(drawn.follow_order(action))
     }
 
-    /// Returns the action of a click or of the wheel. A click never confirms a plan.
-    pub(crate) fn on_mouse(&self, state: &State, mouse: MouseEvent) -> Option<Action> {
+    /// Returns the action of a click or of the wheel, or why it is refused. A click never confirms a plan.
+    pub(crate) fn on_mouse(
+        &self,
+        state: &State,
+        mouse: MouseEvent,
+    ) -> Option<Result<Action, &'static str>> {
         let target = match mouse.kind {
             MouseEventKind::ScrollUp => Target::Key(KeyCode::Up),
             MouseEventKind::ScrollDown => Target::Key(KeyCode::Down),
             MouseEventKind::Down(MouseButton::Left) => {
                 let cell = Position::new(mouse.column, mouse.row);
                 let target = self.drawn.borrow().target_at(cell)?;
-                if is_confirming(state) && target != Target::Key(KeyCode::Esc) {
-                    return None;
+                let is_harmless = matches!(
+                    target,
+                    Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown)
+                );
+                if is_confirming(state) && !is_harmless {
+                    return Some(Err("A click never confirms a plan. Use the keyboard."));
                 }
                 target
             }
             _ => return None,
         };
         if let Target::Key(key) = target {
-            return Some(self.on_key(state, key.into()));
+            return Some(Ok(self.on_key(state, key.into())));
         }
         let mut drawn = self.drawn.borrow_mut();
         let action = match (target, drawn.table.take()) {
@@ -85,7 +93,7 @@ impl Root {
             }
             _ => Action::Nothing,
         };
-        Some(drawn.outdate(action))
+        Some(Ok(drawn.outdate(action)))
     }
 }
 

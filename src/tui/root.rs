@@ -18,7 +18,7 @@ use ratatui::widgets::{Clear, Widget as _};
 use crate::app::state::State;
 
 use super::canvas::{strip_unprintable, to_ascii};
-use super::chrome::{footer, header};
+use super::chrome::{footer, header, mentions};
 use super::dialogs;
 use super::drawn::{self, Drawn};
 use super::pane::{Pane, PaneId};
@@ -134,6 +134,13 @@ impl Root {
         message.render(text_area(message_area), buf);
         let hints = self.pane(state).key_hints(state);
         footer::render_keys(state, &hints, &theme, text_area(keys), buf);
+
+        mentions::record(verdict_area, buf);
+        mentions::record(message_area, buf);
+        // Records and the log quote the text of others.
+        if state.view.dialogs.viewer.is_none() && state.view.pane != PaneId::Log {
+            mentions::record(pane, buf);
+        }
 
         let bindings = self.pane(state).bindings(state);
         let screen = (tabs.union(pane), verdict_area.union(pane));

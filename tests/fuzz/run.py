@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the checks of `checks/` under libFuzzer, one after the other. Exits with 1 if one of them fails.
+"""Runs the checks of `checks/` under libFuzzer. Exits with 1 if one of them fails.
 
 The corpus grows from run to run. An input that fails is saved in FOLDER/failures/TARGET. Fix its cause, and copy it to
 `regressions/TARGET`, where `cargo test` runs it.
@@ -8,10 +8,10 @@ The corpus grows from run to run. An input that fails is saved in FOLDER/failure
 import argparse
 import os
 import re
-import resource
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from seeds import MAX_LEN, ROOT, seeds
@@ -39,11 +39,6 @@ def plant_seeds(folder: Path) -> None:
             (folder / target / f"seed-{number}").write_bytes(data)
 
 
-def cpu_seconds() -> float:
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
-
-
 def fuzz(binary: Path, target: str, seconds: int, folder: Path) -> bool:
     """Fuzzes one target and prints a line about it. Returns whether every input passed."""
     corpus, failures, log = folder / "corpus" / target, folder / "failures" / target, folder / f"{target}.log"
@@ -51,12 +46,13 @@ def fuzz(binary: Path, target: str, seconds: int, folder: Path) -> bool:
         path.mkdir(parents=True, exist_ok=True)
     options = [f"-max_total_time={seconds}", f"-max_len={MAX_LEN}", "-timeout=60", "-print_final_stats=1"]
     command = [str(binary), *options, f"-artifact_prefix={failures}/", str(corpus), str(HERE / "regressions" / target)]
-    begin, cpu = time.monotonic(), cpu_seconds()
+    begin = time.monotonic()
     with log.open("w") as output:
-        status = subprocess.run(command, env=os.environ | {"KRESCUE_FUZZ": target}, stderr=output).returncode
+        process = subprocess.Popen(command, env=os.environ | {"KRESCUE_FUZZ": target}, stderr=output)
+        _, status, usage = os.wait4(process.pid, 0)
     counted = re.findall(r"number_of_executed_units: (\d+)", log.read_text(errors="replace"))
     print(
-        f"{target}: {time.monotonic() - begin:.0f} s, {cpu_seconds() - cpu:.1f} s of CPU,",
+        f"{target}: {time.monotonic() - begin:.0f} s, {usage.ru_utime + usage.ru_stime:.1f} s of CPU,",
         f"{counted[-1] if counted else 'unknown'} executions,",
         "no failure" if status == 0 else f"FAILED, see {log}",
         flush=True,
@@ -68,18 +64,20 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("targets", nargs="*", metavar="TARGET", help="default: all of " + ", ".join(TARGETS))
     parser.add_argument("--seconds", type=int, default=600, help="the time for each target (default: 600)")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="targets at once (default: one for each core)")
     parser.add_argument("--folder", type=Path, default=ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "fuzz")
     parser.add_argument("--binary", type=Path, help="use this build of the fuzzer")
     args = parser.parse_args()
     if unknown := set(args.targets) - set(TARGETS):
         parser.error(f"no target is named {', '.join(sorted(unknown))}")
-    if args.seconds < 1:
-        parser.error("--seconds must be at least 1")
+    if min(args.seconds, args.jobs) < 1:
+        parser.error("--seconds and --jobs must be at least 1")
     folder = args.folder.resolve()
     binary = args.binary or build(folder)
     if not (folder / "corpus").exists():
         plant_seeds(folder / "corpus")
-    passed = [fuzz(binary, target, args.seconds, folder) for target in args.targets or TARGETS]
+    with ThreadPoolExecutor(args.jobs) as pool:
+        passed = list(pool.map(lambda target: fuzz(binary, target, args.seconds, folder), args.targets or TARGETS))
     return 0 if all(passed) else 1
 
 

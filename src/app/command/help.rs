@@ -161,7 +161,7 @@ const MORE_COMMANDS: [CommandHelp; 12] = [
     ),
     help(
         "export",
-        "[PARTITION]",
+        "[PARTITION] [--from-offset N]",
         "Write the records of a partition to a file",
     ),
     help(
@@ -189,7 +189,11 @@ const MORE_COMMANDS: [CommandHelp; 12] = [
         "[TOPIC..|--abort PARTITION OFFSET]",
         "Find hanging transactions, or abort one",
     ),
-    help("audit", "", "Show who applied, undid or purged what"),
+    help(
+        "audit",
+        "[--plan HASH]",
+        "Show who applied, undid or purged what",
+    ),
     help("jobs", "", "List running and finished jobs"),
     help("quarantine", "", "List the backups that undo uses"),
     help(
@@ -236,8 +240,8 @@ pub(crate) fn help_of(name: &str) -> Option<CommandHelp> {
 
 /// Returns a word without the dashes that it has on the command line. They are optional here.
 pub(super) fn without_dashes(word: &str) -> &str {
-    const OPTIONS: &str = "abort bootstrap fix from no-other-copy past-retention reset stale-files start-offset stop \
-                           strays to to-epoch to-high-watermark to-last-stable to-offset to-time";
+    const OPTIONS: &str = "fix past-retention reset stale-files strays to to-epoch to-high-watermark to-last-stable \
+                           to-offset to-time";
     let bare = word.strip_prefix("--");
     bare.filter(|bare| OPTIONS.split(' ').any(|it| it == *bare))
         .unwrap_or(word)

@@ -1,6 +1,7 @@
 //! Parses and completes the `:` commands.
 
 mod help;
+mod options;
 mod tasks;
 
 use std::path::PathBuf;
@@ -32,8 +33,21 @@ pub fn parse(line: &str, state: &State) -> Result<Action, String> {
     if let Some(task) = parse_task(line, state) {
         return task.map(|_| Action::Do(Operation::AskLive(line.to_owned())));
     }
-    let words: Vec<&str> = rest.split_whitespace().map(help::without_dashes).collect();
-    let action = match (name, words.as_slice()) {
+    let words = rest
+        .split_whitespace()
+        .filter(|it| !options::is_implied(it));
+    let words: Vec<&str> = words.map(help::without_dashes).collect();
+    action(name, rest, &words, state).map_err(|why| {
+        let option = words
+            .iter()
+            .find(|it| it.starts_with("--") && help_of(name).is_some());
+        option.map_or(why, |it| options::unknown_option(name, it))
+    })
+}
+
+/// `rest` is the text after the command's name, and `words` are its parts.
+fn action(name: &str, rest: &str, words: &[&str], state: &State) -> Result<Action, String> {
+    let action = match (name, words) {
         ("", []) => Action::Nothing,
         ("overview", []) => Action::ShowPane(PaneId::Overview),
         ("recovery", []) => Action::ShowPane(PaneId::Recovery),

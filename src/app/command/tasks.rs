@@ -2,19 +2,21 @@
 
 use std::path::PathBuf;
 
-use super::{help, log, log_dir};
+use super::options::Arguments;
+use super::{log, log_dir};
 use crate::app::operation;
 use crate::app::state::State;
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Report, Rescue, RescueSubject};
+use crate::plan::salvage::choices::{SalvageChoices, parse_transaction};
 use crate::plan::{AdminRequest, ClusterRequest, parse_partition};
-use crate::terms::{Offset, shell};
+use crate::terms::Offset;
 
 #[derive(Debug, Clone)]
 pub(crate) enum Task {
     /// Opens the viewer, at an offset or a time if the text is not empty.
     Records(PartitionDir, String),
-    Export(PartitionDir),
+    Export(PartitionDir, Offset),
     Report(Report),
     Rescue(Rescue),
     Cluster(ClusterRequest),
@@ -22,123 +24,126 @@ pub(crate) enum Task {
     Mouse,
 }
 
+/// Returns the options of a command, as [`Arguments::parse`] takes them; `None` if the command is never a task.
+fn options_of(command: &str) -> Option<&'static str> {
+    Some(match command {
+        "records" | "jobs" | "quarantine" | "explain" | "elect" | "mouse" => "",
+        "export" => "from-offset=",
+        "audit" => "plan=",
+        "preflight" => "stop grace= failed= fix",
+        "groups" => "group= reset",
+        "transactions" => "abort= start-offset=",
+        "salvage" => {
+            "from= bootstrap= bootstrap-server= no-other-copy transaction= drop-ambiguous accept-large-correction"
+        }
+        "evacuate" => "from= bootstrap= bootstrap-server= no-other-copy to=",
+        _ => return None,
+    })
+}
+
 /// Returns the task of a command line, or `None` for any other command.
 pub(crate) fn parse_task(line: &str, state: &State) -> Option<Result<Task, String>> {
     let plain = || line.split_whitespace().map(str::to_owned).collect();
     let words: Vec<String> = shlex::split(line).unwrap_or_else(plain);
-    let words: Vec<&str> = words.iter().map(|it| help::without_dashes(it)).collect();
-    let (name, words) = words.split_first()?;
+    let (command, words) = words.split_first()?;
+    let arguments = Arguments::parse(command, options_of(command)?, words);
+    arguments
+        .and_then(|it| task(command, it, state))
+        .transpose()
+}
+
+fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option<Task>, String> {
+    match command {
+        "groups" => (given.options).extend(given.names.drain(..).map(|it| ("group", Some(it)))),
+        "quarantine" if given.names.is_empty() => given.names.push("ls"),
+        _ => {}
+    }
     let partition = |words: &[&str]| {
         let logs = &state.world.logs;
         let row = logs.row(log(words, state)?);
         let dir = row.and_then(|row| PartitionDir::of_row(logs, row));
         dir.ok_or_else(|| "This partition no longer exists.".to_owned())
     };
-    let report = |title, command: &[&str], names: Vec<String>| {
-        let command = command.iter().map(|it| (*it).to_owned());
-        let arguments = command.chain(names).collect();
-        Ok(Task::Report(Report { title, arguments }))
+    let report = |title| {
+        let arguments = [command.to_owned()]
+            .into_iter()
+            .chain(given.for_command_line())
+            .collect();
+        Task::Report(Report { title, arguments })
     };
-    let owned = |words: &[&str]| words.iter().map(|it| (*it).to_owned()).collect::<Vec<_>>();
-    let is_name = |word: &&str| !word.starts_with('-');
-    Some(match (*name, words) {
+    let (names, has_options) = (given.names.as_slice(), !given.options.is_empty());
+    Ok(Some(match (command, names) {
         ("records", _) => {
-            let (name, place) = words.split_at(words.len().min(1));
-            partition(name).map(|it| Task::Records(it, place.join(" ")))
+            let (name, place) = names.split_at(names.len().min(1));
+            Task::Records(partition(name)?, place.join(" "))
         }
-        ("export", _) => partition(words).map(Task::Export),
-        ("audit", []) => report("Audit", &["audit"], vec![]),
-        ("jobs", []) => report("Jobs", &["jobs"], vec![]),
-        ("quarantine", [] | ["ls"]) => report("Quarantine", &["quarantine", "ls"], vec![]),
-        ("preflight", ["stop"]) => report("Is it safe to stop?", &["preflight", "--stop"], vec![]),
-        ("explain", [code]) if is_name(code) => report("Explanation", &["explain"], owned(words)),
-        ("groups", ["reset", groups @ ..]) => {
-            Ok(Task::Cluster(ClusterRequest::ResetGroups(owned(groups))))
+        ("export", _) => Task::Export(
+            partition(names)?,
+            offset(given.value("from-offset").unwrap_or("0"))?,
+        ),
+        ("audit", []) => report("Audit"),
+        ("jobs", []) => report("Jobs"),
+        ("quarantine", ["ls"]) => report("Quarantine"),
+        ("preflight", _) if given.has("fix") => return Ok(None),
+        ("preflight", []) if given.has("stop") => report("Is it safe to stop?"),
+        ("preflight", []) if given.has("failed") => report("A failed log dir"),
+        ("explain", [_]) => report("Explanation"),
+        ("groups", _) if given.has("reset") => {
+            let groups = given.values("group").map(str::to_owned);
+            Task::Cluster(ClusterRequest::ResetGroups(groups.collect()))
         }
-        ("groups", groups) if groups.iter().all(is_name) => {
-            let options = groups.iter().flat_map(|it| shell::option("--group", it));
-            report("Consumer groups", &["groups"], options.collect())
-        }
-        ("transactions", ["abort", name, offset] | ["abort", name, "start-offset", offset]) => {
-            abort(name, offset)
-        }
-        ("transactions", ["abort", ..]) => return None,
-        ("transactions", topics) if topics.iter().all(is_name) => {
-            report("Transactions", &["transactions"], owned(topics))
-        }
+        ("groups", _) => report("Consumer groups"),
+        ("transactions", _) => match (given.value("abort"), given.value("start-offset"), names) {
+            (None, None, _) => report("Transactions"),
+            (Some(name), Some(start), []) | (Some(name), None, &[start]) => {
+                Task::Admin(AdminRequest::AbortTransaction {
+                    partition: parse_partition(name)?,
+                    start_offset: offset(start)?,
+                })
+            }
+            _ => return Ok(None),
+        },
         ("elect", [_, ..]) => {
-            let partitions: Result<_, _> = words.iter().map(|it| parse_partition(it)).collect();
-            partitions.map(|it| Task::Cluster(ClusterRequest::Elect(it)))
+            let partitions: Result<_, _> = names.iter().map(|it| parse_partition(it)).collect();
+            Task::Cluster(ClusterRequest::Elect(partitions?))
         }
-        ("salvage", _) if words.iter().any(is_option) => {
-            let (name, options) = before_options(words);
-            partition(name).and_then(|it| rescue(RescueSubject::Partition(it), options))
+        ("salvage", _) if has_options => {
+            rescue(RescueSubject::Partition(partition(names)?), &given)?
         }
-        ("evacuate", [_, ..]) => {
-            let (dir, options) = match before_options(words) {
-                ([], options) => {
-                    let selected = operation::selected_volume(state);
-                    (
-                        selected.ok_or_else(|| "Name the log dir to evacuate.".to_owned()),
-                        options,
-                    )
-                }
-                ([name], options) => (log_dir(name, state), options),
-                _ => return None,
+        ("evacuate", []) if !has_options => return Ok(None),
+        ("evacuate", [] | [_]) => {
+            let dir = match names.first() {
+                Some(name) => log_dir(name, state)?,
+                None => operation::selected_volume(state).ok_or("Name the log dir to evacuate.")?,
             };
-            dir.and_then(|it| rescue(RescueSubject::LogDir(it, Vec::new()), options))
+            let targets = given.values("to").map(PathBuf::from).collect();
+            rescue(RescueSubject::LogDir(dir, targets), &given)?
         }
-        ("mouse", []) => Ok(Task::Mouse),
-        _ => return None,
-    })
-}
-
-fn is_option(word: &&str) -> bool {
-    matches!(*word, "from" | "to" | "bootstrap" | "no-other-copy")
-}
-
-fn before_options<'a>(words: &'a [&'a str]) -> (&'a [&'a str], &'a [&'a str]) {
-    words.split_at(words.iter().position(is_option).unwrap_or(words.len()))
-}
-
-fn abort(name: &str, offset: &str) -> Result<Task, String> {
-    let number = offset.replace(',', "").parse().ok().filter(|it| *it >= 0);
-    Ok(Task::Admin(AdminRequest::AbortTransaction {
-        partition: parse_partition(name)?,
-        start_offset: Offset(number.ok_or("The offset must be a whole number, 0 or more.")?),
+        ("mouse", []) => Task::Mouse,
+        _ => return Ok(None),
     }))
 }
 
-fn rescue(subject: RescueSubject, mut options: &[&str]) -> Result<Task, String> {
-    let mut rescue = Rescue {
+fn offset(text: &str) -> Result<Offset, String> {
+    let number = text.replace(',', "").parse().ok().filter(|it| *it >= 0);
+    Ok(Offset(
+        number.ok_or("The offset must be a whole number, 0 or more.")?,
+    ))
+}
+
+fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Task, String> {
+    let transactions = given.values("transaction").map(parse_transaction);
+    let transactions: Result<_, _> = transactions.collect();
+    let bootstrap = given.value("bootstrap").or(given.value("bootstrap-server"));
+    Ok(Task::Rescue(Rescue {
         subject,
-        from: None,
-        bootstrap: None,
-        no_other_copy: false,
-    };
-    loop {
-        options = match (options, &mut rescue.subject) {
-            ([], _) => return Ok(Task::Rescue(rescue)),
-            (["no-other-copy", rest @ ..], _) => {
-                rescue.no_other_copy = true;
-                rest
-            }
-            (["from", dir, rest @ ..], _) => {
-                rescue.from = Some(PathBuf::from(dir));
-                rest
-            }
-            (["bootstrap", address, rest @ ..], _) => {
-                rescue.bootstrap = Some((*address).to_owned());
-                rest
-            }
-            (["to", dir, rest @ ..], RescueSubject::LogDir(_, targets)) => {
-                targets.push(PathBuf::from(dir));
-                rest
-            }
-            ([option], _) if is_option(option) => {
-                return Err(format!("Type a value after --{option}."));
-            }
-            ([word, ..], _) => return Err(format!("This command does not take {word}.")),
-        };
-    }
+        bootstrap: bootstrap.map(str::to_owned),
+        choices: SalvageChoices {
+            from: given.value("from").map(PathBuf::from),
+            no_other_copy: given.has("no-other-copy"),
+            accepts_large_correction: given.has("accept-large-correction"),
+            drops_ambiguous: given.has("drop-ambiguous"),
+            transactions: transactions.map_err(|why| format!("--transaction: {why}."))?,
+        },
+    }))
 }

@@ -17,6 +17,8 @@ use crate::present::urgency::Urgency;
 const MAX_LISTED: usize = 40;
 /// The longest label of a repair option.
 const OPTION_WIDTH: usize = 33;
+/// The label of a finding that [`is_refetched`].
+pub(crate) const REFETCHED: &str = "Damage";
 
 /// Returns what a finding of a log dir is about.
 pub(crate) fn subject(dir: &DirRow, finding: &Finding) -> String {
@@ -75,6 +77,25 @@ pub(crate) fn finding(finding: &Finding) -> Vec<Note> {
     notes
 }
 
+/// Checks whether a finding is about records that Kafka deletes and then fetches from the leader.
+pub(crate) fn is_refetched(world: &World, row: &LogRow, finding: &Finding) -> bool {
+    finding.severity == Severity::Loss
+        && !finding.survives_startup()
+        && world.logs.is_refetched(row)
+}
+
+/// Does the same as [`finding`], but calls nothing a loss that Kafka refetches.
+pub(crate) fn partition_finding(world: &World, row: &LogRow, found: &Finding) -> Vec<Note> {
+    let mut notes = finding(found);
+    if let Some(first) = notes
+        .first_mut()
+        .filter(|_| is_refetched(world, row, found))
+    {
+        (first.label, first.urgency) = (REFETCHED, Some(Urgency::Work));
+    }
+    notes
+}
+
 /// Describes the healthy partitions together.
 pub(crate) fn healthy(world: &World, tally: &Tally) -> Vec<Note> {
     let result = match super::progress::current_startup(world) {
@@ -98,7 +119,8 @@ pub(crate) fn partition(state: &State, row: &LogRow) -> Vec<Note> {
     let is_current = |it: &&Finding| row.boot.is_none() || it.survives_startup();
     let findings = row.findings.iter().filter(is_current);
     let findings = findings.filter(|it| it.severity > Severity::Routine);
-    for note in findings.clone().take(MAX_LISTED).flat_map(finding) {
+    let describe = |it| partition_finding(world, row, it);
+    for note in findings.clone().take(MAX_LISTED).flat_map(describe) {
         // The findings of one damage share their remedy.
         if !notes.contains(&note) {
             notes.push(note);
@@ -151,7 +173,12 @@ pub(crate) fn outcome(state: &State, row: &LogRow) -> Vec<Note> {
         let records = text::plural(count, "corrupt record", "corrupt records");
         let size = text::bytes(row.loss().bytes);
         let text = format!("At least {records} in {size}, and no valid ones.");
-        notes.push(Note::new("Loses", text).with(Urgency::Work));
+        let label = if world.logs.is_refetched(row) {
+            "Refetches"
+        } else {
+            "Loses"
+        };
+        notes.push(Note::new(label, text).with(Urgency::Work));
     }
     notes
 }
@@ -229,8 +256,14 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
         ),
         None => format!("{bytes} of records"),
     };
-    let text = format!("Kafka would delete {amount} at startup.");
-    let mut notes = vec![Note::new("", text).with(Urgency::Danger)];
+    let logs = &state.shown().logs;
+    let verb = if logs.is_refetched(row) {
+        "delete and refetch"
+    } else {
+        "delete"
+    };
+    let text = format!("Kafka would {verb} {amount} at startup.");
+    let mut notes = vec![Note::new("", text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
     notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
     if let Some(why) = &ask.no_set_aside {

@@ -9,8 +9,8 @@ use crate::plan::{PartitionPlan, Verdict};
 use crate::present::recovery::{finding, finding_label, offset};
 use crate::present::text::capitalized;
 
-use super::state::LogRow;
 use super::state::table::status::{Loss, Status};
+use super::state::{LogRow, Logs};
 use crate::present::text;
 use crate::present::urgency::Urgency;
 
@@ -58,6 +58,15 @@ pub(crate) fn status_urgency(status: Status) -> Option<Urgency> {
         Status::InProgress => Some(Urgency::Busy),
         Status::Ok => Some(Urgency::Fine),
         _ => None,
+    }
+}
+
+/// Returns the urgency of what a partition loses. Records that Kafka refetches are no loss.
+pub(crate) fn loss_urgency(logs: &Logs, row: &LogRow) -> Option<Urgency> {
+    if logs.is_refetched(row) {
+        Some(Urgency::Work)
+    } else {
+        status_urgency(row.status())
     }
 }
 

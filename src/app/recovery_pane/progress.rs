@@ -4,7 +4,7 @@ use super::{Note, loss_label, row_finding_label, status_urgency};
 use crate::app::state::table::digest::{Digest, Tally};
 use crate::app::state::table::progress::{Activity, Meter, slowest};
 use crate::app::state::table::status::Status;
-use crate::app::state::{Boot, LogRow, Work, WorkKind, World};
+use crate::app::state::{Boot, LogId, LogRow, Logs, Work, WorkKind, World};
 use crate::engine::Phase;
 use crate::observe::server_log::BootPhase;
 use crate::present::facts::Presence;
@@ -31,7 +31,16 @@ pub(crate) fn headline(world: &World, digest: &Digest) -> Option<Note> {
     let total = &digest.total;
     if let Some(loss) = digest.at_risk {
         let amount = loss_label(loss).unwrap_or_else(|| "data".to_owned());
-        return note(format!("{amount} at risk"), Urgency::Danger);
+        let is_refetched = |id: &LogId| {
+            let row = world.logs.row(*id);
+            row.is_some_and(|it| world.logs.is_refetched(it))
+        };
+        if !digest.undecided.iter().all(is_refetched) {
+            return note(format!("{amount} at risk"), Urgency::Danger);
+        }
+        if total.problems() + digest.host_problems <= digest.undecided.len() as u64 {
+            return note(format!("{amount} to repair or refetch"), Urgency::Work);
+        }
     }
     let startup = current_startup(world);
     if startup.is_some_and(|boot| !boot.is_up()) {
@@ -125,24 +134,34 @@ pub(crate) fn counts(tally: &Tally) -> Vec<Note> {
     parts
 }
 
+fn loss_verb(logs: &Logs, row: &LogRow) -> &'static str {
+    if logs.is_refetched(row) {
+        "refetch"
+    } else {
+        "lose"
+    }
+}
+
 /// Names the worst partition and what it would lose, in one short sentence.
-pub(crate) fn worst(row: &LogRow) -> String {
+pub(crate) fn worst(logs: &Logs, row: &LogRow) -> String {
     let name = &row.dir_name;
     match (row.status(), loss_label(row.loss())) {
         (Status::NeedsDecision | Status::Postponed, Some(loss)) => {
-            format!("{name} would lose {loss}")
+            format!("{name} would {} {loss}", loss_verb(logs, row))
         }
         _ => format!("{name}: {}", row.label()),
     }
 }
 
 /// Returns the result of a partition in one table cell.
-pub(crate) fn result(row: &LogRow, meter: Option<Meter>) -> String {
+pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String {
     if let (Status::ToTrim, Some(count)) = (row.status(), row.corrupt_records()) {
         return format!("Trim {}+ corrupt records", text::count(count));
     }
     match (row.status(), loss_label(row.loss())) {
-        (Status::NeedsDecision | Status::Postponed, Some(loss)) => format!("Would lose {loss}"),
+        (Status::NeedsDecision | Status::Postponed, Some(loss)) => {
+            format!("Would {} {loss}", loss_verb(logs, row))
+        }
         (Status::ToTrim, Some(loss)) => match row.worst().filter(|it| it.lost_bytes > 0) {
             Some(finding) => format!(
                 "Trim {loss}: {}",

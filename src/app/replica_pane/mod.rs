@@ -182,6 +182,7 @@ impl<'a> Sample<'a> {
             BrokerState::DirOffline => (Tone::Danger, "dir offline", "has an offline log dir"),
             BrokerState::Lagging => (Tone::Warn, "lagging", "is lagging"),
             BrokerState::CatchingUp => (Tone::Busy, "catching up", "is catching up"),
+            BrokerState::Waiting => (Tone::Warn, "needs leader", "waits for a leader"),
             BrokerState::Up => (Tone::Good, "up", "is up"),
         }
     }

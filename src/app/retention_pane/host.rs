@@ -12,12 +12,19 @@ pub(crate) fn headline(tally: &Tally, is_preview: bool) -> (String, Fate) {
     let size = |fate| text::bytes(tally.get(fate).bytes);
     let has = |fate| tally.get(fate).segments > 0;
     let is_partly_unknown = tally.unknown_partitions > 0;
-    if has(Fate::Delete) {
+    // The verdict counts the same bytes.
+    let expired = tally.get(Fate::Delete).bytes - tally.before_log_start;
+    if expired > 0 {
         let verb = if is_preview { "would" } else { "will" };
         let bound = if is_partly_unknown { "at least " } else { "" };
-        let size = size(Fate::Delete);
+        let size = text::bytes(expired);
         (
             format!("retention {verb} delete {bound}{size}"),
+            Fate::Delete,
+        )
+    } else if has(Fate::Delete) && !is_partly_unknown {
+        (
+            format!("Kafka will delete {}", size(Fate::Delete)),
             Fate::Delete,
         )
     } else if is_partly_unknown {

@@ -1,5 +1,6 @@
 //! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::plan::RecoveryPlan;
@@ -15,6 +16,8 @@ pub struct StartOutlook {
     /// Its reason does not include the account yet.
     pub(crate) assessment: Assessment,
     pub(crate) loss: LossAccount,
+    /// The partitions whose damage costs no record, because Kafka refetches from the leader.
+    pub(crate) refetched: BTreeSet<String>,
 }
 
 /// The next step for the whole broker.

@@ -164,6 +164,8 @@ fn finish_note(state: &State, flow: &MirrorFlow) -> Note {
     let target = &flow.name.target;
     Tone::Next.note(if is_running(state, target) {
         format!("Press C for the checklist, then press f to set the offsets on {target}.")
+    } else if state.view.mirror.exported.as_ref() == Some(&flow.name) {
+        "Done here: the offset files are written. Finish with the checklist's commands, outside krescue.".to_owned()
     } else {
         "Press f to write the offset files and open the checklist.".to_owned()
     })

@@ -206,6 +206,8 @@ pub struct MirrorView {
     pub filter: Filter,
     /// Whether the facts are being read.
     pub reading: bool,
+    /// The flow whose offset files were written last.
+    pub(crate) exported: Option<FlowName>,
     /// The orders that the user chose for flows, partitions and groups.
     sorts: [Option<MirrorSort>; 3],
     selected: Option<MirrorRow>,

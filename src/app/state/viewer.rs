@@ -6,8 +6,9 @@ use std::sync::Arc;
 use super::forms::PartitionDir;
 use super::{Field, Overlay, State};
 use crate::app::PaneId;
+use crate::plan::LiveAction;
 use crate::plan::loss::{LossAccount, LossEntry};
-use crate::present::records::{Entry, Grain, Window};
+use crate::present::records::{Batch, Entry, Grain, Window};
 use crate::terms::Offset;
 
 /// The viewer takes the place of the pane from which it was opened.
@@ -92,8 +93,32 @@ impl Viewer {
 
     /// Returns the loss that includes a row.
     pub(crate) fn loss_of<'a>(&'a self, state: &'a State, entry: &Entry) -> Option<&'a LossEntry> {
-        let mut losses = self.account(state)?.entries.iter();
+        let producer = entry.batch().and_then(Batch::transaction);
+        if self
+            .aborted_producer()
+            .is_some_and(|it| Some(it) != producer)
+        {
+            return None;
+        }
+        // A plan's account need not repeat the damage that the verdict has counted.
+        let of_start = state
+            .world
+            .logs
+            .start_loss()
+            .filter(|_| entry.batch().is_none());
+        let accounts = self.account(state).into_iter().chain(of_start);
+        let mut losses = accounts.flat_map(|it| &it.entries);
         losses.find(|it| it.partition == self.partition.name && entry.is_in(it))
+    }
+
+    /// Returns the producer whose transaction the plan aborts. The records of other producers in its range stay.
+    fn aborted_producer(&self) -> Option<i64> {
+        match self.covered.last()? {
+            Overlay::Live(dialog) if let LiveAction::AbortTransaction(abort) = &dialog.plan.act => {
+                Some(abort.producer_id.0)
+            }
+            _ => None,
+        }
     }
 }
 

@@ -8,7 +8,6 @@ use crate::app::operation::Operation;
 use crate::app::state::forms::FormRequest;
 use crate::app::state::mirror_text::{details, is_running};
 use crate::app::state::{MirrorPage, Overlay, State};
-use crate::mirror::FlowName;
 use crate::present::mirror::MirrorRead;
 use crate::present::mirror::failover::{ChecklistRequest, OffsetFiles};
 
@@ -58,7 +57,12 @@ fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Vec<Ef
 }
 
 /// Shows a checklist, unless the user has moved on.
-pub(super) fn show_checklist(state: &mut State, flow: &FlowName, lines: Vec<String>) {
+pub(super) fn show_checklist(state: &mut State, request: &ChecklistRequest, lines: Vec<String>) {
+    let flow = &request.flow;
+    if request.files == OffsetFiles::Write {
+        state.view.mirror.exported = Some(flow.clone());
+        state.view.hint = None;
+    }
     if state.view.pane == PaneId::Mirror && state.view.overlays.is_empty() {
         state.view.overlays.push(Overlay::Lines {
             title: format!("Checklist: fail over to {}", flow.target),

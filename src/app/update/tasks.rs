@@ -12,7 +12,7 @@ use crate::app::state::{Overlay, State};
 pub(super) fn run(state: &mut State, task: Task, effects: &mut Vec<Effect>) {
     match task {
         Task::Records(partition, place) => viewer::open_at(state, partition, &place, effects),
-        Task::Export(partition) => viewer::open_export(state, partition, effects),
+        Task::Export(partition, from) => viewer::open_export(state, partition, from, effects),
         Task::Report(report) => {
             state.view.overlays.push(Overlay::Lines {
                 title: report.title.to_owned(),

@@ -113,7 +113,7 @@ impl ClusterHealth {
     pub(crate) fn summary(&self) -> String {
         let brokers = plural(self.brokers_up, "broker is", "brokers are");
         match self.under_replicated {
-            0 => format!("{brokers} up, all replicas are in sync"),
+            0 => format!("{brokers} up, no partition is under-replicated"),
             count => format!("{brokers} up, {} under-replicated", partitions_are(count)),
         }
     }

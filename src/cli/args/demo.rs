@@ -10,7 +10,7 @@ use crate::settings::parse_size;
 pub enum Scenario {
     /// One broker of three crashed and has three damaged partitions
     Crashed,
-    /// The same broker with segments past their time and size limits
+    /// The same broker, undamaged, with segments past their limits
     Retention,
     /// The same broker with a full volume (needs root to mount it)
     FullDisk,

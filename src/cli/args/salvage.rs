@@ -7,6 +7,7 @@ use clap::Args as ClapArgs;
 use super::Answers;
 use crate::cli::value::parse_partition;
 use crate::plan::salvage::TransactionOutcome;
+use crate::plan::salvage::choices::parse_transaction;
 use crate::settings::Quarantine;
 use crate::terms::{Offset, TopicPartition};
 
@@ -45,25 +46,4 @@ pub struct SalvageArgs {
     /// Back up the damaged segments here for undo, or "none" [default: quarantine in the state dir]
     #[arg(long, value_name = "DIR|none")]
     pub quarantine: Option<Quarantine>,
-}
-
-/// Parses `1500=commit`.
-fn parse_transaction(text: &str) -> Result<(Offset, TransactionOutcome), String> {
-    let error = || {
-        "expected the transaction's first offset and commit or abort, such as 1500=commit"
-            .to_owned()
-    };
-    let (offset, outcome) = text.split_once('=').ok_or_else(error)?;
-    let offset = offset
-        .trim()
-        .parse::<i64>()
-        .ok()
-        .filter(|it| *it >= 0)
-        .ok_or_else(error)?;
-    let outcome = match outcome.trim().to_ascii_lowercase().as_str() {
-        "commit" => TransactionOutcome::Commit,
-        "abort" => TransactionOutcome::Abort,
-        _ => return Err(error()),
-    };
-    Ok((Offset(offset), outcome))
 }

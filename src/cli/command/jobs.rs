@@ -7,17 +7,21 @@ use crate::cli::args::{JobArgs, JobsArgs, StopArgs};
 use crate::cli::output::{self, Align, Style, Table, bar, next_command, paragraph};
 use crate::cli::report::{BootFindingLine, JobLine, JsonReport, Line, ProgressLine, time};
 use crate::engine::{
-    JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, list_jobs, request_stop, run_job,
+    JobId, JobOutcome, JobState, JobSummary, ParseJobIdError, PlanStore, list_jobs, request_stop,
+    run_job,
 };
 use crate::log::Severity;
 use crate::ops::offline::{exit_of, killed_job_advice, location_options};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
+use crate::present::offline::review::title;
 use crate::present::text::{age, count, plural, sentence};
 use crate::terms::Timestamp;
 
 /// The width of a progress bar, in columns.
 const BAR_CELLS: usize = 20;
+/// This many of the newest jobs are described. Each needs its whole plan read.
+const MAX_DESCRIBED: usize = 10;
 
 pub(in crate::cli) fn jobs(
     context: &Context,
@@ -65,7 +69,8 @@ fn write_jobs(
     }
     let mut table =
         Table::new(&["JOB", "PLAN", "STATE", "STARTED", "BY"].map(|name| (name, Align::Left)));
-    for job in jobs {
+    let store = PlanStore::new(state_dir);
+    for (index, job) in jobs.iter().enumerate() {
         let line = job_line(context, state_dir, job);
         let state = match &job.state {
             JobState::Running => Style::Plain.paint("running"),
@@ -78,6 +83,11 @@ fn write_jobs(
             age(job.spec.started_at, context.now),
         );
         table.row(vec![line.id, plan, state.to_string(), started, line.who]);
+        if jobs.len() - index <= MAX_DESCRIBED
+            && let Ok(stored) = store.find(&job.spec.plan)
+        {
+            table.under(format!("  {}", title(&stored.plan)));
+        }
         if let Some(progress) = job
             .progress
             .as_ref()

@@ -10,9 +10,10 @@ use crate::cli::args::{
 use crate::engine::plan_undo;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::prepare::Draft;
-use crate::ops::offline::request::{Recovery, Request, SalvageChoices};
+use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::offline::stored::inspect_broker_of;
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::salvage::choices::SalvageChoices;
 
 pub(in crate::cli) fn recover(
     context: &Context,

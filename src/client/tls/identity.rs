@@ -51,13 +51,10 @@ impl Identities {
         }
         match first_error {
             Some(error) if usable.is_empty() => return Err(error),
-            Some(error) => tracing::warn!(%error, "skipped a key of the key store"),
+            Some(error) => tracing::warn!("Skipped a key of the key store: {error}"),
             // Kafka's clients accept such a store too, and connect without a certificate.
             None if usable.is_empty() => {
-                tracing::warn!(
-                    store = source(key).name(),
-                    "the key store has no private key"
-                );
+                tracing::warn!("The key store {} has no private key.", source(key).name());
             }
             None => {}
         }

@@ -118,6 +118,7 @@ impl Scanner {
         let result = check.result(context, Some(&plan));
         let outlook = StartOutlook {
             assessment: Assessment::of(&result.problems),
+            refetched: result.loss.refetched_partitions(),
             loss: result.loss.clone(),
         };
         self.send(ScanMessage::Scanned(Arc::clone(&plan), Arc::new(outlook)));

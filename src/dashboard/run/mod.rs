@@ -106,6 +106,8 @@ pub(crate) struct Start {
     pub(crate) pane: Option<PaneId>,
     /// One line that suggests what to try.
     pub(crate) hint: Option<String>,
+    /// The line that replaces it once a job has ended.
+    pub(crate) hint_after_job: Option<String>,
 }
 
 /// Does the same as [`run`], beginning at `start`.
@@ -124,6 +126,7 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
         let (mut dashboard, messages) = Dashboard::new(&mut opening);
         dashboard.start(opening.show);
         dashboard.state.view.hint = start.hint;
+        dashboard.state.view.dialogs.hint_after_job = start.hint_after_job;
         dashboard.state.view.dialogs.is_mouse_off = !crate::settings::wants_mouse();
         if let Some(pane) = start.pane {
             let (action, at) = (Action::ShowPane(pane), dashboard.now());
@@ -394,12 +397,17 @@ impl Dashboard {
                 let at = self.now();
                 self.update(Event::Action { action, at });
             }
-            Input::Mouse(mouse) => {
-                if let Some(action) = self.root.on_mouse(&self.state, *mouse) {
+            Input::Mouse(mouse) => match self.root.on_mouse(&self.state, *mouse) {
+                Some(Ok(action)) => {
                     let at = self.now();
                     self.update(Event::Action { action, at });
                 }
-            }
+                Some(Err(why)) => self.update(Event::Notice {
+                    level: Level::Note,
+                    text: why.to_owned(),
+                }),
+                None => {}
+            },
             Input::Resized => self.flags.draw = true,
             // A job continues without its terminal.
             Input::Gone => self.flags.quit = true,

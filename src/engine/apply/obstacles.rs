@@ -7,7 +7,7 @@ use super::permission::{check_dir_permissions, check_log_permissions};
 use super::space::check_space;
 use super::stamps::check_partition;
 use crate::disk::{RealStorage, Storage as _, Volume};
-use crate::plan::{RecoveryPlan, Step};
+use crate::plan::{RecoveryPlan, Step, Verdict};
 
 /// A reason why a job would refuse a plan.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,7 +58,12 @@ pub(crate) fn check_obstacles(
             let steps: Vec<&Step> = log.steps.iter().collect();
             let permitted = check_log_permissions(&RealStorage, &dir.path, &log.dir_name, &steps);
             // Only the job can tell a partition that changed from one that an interrupted run has partly applied.
-            if permitted.is_err() && check_partition(&RealStorage, &path, &log.stamps).is_ok() {
+            // The trial of a recovery has no stamps to compare.
+            let is_unchanged = || {
+                log.verdict == Verdict::Recover && log.stamps.is_empty()
+                    || check_partition(&RealStorage, &path, &log.stamps).is_ok()
+            };
+            if permitted.is_err() && is_unchanged() {
                 permitted?;
             }
         }

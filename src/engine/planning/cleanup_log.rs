@@ -97,6 +97,7 @@ impl CleanupLog {
         };
         let mut plan = PartitionPlan::of(self.name.clone(), topic_partition, skipped);
         plan.segments = segments_of(&self.files);
+        plan.segments.shrink_to_fit();
         if let Some(partition) = &plan.topic_partition {
             plan.recovery_point = facts.recovery_points.get(partition);
             plan.high_watermark = facts.high_watermarks.get(partition);

@@ -145,6 +145,16 @@ impl LogTarget {
         self.scan_estimate = self.estimate();
     }
 
+    /// Gives up the listing, so that it is not in memory twice. The plan takes it in place of its own copy: freeing the
+    /// newer copy leaves no holes in the heap.
+    pub(super) fn give_listing_to(&mut self, plan: &mut PartitionPlan) {
+        let entries = std::mem::take(&mut self.entries);
+        if entries.iter().map(|it| &it.stamp).eq(&plan.stamps) {
+            plan.stamps = entries.into_iter().map(|it| it.stamp).collect();
+        }
+        self.segments = Vec::new();
+    }
+
     fn find_segments(&self) -> Vec<(Offset, u64)> {
         let mut segments: Vec<(Offset, u64)> = self
             .entries

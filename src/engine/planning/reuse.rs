@@ -9,7 +9,6 @@ use std::sync::Arc;
 use super::discover::DirReading;
 use super::log_target::LogTarget;
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
-use crate::engine::store::plan_store::StoredPlan;
 use crate::log::FindingCode;
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::terms::Order;
@@ -18,8 +17,9 @@ use crate::terms::Order;
 #[derive(Debug)]
 pub(crate) struct EarlierScan {
     pub(crate) plan: Arc<RecoveryPlan>,
-    /// The stored form of the plan. It has the file contents that are not in memory.
-    pub(crate) stored: Option<StoredPlan>,
+    /// Whether only the gate will see the new plan. The partitions are then not listed again, and their plans have no
+    /// stamps, so that no job would apply them.
+    pub(crate) is_for_gate: bool,
 }
 
 /// The partition plans that a new scan may reuse.
@@ -27,7 +27,7 @@ pub(crate) struct EarlierScan {
 pub(super) struct Reusable<'a> {
     /// The plans by the index of their log dir and their dir name.
     plans: HashMap<(usize, &'a str), &'a PartitionPlan>,
-    stored: Option<&'a StoredPlan>,
+    is_for_gate: bool,
 }
 
 impl<'a> Reusable<'a> {
@@ -53,38 +53,51 @@ impl<'a> Reusable<'a> {
         }
         Self {
             plans,
-            stored: earlier.stored.as_ref(),
+            is_for_gate: earlier.is_for_gate,
         }
     }
 
-    /// Returns the earlier plan of a partition that did not change.
+    /// Checks whether the directory of `target` must be listed.
+    pub(super) fn needs_listing(&self, target: &LogTarget) -> bool {
+        !self.is_for_gate || self.find(target).is_none()
+    }
+
+    /// Returns the earlier plan of a partition; `None` if the partition must be read.
     pub(super) fn find(&self, target: &LogTarget) -> Option<&PartitionPlan> {
         let plan = *self
             .plans
             .get(&(target.dir_index, target.dir_name.as_str()))?;
-        let mut stamps: Vec<_> = target.entries.iter().map(|entry| &entry.stamp).collect();
-        stamps.order_by_key(|stamp| &stamp.name);
-        let is_unchanged = stamps.into_iter().eq(&plan.stamps)
-            && target.temp_files.is_empty()
-            && target.not_utf8.is_empty()
-            && target.refused.is_none()
-            && target.inputs.on_loss == OnLoss::Ask
-            && target.inputs.config == plan.config;
-        is_unchanged.then_some(plan)
+        let is_usable = target.inputs.on_loss == OnLoss::Ask
+            && target.inputs.config == plan.config
+            && (self.is_for_gate || has_same_files(target, plan) && has_contents(plan));
+        is_usable.then_some(plan)
     }
 
-    /// Returns a copy of that plan with all its file contents; `None` if the partition must be read.
+    /// Returns a copy of that plan.
     pub(super) fn take(&self, target: &LogTarget) -> Option<PartitionPlan> {
         let mut plan = self.find(target)?.clone();
-        for step in &mut plan.steps {
-            if let StepAction::Write { content, .. } = &mut step.action
-                && content.bytes.is_none()
-            {
-                content.bytes = Some(self.stored?.content(content).ok()?);
-            }
+        if self.is_for_gate {
+            plan.stamps = Vec::new();
         }
         Some(plan)
     }
+}
+
+fn has_same_files(target: &LogTarget, plan: &PartitionPlan) -> bool {
+    let mut stamps: Vec<_> = target.entries.iter().map(|entry| &entry.stamp).collect();
+    stamps.order_by_key(|stamp| &stamp.name);
+    stamps.into_iter().eq(&plan.stamps)
+        && target.temp_files.is_empty()
+        && target.not_utf8.is_empty()
+        && target.refused.is_none()
+}
+
+/// Checks that the files which a plan writes are in memory.
+fn has_contents(plan: &PartitionPlan) -> bool {
+    plan.steps.iter().all(|step| match &step.action {
+        StepAction::Write { content, .. } => content.bytes.is_some(),
+        _ => true,
+    })
 }
 
 /// Checks that a plan depends on no decision and not on `hand_over`, which sets the length of a new segment.
@@ -105,7 +118,7 @@ mod tests {
     fn plan(spec: &PlanSpec, earlier: Option<&RecoveryPlan>) -> (RecoveryPlan, Vec<String>) {
         let earlier = earlier.map(|plan| EarlierScan {
             plan: Arc::new(plan.clone()),
-            stored: None,
+            is_for_gate: false,
         });
         let handle = start_plan_reusing(spec.clone(), earlier, false).unwrap();
         let name = |event| match event {
@@ -116,6 +129,24 @@ mod tests {
         scanned.sort();
         scanned.dedup();
         (handle.join().unwrap().plan, scanned)
+    }
+
+    #[test]
+    fn a_plan_for_the_gate_lacks_only_the_stamps_of_the_reused_partitions() {
+        let folder = tempfile::tempdir().unwrap();
+        let demo = crate::demo::write_crashed(folder.path()).unwrap();
+        let spec = PlanSpec::new(demo.log_dirs, demo.kafka_version, demo.now);
+        let (mut scan, _) = plan(&spec, None);
+        let earlier = EarlierScan {
+            plan: Arc::new(scan.clone()),
+            is_for_gate: true,
+        };
+        let trial = start_plan_reusing(spec, Some(earlier), true).unwrap();
+        let logs = scan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
+        for log in logs.filter(|log| log.dir_name != "payments-1") {
+            log.stamps.clear();
+        }
+        assert!(trial.join().unwrap().plan == scan);
     }
 
     #[test]

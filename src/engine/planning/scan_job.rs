@@ -70,9 +70,9 @@ impl ScanJob<'_> {
             DirReading::Facts(facts) => facts.volume.as_ref(),
             DirReading::Failed(_) => None,
         }));
-        let failures = self.list(&mut targets, &volumes)?;
         let reusable = earlier.map(|earlier| Reusable::new(earlier, self.spec, &dirs));
         let reusable = reusable.unwrap_or_default();
+        let failures = self.list(&mut targets, &volumes, &reusable)?;
         self.set_totals(&targets, &settled, &reusable);
         let unread = targets.iter().filter(|it| reusable.find(it).is_none());
         let unread = unread.count();
@@ -89,7 +89,7 @@ impl ScanJob<'_> {
         let state_dir = self.spec.state_dir.as_deref().filter(|_| !truncates);
         let store = state_dir.map(PlanStore::new);
         let contents = Contents::new(store);
-        let planned = self.plan(&targets, &failures, &volumes, &contents, &reusable)?;
+        let planned = self.plan(&mut targets, &failures, &volumes, &contents, &reusable)?;
         self.context.settle_totals();
         let log_dirs = self.assemble(dirs, &targets, planned, settled);
         self.context.enter(Phase::Ended);
@@ -169,6 +169,7 @@ impl ScanJob<'_> {
         &self,
         targets: &mut [LogTarget],
         volumes: &Volumes,
+        reusable: &Reusable<'_>,
     ) -> Result<Vec<Option<String>>, EngineError> {
         let slots: Vec<Mutex<(&mut LogTarget, Option<String>)>> = targets
             .iter_mut()
@@ -184,6 +185,9 @@ impl ScanJob<'_> {
                 let Work::Log(number) = work else { continue };
                 if let Some(slot) = slots.get(number) {
                     let mut slot = lock(slot);
+                    if !reusable.needs_listing(slot.0) {
+                        continue;
+                    }
                     let path = slot.0.path();
                     match self.storage.list(&path) {
                         Ok(listed) => {
@@ -230,10 +234,10 @@ impl ScanJob<'_> {
         }
     }
 
-    /// Makes the plan of every target.
+    /// Makes the plan of every target. The targets have no listing afterward.
     fn plan(
         &self,
-        targets: &[LogTarget],
+        targets: &mut [LogTarget],
         failures: &[Option<String>],
         volumes: &Volumes,
         contents: &Contents,
@@ -259,6 +263,7 @@ impl ScanJob<'_> {
         let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
         let store = state_dir.map(|dir| DamageStore::open(dir, writes));
         let planned = Mutex::new(Vec::with_capacity(targets.len()));
+        let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
         self.with_workers(|buffer| {
             while let Some((work, permit)) = pool.next() {
                 match work {
@@ -269,25 +274,27 @@ impl ScanJob<'_> {
                     }
                     Work::Log(_) if self.context.is_cancelled() => pool.stop(),
                     Work::Log(number) => {
-                        let Some(target) = targets.get(number) else {
+                        let Some(mut target) = targets.get(number).map(lock) else {
                             continue;
                         };
-                        if let Some(mut plan) = reusable.take(target) {
-tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan");
+                        let planned_log = if let Some(mut plan) = reusable.take(&target) {
+                            tracing::trace!(target: "engine", dir = ?target.path(), "Reused the earlier plan");
                             contents.keep(&mut plan);
-                            lock(&planned).push((target.dir_index, plan));
-                            continue;
-                        }
-                        let driver = LogDriver {
-                            reader: &reader,
-                            target,
-                            pool: &pool,
-                            volume: permit.volume(),
-                            ahead: self.ahead(volumes, permit.volume()),
-                            reading: self.spec.reading,
+                            Some(plan)
+                        } else {
+                            let driver = LogDriver {
+                                reader: &reader,
+                                target: &target,
+                                pool: &pool,
+                                volume: permit.volume(),
+                                ahead: self.ahead(volumes, permit.volume()),
+                                reading: self.spec.reading,
+                            };
+                            let failure = failures.get(number).and_then(Option::as_ref);
+                            self.plan_log(&driver, failure, store.as_ref(), buffer).ok()
                         };
-                        let failure = failures.get(number).and_then(Option::as_ref);
-                        if let Ok(plan) = self.plan_log(&driver, failure, store.as_ref(), buffer) {
+                        if let Some(mut plan) = planned_log {
+                            target.give_listing_to(&mut plan);
                             lock(&planned).push((target.dir_index, plan));
                         }
                     }

@@ -17,6 +17,9 @@ use super::log_row::{LogRow, log_row};
 use super::parallel::{LOGS_PER_PIECE, parallel_map};
 use crate::plan::{PartitionPlan, RecoveryPlan};
 
+/// The text of a plan is as large as the plan, so only this much of it is in memory at once.
+const MAX_UNPACKED_LINES: usize = 16;
+
 /// Serializes a plan, which is unchanged afterwards. A path that is not UTF-8 is an error.
 pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
     let dirs = plan.log_dirs.iter_mut();
@@ -40,21 +43,26 @@ pub(super) fn pack(plan: &mut RecoveryPlan) -> io::Result<Vec<u8>> {
 
 /// Parses the output of [`pack`]. Only the plan's hash reveals missing chunks.
 pub(super) fn unpack(mut packed: &[u8]) -> io::Result<RecoveryPlan> {
-    let mut lines = Vec::new();
+    let mut plan: RecoveryPlan = serde_json::from_str(&unpacked_line(&mut packed)?)?;
     while !packed.is_empty() {
-        let mut line = String::new();
-        FrameDecoder::new(&mut packed).read_to_string(&mut line)?;
-        lines.push(line);
-    }
-    let (head, pieces) = lines.split_first().ok_or(io::ErrorKind::UnexpectedEof)?;
-    let mut plan: RecoveryPlan = serde_json::from_str(head)?;
-    for piece in parallel_map(pieces, |line| read_piece(line)) {
-        let (number, logs) = piece?;
-        let unknown = || io::Error::other(format!("it has no log dir number {number}"));
-        let dir = plan.log_dirs.get_mut(number).ok_or_else(unknown)?;
-        dir.partitions.extend(logs);
+        let mut lines = Vec::new();
+        while !packed.is_empty() && lines.len() < MAX_UNPACKED_LINES {
+            lines.push(unpacked_line(&mut packed)?);
+        }
+        for piece in parallel_map(&lines, |line| read_piece(line)) {
+            let (number, logs) = piece?;
+            let unknown = || io::Error::other(format!("it has no log dir number {number}"));
+            let dir = plan.log_dirs.get_mut(number).ok_or_else(unknown)?;
+            dir.partitions.extend(logs);
+        }
     }
     Ok(plan)
+}
+
+fn unpacked_line(packed: &mut &[u8]) -> io::Result<String> {
+    let mut line = String::new();
+    FrameDecoder::new(packed).read_to_string(&mut line)?;
+    Ok(line)
 }
 
 fn read_piece(line: &str) -> serde_json::Result<(usize, Vec<PartitionPlan>)> {

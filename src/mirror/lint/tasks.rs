@@ -41,6 +41,12 @@ pub(super) fn failed(rules: &mut Rules<'_>, flow: &Flow, tasks: &[StatusFact]) {
                 format!("Fix the cause, then {restart}. A bad record would stop the task again.")
             }
         };
+        // A status from a file has no time.
+        let next = if status.timestamp.0 < 0 {
+            format!("{next} This state is from the given file, so export that again afterward.")
+        } else {
+            next
+        };
         rules.add_for_flow("E-TASK-FAILED", flow, Some(place), text, next);
     }
 }

@@ -255,7 +255,7 @@ fn lag_bytes(
     let (own, its) = (replica.bytes, leader.bytes);
     if let (Some(own), Some(its), Some(start)) = (own, its, replica.log_start)
         && leader.log_start == Some(start)
-        && own <= its
+        && own < its
     {
         return (Some(its - own), true);
     }

@@ -148,6 +148,11 @@ pub enum Cause {
 }
 
 impl ReplicaRow {
+    /// Checks whether `lag_bytes` is exact. A recording can have sizes that were read before the records arrived.
+    pub(crate) fn has_exact_lag_bytes(&self) -> bool {
+        self.lag_bytes_exact && (self.lag_bytes != Some(0) || self.lag_records <= Some(0))
+    }
+
     /// Returns whether it leads.
     pub fn is_leader(&self) -> bool {
         self.leader == Some(self.broker)

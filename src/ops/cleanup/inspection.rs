@@ -18,6 +18,7 @@ use crate::log::{Finding, UsageKind};
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::offline::account::{DiskReading, known_commits};
+use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
 use crate::ops::retention::host_logs::read_logs_with_cluster;
@@ -121,10 +122,14 @@ impl CleanupInspection {
             });
         }
         let facts = startup_facts(context, inspection, Ports::Leave);
-        let (followers, mut needs) = (
+        let (followers, needs) = (
             followers(inspection, &facts),
             space_needs(inspection, &facts),
         );
+        let mut own_needs = needs.clone();
+        own_needs.retain(|it| it.dirs.iter().any(|dir| spec.on.contains(dir)));
+        (deletable.notes).extend(unknown_catch_up(inspection, &facts, &own_needs));
+        let inventory = Inventory::replacing(inspection, facts);
         spec.logs = deletable.logs;
         let is_listed = matches!(spec.wish, CleanupGoal::Free(_));
         let deleted_by_leader = if is_listed {
@@ -145,17 +150,13 @@ impl CleanupInspection {
             };
             others = finder.find(deleted_by_leader);
         }
-        needs.retain(|it| it.dirs.iter().any(|dir| spec.on.contains(dir)));
-        deletable
-            .notes
-            .extend(unknown_catch_up(inspection, &facts, &needs));
         let mut read = Self {
             spec,
             files,
             others,
             groups: GroupCommits::skipped(),
             selection: Selection::default(),
-            needs,
+            needs: own_needs,
             warnings: deletable.notes,
             uploaded: deletable.uploaded,
             has_unknown_retention: deletable.has_unknown_retention,
@@ -168,7 +169,7 @@ impl CleanupInspection {
             read.selection = read.select(request, choices)?;
         }
         let logs = from_files;
-        Ok((read, DiskReading { facts, logs }))
+        Ok((read, DiskReading { inventory, logs }))
     }
 
     /// Reads the commits of the consumer groups if the proposal for this volume needs them.

@@ -36,7 +36,7 @@ pub(super) fn mm2_file(path: &Path) -> Result<Mm2File, OpError> {
     let connect = ConnectFile::parse(&text).map_err(|error| {
         OpError::usage(format!("{} {error}", path.display()))
             .code(ErrorCode::MirrorInput)
-            .hint("Pass mm2.properties, a KafkaMirrorMaker2 resource, or the output of Connect's /connectors?expand=info.")
+            .hint("Pass mm2.properties, a KafkaMirrorMaker2 resource, or the output of Connect's /connectors?expand=info&expand=status.")
     })?;
     let (settings, raw, version) = if let Some(file) = connect {
         (file.properties, Vec::new(), file.version)

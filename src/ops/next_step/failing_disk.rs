@@ -9,8 +9,9 @@ use crate::engine::{WrongIndex, is_unreadable_index};
 use crate::format::file_name::DirName;
 use crate::log::FindingCode;
 use crate::ops::offline::evacuation::EvacuationRequest;
-use crate::ops::offline::request::{Request, SalvageChoices};
+use crate::ops::offline::request::Request;
 use crate::plan::preflight::{EVACUATION, Problem, evacuated};
+use crate::plan::salvage::choices::SalvageChoices;
 use crate::present::findings::code_name;
 
 impl Advisor<'_> {

@@ -145,10 +145,10 @@ impl<'a> Advisor<'a> {
 
     /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
     fn trial(&mut self, step: &Step) -> Result<Option<RecoveryPlan>, Refusal> {
-        let earlier = self
-            .scan
-            .clone()
-            .map(|plan| EarlierScan { plan, stored: None });
+        let earlier = self.scan.clone().map(|plan| EarlierScan {
+            plan,
+            is_for_gate: matches!(step.request, Request::Recover(_)),
+        });
         let mut planner = Planner {
             context: &step.context,
             inspection: self.inspection,

@@ -12,6 +12,7 @@ use crate::format::file_name::{
 };
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
+use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::config::lost_partitions;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::{Context, OpError};
@@ -165,7 +166,7 @@ pub(super) fn plan_acceptance(
     let books = Books {
         context,
         inspection,
-        facts: &facts,
+        inventory: Inventory::of(inspection, &facts),
     };
     Ok((
         made,

@@ -7,20 +7,16 @@ use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::cleanup::group_reader;
-use crate::ops::preflight::config::lost_partitions;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::{HostLogs, Unsure, read_host_logs};
 use crate::plan::cleanup::GroupCommits;
-use crate::plan::loss::{
-    AcceptedKind, Cause, Copies, Holders, LossAccount, LossEntry, Outlook, RecordState, Unchecked,
-};
-use crate::plan::preflight::{LogDirFacts, StartupFacts};
+use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked};
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::plan::{RecoveryPlan, StopState};
 use crate::terms::{Offset, TopicPartition};
 
-use super::accept::Acceptances;
 use super::cluster_losses::{self, Truncations};
+use super::inventory::Inventory;
 
 /// The topic in which share groups keep their positions.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
@@ -36,15 +32,16 @@ pub(crate) enum Effort {
 
 /// What the account of a plan needs from the log dirs.
 pub(crate) struct DiskReading {
-    pub(crate) facts: StartupFacts,
+    pub(crate) inventory: Inventory,
     /// The partitions according to the files alone, if they were read already.
     pub(crate) logs: Option<HostLogs>,
 }
 
 impl DiskReading {
     pub(crate) fn of(context: &Context, inspection: &Inspection) -> Self {
+        let facts = startup_facts(context, inspection, Ports::Leave);
         Self {
-            facts: startup_facts(context, inspection, Ports::Leave),
+            inventory: Inventory::replacing(inspection, facts),
             logs: None,
         }
     }
@@ -59,7 +56,7 @@ impl DiskReading {
         let books = Books {
             context,
             inspection,
-            facts: &self.facts,
+            inventory: self.inventory,
         };
         books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs)
     }
@@ -69,7 +66,7 @@ impl DiskReading {
 pub(crate) struct Books<'a> {
     pub(crate) context: &'a Context,
     pub(crate) inspection: &'a Inspection,
-    pub(crate) facts: &'a StartupFacts,
+    pub(crate) inventory: Inventory,
 }
 
 impl Books<'_> {
@@ -100,15 +97,8 @@ impl Books<'_> {
         if let Some(plan) = plan.filter(|_| !account.unchecked.contains(&Unchecked::Batches)) {
             account.unchecked.extend(limits_of_scan(plan));
         }
-        account.merge(self.missing_files(&holders));
-        let logs = self.facts.dirs.iter().flat_map(LogDirFacts::logs);
-        let replicated = logs.filter_map(|log| match &log.parsed {
-            DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
-            _ => None,
-        });
-        let replicated = replicated
-            .filter(|it| !holders(it).is_sole_replica())
-            .collect::<Vec<_>>();
+        account.merge(self.inventory.missing.iter().cloned());
+        let replicated: Vec<_> = self.inventory.replicated.iter().collect();
         if !replicated.is_empty() {
             account.unchecked.insert(Unchecked::Leader);
         }
@@ -145,44 +135,6 @@ impl Books<'_> {
             account.name_groups(&commits, is_complete, end_of);
         }
         account
-    }
-
-    /// Returns the segments and the partitions that are not on disk.
-    fn missing_files(&self, holders: &dyn Fn(&TopicPartition) -> Holders) -> Vec<LossEntry> {
-        let accepted = Acceptances::read(self.facts);
-        let missing = |name: &str, partition, range| LossEntry {
-            other_copies: holders(partition).copies_of_range(),
-            ..LossEntry::new(name, range, Cause::AlreadyLost, RecordState::Missing)
-        };
-        let mut entries = Vec::new();
-        for log in self.facts.dirs.iter().flat_map(LogDirFacts::logs) {
-            let DirName::Normal(partition) = &log.parsed else {
-                continue;
-            };
-            let name = &log.dir_name;
-            entries.extend(
-                log.emptied_segments()
-                    .into_iter()
-                    .map(|(base, end)| LossEntry {
-                        accepted: accepted.covers(AcceptedKind::Segment, name, base),
-                        ..missing(name, partition, (Some(base), Some(end)))
-                    }),
-            );
-            let gaps = log.gaps.gaps.iter();
-            entries
-                .extend(gaps.map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
-        }
-        // An emptied segment is also a gap.
-        entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
-        let lost = lost_partitions(self.facts);
-        entries.extend(lost.iter().map(|partition| {
-            let name = partition.to_string();
-            LossEntry {
-                accepted: accepted.covers(AcceptedKind::Partition, &name, Offset::ZERO),
-                ..missing(&name, partition, (Some(Offset::ZERO), None))
-            }
-        }));
-        entries
     }
 
     /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
@@ -229,9 +181,11 @@ fn add_retention(account: &mut LossAccount, plan: Option<&RecoveryPlan>, read: &
                 log.facts.log_start_offset.max(planned),
                 judged.log_start_offset,
             );
+            // A plan that raises the log start deletes the segments below it. Otherwise retention does.
+            let is_left = |base| base >= planned || planned <= log.facts.log_start_offset;
             let inside = segments
                 .iter()
-                .filter(|it| (planned..end).contains(&it.base_offset));
+                .filter(|it| it.base_offset < end && is_left(it.base_offset));
             let range = (Some(first), Some(end));
             (first < end).then(|| LossEntry {
                 bytes: inside.map(|it| it.bytes).sum(),

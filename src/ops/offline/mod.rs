@@ -16,6 +16,7 @@ mod cluster_losses;
 mod commands;
 pub(crate) mod evacuation;
 pub(crate) mod gate;
+pub(crate) mod inventory;
 mod job;
 pub(crate) mod options;
 pub(crate) mod outcome;

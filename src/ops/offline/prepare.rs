@@ -7,7 +7,7 @@ use super::account::DiskReading;
 use super::balance::plan_balance;
 use super::gate::{check_dirs_offline, check_stopped};
 use super::relocation::{check_movable, destination, plan_move};
-use super::request::{MetadataAction, Recovery, Request, SalvageChoices};
+use super::request::{MetadataAction, Recovery, Request};
 use super::salvage::{check_salvageable, check_salvaged, donor_dir, donor_folder};
 use super::spec::{
     PlanOptions, check_decisions, check_not_refused, check_truncatable, plan_preflight_fixes,
@@ -32,6 +32,7 @@ use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::Choices;
 use crate::plan::loss::LossAccount;
 use crate::plan::metadata::NodeFacts;
+use crate::plan::salvage::choices::SalvageChoices;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan};
 use crate::present::balance::BalanceReport;
 use crate::present::cleanup::request::CleanupRequest;

@@ -1,6 +1,6 @@
 //! The offline operations, and the command line of each.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use super::commands::{flag, global_arguments};
@@ -12,14 +12,15 @@ use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::Choices;
 use crate::plan::metadata::MetadataMethod;
 use crate::plan::salvage::TransactionOutcome;
+use crate::plan::salvage::choices::SalvageChoices;
 use crate::plan::{HandOver, OnLoss, PlanKind, TruncationTarget};
 use crate::present::cleanup::arguments_with_choices;
 use crate::present::cleanup::request::{CleanupRequest, Copies};
 use crate::present::command_line::{hand_over_word, short_hash, truncation_option};
 use crate::present::offline::decision::option_name;
 use crate::settings::Quarantine;
+use crate::terms::TopicPartition;
 use crate::terms::shell::option;
-use crate::terms::{Offset, TopicPartition};
 
 /// An operation on the log dirs of a broker. The backup and the sources of facts come from the [`Context`].
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,20 +75,6 @@ pub(crate) struct Recovery {
     pub(crate) distrusts_marker: bool,
     /// A copy of a partition or of the log dir, from which a salvage takes the damaged batches.
     pub(crate) from: Option<PathBuf>,
-}
-
-/// The operator's choices for a salvage.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
-pub(crate) struct SalvageChoices {
-    pub(crate) from: Option<PathBuf>,
-    pub(crate) no_other_copy: bool,
-    pub(crate) accepts_large_correction: bool,
-    pub(crate) drops_ambiguous: bool,
-    pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -12,6 +12,7 @@ use crate::ops::broker::{Inspection, ReadWhileRunning};
 use crate::ops::leaders::startup::{Leadership, last_copies};
 use crate::ops::next_step::{Advisor, Proposal, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::inventory::Inventory;
 use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, Exit, OpError};
@@ -152,7 +153,7 @@ impl<'a> StartCheck<'a> {
         let books = Books {
             context,
             inspection: self.inspection,
-            facts: &self.facts,
+            inventory: Inventory::of(self.inspection, &self.facts),
         };
         let effort = match self.reading {
             Reading::Structure => Effort::Given,

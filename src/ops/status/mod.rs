@@ -21,6 +21,7 @@ use crate::ops::broker::inspection::{broken_dir, has_problems};
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::next_step::{Advisor, Situation, drop_covered_advice};
 use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::inventory::Inventory;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::{killed_job_advice, repeated_options};
 use crate::ops::preflight::checks::{log_problems, version_check};
@@ -96,6 +97,8 @@ pub(crate) fn inspect(
     listing: &RecoveryPlan,
     log_ends: LogEnds,
 ) -> StatusReport {
+    // The stored plans are as large as the facts, so they are read and freed first.
+    let decisions = OpenDecisions::of(context, inspection, listing);
     let facts = startup_facts(
         context,
         inspection,
@@ -107,12 +110,11 @@ pub(crate) fn inspect(
         problems_and_last_stop(context, inspection, &facts)
     };
     let found = Problems::collect(inspection, listing, by_rules);
-    let decisions = OpenDecisions::of(context, inspection, listing);
     let assessed = verdict::problems(inspection, &found.assessed, decisions.as_ref());
     let books = Books {
         context,
         inspection,
-        facts: &facts,
+        inventory: Inventory::of(inspection, &facts),
     };
     let known = books.account(Some(listing), Outlook::StartNow, Effort::Given);
     let mut loss = LossAccount {

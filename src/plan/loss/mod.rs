@@ -6,6 +6,7 @@
 mod accepted;
 mod holders;
 mod of_admin;
+mod of_finding;
 mod of_plan;
 
 use std::collections::BTreeSet;
@@ -15,7 +16,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses};
 pub(crate) use self::holders::Holders;
 pub(crate) use self::of_admin::DeletedHead;
-pub(crate) use self::of_plan::{Outlook, has_lost_tail};
+pub(crate) use self::of_finding::has_lost_tail;
+pub(crate) use self::of_plan::Outlook;
 use super::PartitionPlan;
 use super::cleanup::GroupCommits;
 use crate::format::file_name::DirName;
@@ -60,6 +62,9 @@ pub(crate) struct LossEntry {
     /// The replicas that free no space, although the others delete the records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) offline_replicas: Vec<OfflineReplica>,
+    /// The first offset of a transaction before these records whose marker may be among them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) open_transaction: Option<Offset>,
 }
 
 /// A replica that Kafka does not serve, and so deletes no segment of.
@@ -273,6 +278,7 @@ impl LossEntry {
             accepted: false,
             on_all_replicas: false,
             offline_replicas: Vec::new(),
+            open_transaction: None,
         }
     }
 
@@ -304,6 +310,18 @@ impl LossEntry {
 }
 
 impl LossAccount {
+    /// Returns the partitions that are damaged or that Kafka's recovery truncates, and that lose no record all the same.
+    pub(crate) fn refetched_partitions(&self) -> BTreeSet<String> {
+        let cut = self
+            .of_cause(Cause::StartupRecovery)
+            .chain(self.of_cause(Cause::AlreadyLost));
+        let mut names: BTreeSet<_> = cut.map(|it| it.partition.clone()).collect();
+        for lost in self.entries.iter().filter(|it| it.is_data_loss()) {
+            names.remove(&lost.partition);
+        }
+        names
+    }
+
     /// Checks whether nothing is lost and everything was checked. Only then is it true that no record is lost.
     pub(crate) fn is_empty(&self) -> bool {
         self.entries.is_empty() && self.unchecked.is_empty()

@@ -1,6 +1,9 @@
 //! Derives the entries of a loss account from the partitions of an offline plan.
 
-use super::{Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, span};
+use super::{
+    Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail,
+    span,
+};
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
@@ -82,33 +85,6 @@ fn lacks_last_append(log: &PartitionPlan) -> bool {
     is_rolled && matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
 }
 
-/// Checks whether a finding says that the log ends below its high watermark, and no leader is proved to have the rest.
-pub(crate) fn has_lost_tail(finding: &Finding) -> bool {
-    finding.code == FindingCode::EndBelowHighWatermark && finding.lost_records.is_none()
-}
-
-impl Finding {
-    /// Checks whether Kafka's recovery removes the bytes of this finding.
-    pub(crate) fn is_cut(&self) -> bool {
-        use FindingCode as Code;
-        let removes = matches!(
-            self.code,
-            Code::TornTail
-                | Code::ZeroTail
-                | Code::CrcMismatch
-                | Code::LengthTooSmall
-                | Code::LengthPastEnd
-                | Code::ControlRecordInvalid
-                | Code::OffsetsGoBack
-                | Code::OffsetOverflow
-                | Code::SegmentDropped
-                | Code::LogStartBeyondEnd
-                | Code::SwapIncomplete
-        );
-        removes && self.lost_bytes > 0 && !self.survives_startup()
-    }
-}
-
 /// One partition that may lose records.
 struct LogLosses<'a> {
     log: &'a PartitionPlan,
@@ -174,6 +150,12 @@ impl<'a> LogLosses<'a> {
             Verdict::Skipped { .. } => self.recorded_cut().into_iter().collect(),
             _ => Vec::new(),
         };
+        let mut findings = self.log.findings.iter();
+        let open = findings.find(|it| it.code == FindingCode::HangingTransaction);
+        if let Some(last) = entries.last_mut() {
+            let first = open.and_then(|it| it.offset);
+            last.open_transaction = first.filter(|it| Some(*it) < last.first_offset);
+        }
         // Kafka does not get to the recorded damage of a partition that it cannot load.
         let is_unread = entries.is_empty() && self.log.log_end_offset.is_none();
         let is_cut_off = |damaged: &LossEntry| {

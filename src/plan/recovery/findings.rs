@@ -320,3 +320,9 @@ pub(super) fn end_below_high_watermark(end: Offset, high_watermark: Offset) -> F
     .offset(end)
     .loses(0, None)
 }
+
+/// Only the loss account warns of this, because it knows whether a leader has the marker.
+pub(super) fn open_at_cut(first: Offset) -> Finding {
+    let text = format!("The transaction from offset {first} is open at the new end of the log.");
+    Finding::new(FindingCode::HangingTransaction, Severity::Routine, text).offset(first)
+}

@@ -65,6 +65,13 @@ impl Recovery {
         state.log_end_offset = Some(log_end);
         self.truncate(state, &mut producers, Ends { log_start, log_end })?;
         self.check_high_watermark(state, log_end);
+        let is_cut = state.log_end_offset < Some(log_end)
+            || state
+                .findings
+                .iter()
+                .any(|it| it.severity == Severity::Loss);
+        let open = producers.state.first_undecided_offset().filter(|_| is_cut);
+        state.findings.extend(open.map(findings::open_at_cut));
         state.phase = Phase::Compare;
         Ok(())
     }

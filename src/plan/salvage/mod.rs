@@ -4,6 +4,7 @@
 //! the donors. This module holds the rules, and the result that a plan stores.
 
 mod aborts;
+pub(crate) mod choices;
 mod donor;
 mod fill;
 mod findings;

@@ -151,6 +151,13 @@ fn tone(entries: &[&LossEntry]) -> Tone {
 pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
     let mut lines = record_lines(account);
     lines.extend(groups_line(account));
+    lines.extend(may_hang(account).map(|what| {
+        let text = format!(
+            "{}, if its marker is lost. Ending it discards its records too. After the start, run krescue transactions.",
+            capitalized(&what)
+        );
+        line("Also", Tone::Warn, text)
+    }));
     if account.unchecked.contains(&Unchecked::LostWrites) {
         let text = "The host lost writes, so other partitions can lack their newest records too.";
         lines.push(line("Unknown", Tone::Warn, text));
@@ -161,6 +168,22 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
     let of_config = of_config.filter(|it| account.unchecked.contains(it));
     lines.extend(of_config.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
     lines
+}
+
+/// Names the transactions whose marker may be among the lost records.
+fn may_hang(account: &LossAccount) -> Option<String> {
+    let lost = account.entries.iter().filter(|it| it.is_data_loss());
+    let open: Vec<_> = lost.filter(|it| it.open_transaction.is_some()).collect();
+    let place = match open.as_slice() {
+        [] => return None,
+        [one] => format!(
+            "{} (from offset {})",
+            one.partition,
+            text::offset(one.open_transaction?)
+        ),
+        all => partitions_of(all),
+    };
+    Some(format!("a transaction may hang in {place}"))
 }
 
 /// Returns one line for each cause, and one for the other copies.
@@ -186,7 +209,7 @@ pub(crate) fn record_lines(account: &LossAccount) -> Vec<PlanLine> {
         };
         lines.push(line(label(cause), tone(&entries), text));
     }
-    lines.extend(copies_line(account));
+    lines.extend(copies_lines(account));
     lines.extend(offline_lines(account));
     lines
 }
@@ -271,7 +294,7 @@ fn weighed(account: &LossAccount) -> impl Iterator<Item = &LossEntry> + Clone {
     entries.filter(|it| it.state != RecordState::Expired && it.cause != Cause::OtherBrokers)
 }
 
-fn copies_line(account: &LossAccount) -> Option<PlanLine> {
+fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let spread: Vec<_> = account.of_cause(Cause::OtherBrokers).collect();
     let spreading: BTreeSet<&str> = spread.iter().map(|it| it.partition.as_str()).collect();
     let with = |copies: Copies| -> Vec<&LossEntry> {
@@ -287,12 +310,6 @@ fn copies_line(account: &LossAccount) -> Option<PlanLine> {
         with(Copies::Proved),
     );
     let everywhere: Vec<_> = weighed(account).filter(|it| it.on_all_replicas).collect();
-    let lossy = [&none, &unknown, &spread, &everywhere];
-    let tone = if lossy.iter().all(|it| it.is_empty()) {
-        Tone::Good
-    } else {
-        Tone::Danger
-    };
     let sentence = |entries: &[&LossEntry], text: fn(String) -> String| {
         (!entries.is_empty()).then(|| text(partitions_of(entries)))
     };
@@ -311,12 +328,20 @@ fn copies_line(account: &LossAccount) -> Option<PlanLine> {
                 "Once this broker becomes leader, other replicas of {of} delete the same records."
             )
         }),
-        sentence(&proved, |of| {
-            format!("Kafka fetches the records of {of} again from the leader.")
-        }),
     ];
     let sentences: Vec<_> = sentences.into_iter().flatten().collect();
-    (!sentences.is_empty()).then(|| line("Replicas", tone, sentences.join(" ")))
+    let lossy =
+        (!sentences.is_empty()).then(|| line("Replicas", Tone::Danger, sentences.join(" ")));
+    let label = if lossy.is_some() {
+        "Refetch"
+    } else {
+        "Replicas"
+    };
+    let refetched = sentence(&proved, |of| {
+        format!("Kafka fetches the records of {of} again from the leader.")
+    });
+    let refetched = refetched.map(|text| line(label, Tone::Good, text));
+    lossy.into_iter().chain(refetched).collect()
 }
 
 /// Returns what the other replicas do when a cleanup deletes the oldest records of a partition.
@@ -400,6 +425,7 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
         statement(Cause::AlreadyLost, true, |it| {
             format!("Kafka will fetch {it} again")
         }),
+        may_hang(account).map(|text| (true, text)),
         statement(Cause::StartupRetention, false, |it| {
             format!("retention will delete {it}")
         }),

@@ -45,7 +45,7 @@ pub(crate) fn flow_headline(flow: &Flow, status: &FlowStatus) -> String {
         Loss::AtLeast(lag) => format!("is at least {} behind", records(lag)),
         Loss::Unknown => "its lag is unknown".to_owned(),
     };
-    if status.tasks.iter().any(|task| task.state == "FAILED") {
+    if status.has_failed() {
         return format!("{name} has a FAILED task, and {lag}.");
     }
     format!("{name} is enabled, and {lag}.")

@@ -112,7 +112,9 @@ pub(super) fn caveats(plan: &RecoveryPlan) -> Vec<PlanLine> {
         .flat_map(|log| &log.findings);
     for finding in findings.filter(|it| it.severity > Severity::Routine) {
         let (label, tone) = match finding.code {
-            FindingCode::MetadataLost => ("Loses", Tone::Danger),
+            FindingCode::MetadataLost if finding.severity > Severity::Warning => {
+                ("Loses", Tone::Danger)
+            }
             FindingCode::RetentionSuspended => ("Retention", Tone::Warn),
             _ => ("Note", Tone::Warn),
         };
@@ -179,6 +181,10 @@ fn repairs(plan: &RecoveryPlan) -> Option<PlanLine> {
     if !rebuilt.is_empty() {
         let names = names_text(&rebuilt);
         sentences.push(format!("Updates the indexes and snapshots of {names}."));
+    }
+    let mut steps = plan.partitions().flat_map(|log| &log.steps);
+    if steps.any(|it| matches!(PartitionFile::parse(&it.file), PartitionFile::Deleted)) {
+        sentences.push("Removes stale .deleted files.".to_owned());
     }
     (!sentences.is_empty()).then(|| line("Repairs", Tone::Plain, sentences.join(" ")))
 }

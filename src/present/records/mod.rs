@@ -9,7 +9,7 @@ use std::sync::Arc;
 pub(crate) use self::payload::Payload;
 use super::text;
 use crate::format::record_batch::BatchHeader;
-use crate::plan::loss::{Cause, LossEntry, RecordState};
+use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
 use crate::terms::{Offset, Timestamp};
 
 /// What the rows of a window are.
@@ -185,7 +185,16 @@ pub(crate) fn offsets_text(first: Offset, last: Option<Offset>) -> String {
 
 /// Returns the mark of the rows of a loss, and who deletes them.
 pub(crate) fn loss_labels(loss: &LossEntry) -> (&'static str, &'static str) {
+    let is_refetched = loss.other_copies == Copies::Proved;
     match (loss.cause, loss.state) {
+        (Cause::Plan, _) if is_refetched => {
+            ("to refetch", "The plan deletes, and Kafka refetches,")
+        }
+        (Cause::StartupRecovery, _) if is_refetched => {
+            ("to refetch", "Kafka would delete and refetch")
+        }
+        (Cause::AlreadyLost, _) if is_refetched => ("to refetch", "Kafka will refetch"),
+        (_, RecordState::Uncommitted) => ("to abort", "The plan aborts this producer's records at"),
         (Cause::Plan, _) => ("to delete", "The plan deletes"),
         (_, RecordState::Expired) => ("expired", "Retention will delete"),
         (Cause::AlreadyLost, _) => ("lost", "The broker has lost"),

@@ -33,7 +33,7 @@ pub fn lag_records(row: &ReplicaRow) -> String {
 pub fn lag_bytes(row: &ReplicaRow) -> String {
     match row.lag_bytes {
         None => UNKNOWN.to_owned(),
-        Some(lag) if row.lag_bytes_exact => bytes(lag),
+        Some(lag) if row.has_exact_lag_bytes() => bytes(lag),
         Some(lag) => format!("~{}", bytes(lag)),
     }
 }

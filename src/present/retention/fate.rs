@@ -61,6 +61,8 @@ pub(crate) struct Tally {
     amounts: [Amount; Fate::ALL.len()],
     /// The partitions with a retention setting that is unknown.
     pub(crate) unknown_partitions: u64,
+    /// The bytes to delete from partitions that lose no record, because those segments are before the log start offset.
+    pub(crate) before_log_start: u64,
 }
 
 impl Tally {
@@ -76,6 +78,9 @@ impl Tally {
                     bytes: segment.bytes,
                 };
             }
+        }
+        if judged.log_start_offset <= log.facts.log_start_offset {
+            tally.before_log_start = tally.get(Fate::Delete).bytes;
         }
         tally
     }
@@ -111,6 +116,7 @@ impl AddAssign<&Self> for Tally {
             *amount += other;
         }
         self.unknown_partitions += other.unknown_partitions;
+        self.before_log_start += other.before_log_start;
     }
 }
 

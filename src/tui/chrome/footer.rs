@@ -1,12 +1,12 @@
 //! The footer: a notice or a hint, and the keys of the pane in front.
 
-use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::text::Span;
 use ratatui::widgets::Widget as _;
 
 use super::header::with_keys;
+use super::mentions::first_key;
 use crate::app::{PaneId, State};
 use crate::tui::drawn::Target;
 use crate::tui::kit::{Prose, clickable_keys, key_lines};
@@ -27,33 +27,32 @@ const GLOBAL: [KeyHint; 8] = [
 /// The keys that end every footer.
 const ALWAYS: [KeyHint; 2] = [KeyHint::new("?", "Help"), KeyHint::new("q", "Quit")];
 
-/// Returns the text above the keys: the newest notice, else the hint.
+/// Returns the text above the keys: the newest notice, and the hint.
 pub(crate) fn message(state: &State, theme: &Theme) -> Prose {
     let mut text = Prose::default();
     let view = &state.view;
-    // A hint describes the host as it was at launch.
-    let is_hint_current =
-        view.overlays.is_empty() && view.dialogs.viewer.is_none() && state.world.ended.is_none();
-    if let Some(notice) = &view.notice {
-        text.text(&notice.text, theme.level(notice.level));
-    } else if let Some(hint) = view.hint.as_ref().filter(|_| is_hint_current) {
-        let mark = Span::styled("▸ ", theme.marked);
-        text.hanging(vec![mark], with_keys(hint, theme));
-        if let Some(key) = first_key(hint) {
+    let is_pane_in_front = view.overlays.is_empty() && view.dialogs.viewer.is_none();
+    // The first hint describes the host as it was at launch.
+    let hint = match state.world.ended {
+        None => view.hint.as_ref().filter(|_| view.notice.is_none()),
+        Some(_) => view.dialogs.hint_after_job.as_ref(),
+    };
+    let clickable = |text: &mut Prose, shown: &str| {
+        if let Some(key) = first_key(shown) {
             text.clickable(Target::Key(key));
         }
+    };
+    if let Some(notice) = &view.notice {
+        clickable(
+            text.text(&notice.text, theme.level(notice.level)),
+            &notice.text,
+        );
+    }
+    if let Some(hint) = hint.filter(|_| is_pane_in_front) {
+        let mark = Span::styled("▸ ", theme.marked);
+        clickable(text.hanging(vec![mark], with_keys(hint, theme)), hint);
     }
     text
-}
-
-/// Returns the first key that `text` asks the operator to press.
-fn first_key(text: &str) -> Option<KeyCode> {
-    let mut words = text.split([' ', '.', ',']);
-    words.find(|it| it.eq_ignore_ascii_case("press"))?;
-    match words.next()? {
-        "Enter" => Some(KeyCode::Enter),
-        key => key.parse().ok().map(KeyCode::Char),
-    }
 }
 
 /// Draws the keys of the pane and the global ones. An open dialog shows its own keys instead.

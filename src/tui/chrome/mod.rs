@@ -2,3 +2,4 @@
 
 pub(super) mod footer;
 pub(super) mod header;
+pub(super) mod mentions;

@@ -14,6 +14,7 @@
 //! └─────────────────────────────────────────────────────────────────────────────┘
 //! ```
 
+use crossterm::event::KeyCode;
 use ratatui::text::Span;
 
 use crate::app::plan_text::{Tone, line};
@@ -22,6 +23,7 @@ use crate::app::state::{LiveDialog, Overlay, PlanDialog, Prompt, State};
 use crate::plan::LiveAction;
 use crate::present::admin::OutcomeKind;
 use crate::present::confirm::Phrase;
+use crate::tui::drawn::Target;
 use crate::tui::kit::Dialog;
 use crate::tui::pane::{KeyHint, NEXT_STEP};
 use crate::tui::theme::Theme;
@@ -148,6 +150,9 @@ impl PlanView<'_> {
             vec![mark],
             vec![Span::styled(text.fold.clone(), theme.text)],
         );
+        if self.prompt.is_none() {
+            body.clickable(Target::Key(KeyCode::Char('d')));
+        }
         dialog.scroll = self.scroll;
         match review.unfolded {
             Unfolded::Nothing => {}

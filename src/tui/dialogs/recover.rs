@@ -101,6 +101,7 @@ fn choice(form: &RecoverForm, index: usize, theme: &Theme, screen: Rect) -> Dial
             dialog.keep_visible = Some(dialog.body.len() - 1);
         }
     }
+    dialog.essential = dialog.body.len();
     let is_last = index + 1 == count;
     let is_available = choice.available().is_some();
     let enter = if is_last { "Review the plan" } else { "Next" };

@@ -96,6 +96,10 @@ fn range_text(form: &TruncateForm, state: &State) -> String {
     let Some(range) = form.range(state) else {
         return "Its offsets are not scanned yet.".to_owned();
     };
+    if range.ends_at_damage {
+        let (first, damage) = (text::offset(range.start), text::offset(range.end));
+        return format!("Offsets from {first}, with damage at {damage}.");
+    }
     if range.start >= range.end {
         return "The partition is empty.".to_owned();
     }

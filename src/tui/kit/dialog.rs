@@ -10,6 +10,7 @@
 //! └─────────────────────────────────────────────────────────────┘
 //! ```
 
+use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Margin, Rect};
 use ratatui::style::{Modifier, Style};
@@ -22,7 +23,7 @@ use ratatui::widgets::{
 use super::{PaneFrame, Prose, cells, clickable_keys, key_lines};
 use crate::app::state::Field;
 use crate::tui::canvas::put_right;
-use crate::tui::drawn::{self, Paging};
+use crate::tui::drawn::{self, Paging, Target};
 use crate::tui::pane::KeyHint;
 use crate::tui::theme::Theme;
 
@@ -262,8 +263,15 @@ impl Dialog {
                 .thumb_symbol("┃")
                 .render(track, buf, &mut position);
         }
-        let more = if has_more { " ↓ more " } else { " ↑ more " };
+        let (more, key) = if has_more {
+            (" ↓ more ", KeyCode::PageDown)
+        } else {
+            (" ↑ more ", KeyCode::PageUp)
+        };
         let border = area.inner(Margin::new(1, 0));
+        if let Some(bottom) = border.rows().next_back() {
+            drawn::clickable(bottom, Target::Key(key));
+        }
         put_right(
             buf,
             border,

@@ -67,7 +67,7 @@ impl DetailView {
             .logs
             .dir_of(row)
             .map(|dir| format!(" on {}", dir.label));
-        let status = notes::style(recovery_pane::status_urgency(row.status()), theme);
+        let status = notes::style(recovery_pane::loss_urgency(&world.logs, row), theme);
         let inner = PaneFrame::of(PaneId::Recovery)
             .inside(&format!("{}{}", row.dir_name, dir.unwrap_or_default()))
             .headline(Span::styled(row.label(), status))
@@ -148,7 +148,11 @@ impl Explanation {
     fn of(state: &State, row: &LogRow, item: Option<DetailItem>) -> Self {
         let world = state.shown();
         let (title, mut notes, file) = match (finding(row, item), segment(world, row, item)) {
-            (Some(it), _) => ("Finding", explain::finding(it), it.file.clone()),
+            (Some(it), _) => (
+                "Finding",
+                explain::partition_finding(world, row, it),
+                it.file.clone(),
+            ),
             (_, Some(it)) => ("Segment", explain::segment(state, it), Some(file_name(it))),
             (None, None) => ("Result", Vec::new(), None),
         };
@@ -191,11 +195,19 @@ fn cells(
 ) -> Vec<Cell<'static>> {
     let plain = |text: String| Cell::text(text, theme.text);
     if let Some(finding) = finding(row, item) {
-        let style = notes::style(recovery_pane::severity_urgency(finding.severity), theme);
+        let (label, style) = if explain::is_refetched(world, row, finding) {
+            (explain::REFETCHED, theme.warn)
+        } else {
+            let urgency = recovery_pane::severity_urgency(finding.severity);
+            (
+                recovery::severity_label(finding.severity),
+                notes::style(urgency, theme),
+            )
+        };
         let lost =
             (finding.lost_bytes > 0).then(|| format!("−{}", text::bytes(finding.lost_bytes)));
         return vec![
-            Cell::text(recovery::severity_label(finding.severity), style),
+            Cell::text(label, style),
             plain(finding.file.clone().unwrap_or_default()),
             Cell::text(lost.unwrap_or_default(), style),
             Cell::text(text::capitalized(&recovery::finding(finding)), style),

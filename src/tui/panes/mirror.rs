@@ -145,8 +145,10 @@ impl Pane for MirrorPane {
         const CHECKLIST: (&str, &str) = ("C", "Checklist");
         const BACK: (&str, &str) = ("Esc", "Back");
         let view = &state.view.mirror;
+        let has_rows =
+            matches!(&state.shown().mirror, Some(Ok(it)) if it.flows.len() + it.lints.len() > 0);
         let hints: &[_] = match (&view.page, view.section()) {
-            _ if !matches!(state.shown().mirror, Some(Ok(_))) => &[("r", "Read"), BACK],
+            _ if !has_rows => &[("r", "Read"), BACK],
             (_, Section::Findings) => &[PLAN, ("n", "Flows"), ("d", "Details"), ("/", "Filter")],
             (MirrorPage::Flows, _) => &[
                 PLAN,
@@ -164,6 +166,9 @@ impl Pane for MirrorPane {
                     ("x", "Actions"),
                     BACK,
                 ]
+            }
+            (MirrorPage::Groups(flow, None), _) if view.exported.as_ref() == Some(flow) => {
+                &[("f", "Write again and show the checklist"), BACK]
             }
             (MirrorPage::Groups(_, None), _) => &[("f", "Write offset files"), CHECKLIST, BACK],
         };

@@ -12,6 +12,7 @@ use crate::app::state::mirror_text::{
 use crate::app::state::mirror_view::{Item, Section};
 use crate::app::state::{MirrorColumn, MirrorView};
 use crate::mirror::{FailoverPosition, FlowState, PartitionLag, PositionNote};
+use crate::present::mirror::summary::replayed;
 use crate::present::mirror::{FlowFigures, Loss, MirrorFlow, MirrorState};
 use crate::present::text::{age, count, offset, until};
 use crate::terms::Timestamp;
@@ -180,6 +181,7 @@ impl<'a> Tables<'a> {
         vec![
             plain(flow.name.to_string()),
             match flow.state {
+                FlowState::Active if status.has_failed() => Tone::Danger.note("failed"),
                 FlowState::Active if is_stalled => Tone::Warn.note("stalled"),
                 FlowState::Active => Tone::Good.note("active"),
                 FlowState::HeartbeatOnly => plain("heartbeats"),
@@ -247,7 +249,7 @@ fn group(it: &FailoverPosition, loss: Loss) -> Vec<Note> {
         it.position
             .map_or_else(|| Tone::Warn.note(UNKNOWN), |at| plain(offset(at))),
         it.read_again
-            .map_or_else(|| Tone::Warn.note(UNKNOWN), |it| plain(count(it))),
+            .map_or_else(|| Tone::Warn.note(UNKNOWN), |it| plain(replayed(Some(it)))),
         loss_label(loss),
         Tone::Warn.note(note),
     ]

@@ -20,6 +20,7 @@ use crate::support::loader::{Loaded, Node, load};
 use crate::support::process::Process;
 use crate::support::random::Random;
 use crate::support::source::now_ms;
+use crate::support::terminal::{Terminal, confirm};
 use crate::support::tree;
 
 const SETTINGS: [&str; 9] = [
@@ -406,11 +407,15 @@ impl Trial {
             version: &self.kafka.version,
             now: now_ms(),
         };
-        for case in self.cases.iter_mut().filter(|it| it.name.ends_with("-3")) {
-            let original = segments(&case.dir);
+        let damage = |dir: &Path| {
+            let original = segments(dir);
             let mut log = original.clone();
             log.values_mut().find(|it| it.len() > 900).unwrap()[200..700].fill(0);
-            write_segments(&case.dir, &log);
+            write_segments(dir, &log);
+            original
+        };
+        for case in self.cases.iter_mut().filter(|it| it.name.ends_with("-3")) {
+            let original = damage(&case.dir);
             let refused = case.salvage(target, &[], &mut self.counts);
             let answer = case.salvage(target, &["--bootstrap", live], &mut self.counts);
             if (refused.exit, answer.exit) != (4, 0) || segments(&case.dir) != original {
@@ -426,6 +431,23 @@ impl Trial {
                 .entry("partitions repaired from a live donor".to_owned())
                 .or_default() += 1;
         }
+        let case = self
+            .cases
+            .iter()
+            .find(|it| it.name.ends_with("-3"))
+            .unwrap();
+        let original = damage(&case.dir);
+        let config = format!("--config={}/server.properties", self.node.display());
+        let words = [&config, "--kafka-version", target.version];
+        let mut terminal = Terminal::krescue(&words, &self.folder, (160, 45));
+        terminal.see("Next: press R");
+        terminal.type_keys(&format!(":salvage --bootstrap {live} {}\r", case.name));
+        terminal.see("w Enable changes");
+        confirm(&mut terminal);
+        terminal.see_wrapped("Press U to undo");
+        assert!(segments(&case.dir) == original, "{}", terminal.text());
+        terminal.type_keys("\x03");
+        assert!(terminal.end());
     }
 
     fn check(&self) {

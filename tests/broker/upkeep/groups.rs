@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
-use super::{eventually, krescue, lines};
+use super::{apply_on_screen, eventually, krescue, lines, plan_on_screen};
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::kafka::{Kafka, run};
@@ -64,8 +64,11 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
         cuts(&eventually(groups, |it| cuts(it).len() == 3)),
         expected
     );
-    krescue(kafka, &broker, "groups --reset --apply --yes-to-all").exits(0);
+    let reset = "groups --group rdkafka --reset";
+    apply_on_screen(plan_on_screen(kafka, &broker, reset));
     assert_eq!(librdkafka(&broker), "100");
+    assert_eq!(cuts(&groups()), [Some(100), None, None]);
+    krescue(kafka, &broker, "groups --reset --apply --yes-to-all").exits(0);
     assert_eq!(admin.run("consume java orders 300"), "100 399");
     groups().exits(0);
 }

@@ -34,6 +34,7 @@ use serde_json::Value;
 use crate::loading::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::{Kafka, run};
+use crate::support::terminal::{Terminal, confirm};
 use crate::support::trio::RunOutput;
 
 /// Runs `scenario` in a new folder. After a failure the folder is kept.
@@ -58,6 +59,26 @@ fn krescue(kafka: &Kafka, broker: &Broker, line: &str) -> RunOutput {
         .args(line.split_whitespace())
         .stdin(Stdio::null());
     RunOutput::of(command.output().unwrap())
+}
+
+/// Types `command` into the dashboard on the host of `broker`, and waits for its plan.
+fn plan_on_screen(kafka: &Kafka, broker: &Broker, command: &str) -> Terminal {
+    let config = format!("--config={}/server.properties", broker.folder().display());
+    let words = [&config, "--kafka-version", &kafka.version];
+    let mut terminal = Terminal::krescue(&words, broker.folder(), (160, 45));
+    terminal.see("RUNNING");
+    terminal.see("live, ");
+    terminal.type_keys(&format!(":{command}\r"));
+    terminal.see("w Enable changes");
+    terminal
+}
+
+/// Applies the plan on screen, and quits.
+fn apply_on_screen(mut terminal: Terminal) {
+    confirm(&mut terminal);
+    terminal.see("Applied: ");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
 }
 
 /// Returns the JSON lines of one kind.

@@ -4,7 +4,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::{eventually, kafka_tool, krescue, lines, partition_dir};
+use super::{
+    apply_on_screen, eventually, kafka_tool, krescue, lines, partition_dir, plan_on_screen,
+};
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;
@@ -40,6 +42,15 @@ fn reported(ran: &RunOutput) -> Vec<i64> {
         .collect()
 }
 
+fn empty_transaction_log(broker: &Broker) {
+    for file in fs::read_dir(partition_dir(broker, "__transaction_state-0")).unwrap() {
+        let path = file.unwrap().path();
+        if path.file_name().unwrap() != "partition.metadata" {
+            fs::remove_file(path).unwrap();
+        }
+    }
+}
+
 fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     let settings = ["transaction.state.log.num.partitions=1"];
     let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
@@ -67,12 +78,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     krescue(kafka, &broker, &format!("{abort} --apply --yes-to-all")).exits(4);
 
     broker.stop();
-    for file in fs::read_dir(partition_dir(&broker, "__transaction_state-0")).unwrap() {
-        let path = file.unwrap().path();
-        if path.file_name().unwrap() != "partition.metadata" {
-            fs::remove_file(path).unwrap();
-        }
-    }
+    empty_transaction_log(&broker);
     assert_eq!(
         reported(&krescue(kafka, &broker, "segments --json").exits(0)),
         [6; 2]
@@ -139,6 +145,59 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     assert!(states(&krescue(kafka, &broker, "transactions --json").exits(0)).is_empty());
     // The newest snapshot still lists the transactions, and the markers follow it.
     assert!(reported(&krescue(kafka, &broker, "segments --json")).is_empty());
+}
+
+/// The commit marker of a transaction is corrupt, so the recovery of the only replica leaves the transaction open.
+mod lost_marker {
+    use super::*;
+    use crate::support::batches::batches;
+
+    on_each_release!(marker);
+
+    fn marker(kafka: &Arc<Kafka>, folder: &Path) {
+        let settings = ["transaction.state.log.num.partitions=1"];
+        let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
+        broker.start();
+        let mut admin = Admin::start(kafka, &broker.bootstrap());
+        for topic in TOPICS {
+            admin.run(&format!("create {topic} 1"));
+        }
+        drop(admin);
+        client(kafka, &broker, "open");
+        broker.kill();
+        let segment = partition_dir(&broker, "ledger-0").join(format!("{:020}.log", 0));
+        let mut log = fs::read(&segment).unwrap();
+        // Each record is a batch, and the marker follows the first five.
+        let marker = &batches(&log)[5];
+        log[marker.position + 61..][..10].fill(0xff);
+        fs::write(&segment, log).unwrap();
+        empty_transaction_log(&broker);
+
+        let warning = "may hang in ledger-0 (from offset 0)";
+        let recover = "recover --like-kafka --apply --yes-to-all";
+        for command in ["preflight", recover] {
+            let said = krescue(kafka, &broker, command).out;
+            let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
+            assert!(said.contains(warning), "{said}");
+        }
+        broker.start();
+        Admin::start(kafka, &broker.bootstrap()).run("produce ledger 0 2 10");
+        let transactions = || krescue(kafka, &broker, "transactions ledger --json");
+        eventually(transactions, |ran| states(ran) == ["hanging"]);
+        assert_eq!(client(kafka, &broker, "count")[1], "ledger 0");
+
+        let abort = "transactions --start-offset 0 --abort ledger-0";
+        let mut terminal = plan_on_screen(kafka, &broker, abort);
+        terminal.type_keys("V");
+        // The two records after the transaction are in its range, but stay.
+        terminal.wait_for("five marked records", |it| {
+            it.matches("to abort").count() == 5
+        });
+        terminal.press_escape();
+        terminal.see("w Enable changes");
+        apply_on_screen(terminal);
+        assert_eq!(client(kafka, &broker, "count")[1], "ledger 2");
+    }
 }
 
 /// An ACL hides the id of a transaction that is seconds old, but whose records are dated two hours back.

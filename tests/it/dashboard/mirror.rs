@@ -296,9 +296,9 @@ fn the_first_page_lists_all_groups_with_what_each_one_loses() {
     }
     // A group does not lose the records that it has already read on the source.
     let screen = session.screen(120, 32);
-    assert_eq!(row_end(&screen, "slow", 3), "480 20 100");
-    assert_eq!(row_end(&screen, "fast", 3), "480 20 30");
-    assert_eq!(row_end(&screen, "done", 3), "480 20 0");
+    assert_eq!(row_end(&screen, "slow", 4), "480 ≤ 20 100");
+    assert_eq!(row_end(&screen, "fast", 4), "480 ≤ 20 30");
+    assert_eq!(row_end(&screen, "done", 4), "480 ≤ 20 0");
 }
 
 #[test]

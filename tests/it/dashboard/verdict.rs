@@ -510,7 +510,7 @@ fn the_cluster_is_logged_only_when_it_changes() {
     }
     let expected = [
         "The cluster answers: 3 brokers are up, 2 partitions are under-replicated.",
-        "The cluster changed: 3 brokers are up, all replicas are in sync.",
+        "The cluster changed: 3 brokers are up, no partition is under-replicated.",
     ];
     assert_eq!(log_lines(&mut session), expected);
 }

@@ -9,7 +9,7 @@ use super::scripted::Scripted;
 const RESET: &str = "groups --reset --apply --yes-to-all";
 
 /// Returns a cluster whose log ends at `end`, with a group at 250 and one at 50.
-fn with_groups(end: i64) -> Scripted {
+pub(crate) fn with_groups(end: i64) -> Scripted {
     let cluster = leaderless([end; 2]);
     let mut script = cluster.script();
     (script.leader, script.replicas, script.isr) = (2, vec![2, 3], vec![2, 3]);

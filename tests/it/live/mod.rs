@@ -7,7 +7,7 @@ macro_rules! fields {
 
 mod acts;
 mod controller;
-mod groups;
+pub(crate) mod groups;
 pub(crate) mod leaders;
 mod loss;
 mod next_step;

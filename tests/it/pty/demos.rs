@@ -60,12 +60,12 @@ fn the_demo_opens_on_the_overview() {
 
 #[test]
 fn the_retention_demo_opens_on_segments() {
-    assert_opens_on(&["retention"], &["┌ 3 Segments"], "what that would free.");
+    assert_opens_on(&["retention"], &["┌ 3 Segments"], "to free the rest.");
 }
 
 #[test]
 fn the_full_disk_demo_opens_on_volumes() {
-    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or F to choose yourself.");
+    assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or press F to choose.");
 }
 
 #[test]
@@ -104,7 +104,7 @@ fn the_log_pane_uses_the_clock_of_the_demo() {
 
 #[test]
 fn the_cluster_demo_opens_on_replicas() {
-    assert_opens_on(&["cluster"], &["┌ 5 Replicas"], "partitions, press Enter.");
+    assert_opens_on(&["cluster"], &["┌ 5 Replicas"], "This takes 2 minutes.");
 }
 
 #[test]
@@ -114,7 +114,7 @@ fn the_mirror_demo_opens_on_mirror() {
 
 #[test]
 fn the_boot_demo_opens_on_recovery() {
-    assert_opens_on(&["boot"], &["┌ 2 Recovery"], "or press 1.");
+    assert_opens_on(&["boot"], &["┌ 2 Recovery"], "until it has started.");
 }
 
 #[test]
@@ -240,6 +240,7 @@ fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     let folder = folder_of(&temp, &terminal);
     assert!(std::fs::write(folder.join("data2/probe"), "").is_err());
     apply_next_step(&mut terminal, "copy the partitions off");
+    terminal.see("Demo: log.dirs is edited for you");
     terminal.wait_for("a safe start without data2", |it| {
         it.contains("SAFE TO START") && !it.contains("data2")
     });
@@ -365,4 +366,61 @@ fn the_boot_demo_shows_one_time_left_until_kafka_has_started() {
 fn the_cluster_demo_ends_with_a_broker_that_has_caught_up() {
     let screens = watch("cluster", '5', "CATCHING UP");
     assert!(screens.iter().any(|it| it.contains("DEGRADED")));
+}
+
+#[test]
+fn the_plan_and_the_segment_map_count_the_same_expired_bytes() {
+    let (_temp, mut terminal) = demo(&[], (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys("3");
+    // The oldest segment of telemetry-0 is before its log start offset.
+    let screen = terminal.see("Kafka also deletes 23.4 KiB");
+    assert!(
+        screen.contains("─ retention will delete 281 KiB"),
+        "{screen}"
+    );
+    terminal.type_keys("R");
+    terminal.see("(best)");
+    terminal.type_keys("\r");
+    terminal.see_wrapped("281 KiB), soon after the next startup");
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
+#[test]
+fn records_that_kafka_refetches_are_not_called_a_loss() {
+    let (_temp, mut terminal) = demo(&[], (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys("2");
+    terminal.wait_for("three partitions", |it| {
+        it.matches("none: refetch").count() == 3
+    });
+    terminal.type_keys("d");
+    let screen = terminal.see("KIND");
+    assert!(!screen.contains("Data loss"), "{screen}");
+    quit(terminal);
+}
+
+#[test]
+fn the_truncation_form_does_not_take_damage_for_the_log_end() {
+    let (_temp, mut terminal) = demo(&[], (80, 24));
+    terminal.see("Next: press R");
+    terminal.type_keys("2");
+    terminal.see("› payments-1");
+    terminal.type_keys("T2000");
+    terminal.see("payments-1 is damaged at offset 1,660");
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
+#[test]
+fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
+    let (_temp, mut terminal) = demo(&["no-leader"], (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys("R");
+    terminal.see("w Enable changes");
+    terminal.type_keys("V");
+    let screen = terminal.see("Missing records at offsets 751 to 856");
+    assert!(!screen.contains("may not include"), "{screen}");
+    quit(terminal);
 }

@@ -1,5 +1,6 @@
-//! The election in the dashboard, against mock brokers.
+//! The election and the reset of groups in the dashboard, against mock brokers.
 
+use crate::live::groups::with_groups;
 use crate::live::leaders::{assign, leaderless};
 use crate::live::scripted::Scripted;
 use crate::support::terminal::{Terminal, confirm};
@@ -46,4 +47,29 @@ fn the_replicas_pane_elects_the_selected_partition() {
     terminal.see("Elect the best replica of t-0");
     terminal.type_keys("E");
     elect(&mut terminal, &cluster);
+}
+
+#[test]
+fn only_the_named_group_is_reset() {
+    let cluster = with_groups(100);
+    cluster.script().commits.push(("audit", 300));
+    let mut terminal = open(&cluster);
+    terminal.see("Next: ");
+    terminal.type_keys(":groups --group billing --reset --apply\r");
+    terminal.see("w Enable changes");
+    assert!(cluster.script().changes.is_empty());
+    confirm(&mut terminal);
+    terminal.see("Applied: ");
+    let expected = [("billing", 100), ("slow", 50), ("audit", 300)];
+    assert_eq!(cluster.script().commits, expected);
+}
+
+#[test]
+fn a_broker_whose_partition_has_no_leader_is_not_catching_up() {
+    let cluster = leaderless([100, 300]);
+    let mut terminal = open(&cluster);
+    terminal.see("Next: ");
+    terminal.type_keys("5");
+    let screen = terminal.see("needs leader");
+    assert!(!screen.contains("catching up"), "{screen}");
 }

@@ -32,7 +32,9 @@ fn the_mirror_demo_ends_with_offset_files_and_a_checklist() {
         std::fs::read_to_string(file).unwrap(),
         "primary.payments,0,960\n"
     );
-    terminal.cancel_dialog();
+    terminal.press_escape();
+    let screen = terminal.see("Done here: the offset files are written");
+    assert!(!screen.contains("ress f"), "{screen}");
     terminal.type_keys("q");
     assert!(terminal.end());
 }

@@ -25,15 +25,21 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
     let mut terminal = demo(temp.path());
     terminal.click("Next: press R");
     terminal.click("Salvage the damaged batches");
+    terminal.click("file operations in plan");
+    terminal.click("d Hide");
+    terminal.see("d Details");
     terminal.click("w Enable changes");
     assert_eq!(confirmation_phrase(&mut terminal), None);
     terminal.click("y Apply");
+    terminal.see("A click never confirms a plan");
     terminal.click("Esc Cancel");
     terminal.click("w Enable changes");
     confirmation_phrase(&mut terminal);
     // The phrase of earlier releases still works.
     terminal.type_keys("19 partitions\r");
     terminal.see("SAFE TO START");
+    terminal.click("Recovered 19 partitions");
+    terminal.see("Enter Review the undo");
     quit(terminal);
 }
 
@@ -41,9 +47,18 @@ fn the_demo_is_recovered_by_clicks_but_no_click_confirms() {
 fn a_click_on_a_hint_presses_its_key() {
     let temp = tempfile::tempdir().unwrap();
     let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), (120, 32));
-    terminal.see("Next: press R");
-    terminal.click("Demo: before you recover");
+    terminal.see("SAFE TO START");
+    terminal.click("Demo: clicks-0 needs");
     terminal.see("Retention time");
+    quit(terminal);
+}
+
+#[test]
+fn a_click_on_a_key_in_a_sentence_presses_it() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    terminal.click("Press F");
+    terminal.see("┌ Free space");
     quit(terminal);
 }
 

@@ -173,7 +173,20 @@ fn the_crashed_demo_ends_with_a_broker_that_may_start() {
 
 #[test]
 fn the_retention_demo_ends_with_a_broker_that_may_start() {
-    assert_demo_can_start(&["retention"], 1, &CRASH_LOSS);
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = Terminal::krescue(&["demo", "retention"], temp.path(), SIZE);
+    terminal.see("SAFE TO START");
+    terminal.see("› clicks-0");
+    terminal.type_keys("W");
+    terminal.see("Retention time");
+    terminal.type_keys("1d\r");
+    terminal.see("w Enable changes");
+    let plan = apply(&mut terminal);
+    assert!(shows_whole(&plan, "records of clicks-0 ("), "{plan}");
+    terminal.wait_for("freed space", |it| {
+        it.contains("Freed ") && it.contains("SAFE TO START")
+    });
+    quit(terminal);
 }
 
 #[test]

@@ -15,7 +15,7 @@ fn each_report_shows_the_text_of_its_command() {
     terminal.see("Press U to undo");
     for (command, text) in [
         ("audit", "The job finished"),
-        ("jobs", "JOB"),
+        ("jobs", "  Recover the broker"),
         ("quarantine", "The quarantine holds 1 backup"),
         ("groups", "┌ Consumer groups"),
         ("transactions", "┌ Transactions"),

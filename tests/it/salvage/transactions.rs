@@ -294,3 +294,15 @@ fn the_next_step_aborts_an_unknown_transaction_rather_than_truncate_valid_record
     assert!(ran.out.contains("--transaction 0=commit"), "{}", ran.out);
     assert_eq!(read(&tree, 0), log("daddd"));
 }
+
+#[test]
+fn the_account_names_the_transaction_whose_marker_kafka_would_cut() {
+    for (lost, open) in [(2, json!(0)), (3, Value::Null), (4, json!(3))] {
+        let tree = tree("ddcddc", lost, &[]);
+        fs::remove_file(tree.path("d1/.kafka_cleanshutdown")).unwrap();
+        tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 0\n");
+        let account = &krescue(&tree, &["preflight"]).summary()["loss_account"];
+        assert_eq!(account["entries"][0]["first_offset"], lost, "{account}");
+        assert_eq!(account["entries"][0]["open_transaction"], open, "{account}");
+    }
+}

@@ -78,6 +78,8 @@ pub struct DialogsView {
     pub(crate) last_read: u64,
     /// Whether the mouse is left to the terminal.
     pub(crate) is_mouse_off: bool,
+    /// What a demo says once a job has ended.
+    pub(crate) hint_after_job: Option<String>,
 }
 
 impl DialogsView {
@@ -201,8 +203,11 @@ pub enum FormReply {
     Refused(Refused),
     /// A plan for the running cluster was checked. The plan itself follows.
     Admin(AdminCheck),
-    /// The checklist of a failover of this flow, line by line.
-    Checklist(crate::mirror::FlowName, Vec<String>),
+    /// The checklist that answers this request, line by line.
+    Checklist(
+        crate::present::mirror::failover::ChecklistRequest,
+        Vec<String>,
+    ),
     /// The plan of an election was made.
     Cluster(Arc<ClusterReview>),
     /// The results of the brokers, for the [`Event::Freed`](crate::app::Event::Freed) that follows.

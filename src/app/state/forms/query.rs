@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::PartitionDir;
+use crate::plan::salvage::choices::SalvageChoices;
 use crate::present::records::{Anchor, Grain, Window};
 use crate::terms::Offset;
 
@@ -54,11 +55,9 @@ pub(crate) struct Report {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Rescue {
     pub(crate) subject: RescueSubject,
-    /// A copy of the data from which the damaged batches are taken.
-    pub(crate) from: Option<PathBuf>,
-    /// A running broker through which the other replicas are asked for them.
+    /// A running broker through which the other replicas are asked for the damaged batches.
     pub(crate) bootstrap: Option<String>,
-    pub(crate) no_other_copy: bool,
+    pub(crate) choices: SalvageChoices,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -53,6 +53,8 @@ pub(crate) struct OffsetRange {
     pub(crate) start: Offset,
     pub(crate) end: Offset,
     pub(crate) high_watermark: Option<Offset>,
+    /// Whether `end` is where Kafka would truncate at damage, so that the files have later records.
+    pub(crate) ends_at_damage: bool,
 }
 
 impl TruncateForm {
@@ -80,6 +82,7 @@ impl TruncateForm {
             start: log.log_start_offset?,
             end: log.log_end_offset?,
             high_watermark: log.high_watermark,
+            ends_at_damage: matches!(log.verdict, Verdict::Ask(_)),
         })
     }
 
@@ -105,6 +108,11 @@ impl TruncateForm {
         }
         if offset >= range.end {
             let end = text::offset(range.end);
+            if range.ends_at_damage {
+                return Err(format!(
+                    "{name} is damaged at offset {end}. To truncate there or later, repair it first: press Esc, then R."
+                ));
+            }
             return Err(format!(
                 "Nothing would be deleted. The offset must be below {end}, the log end offset."
             ));

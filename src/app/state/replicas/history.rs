@@ -250,7 +250,7 @@ impl Track {
         let measured = row.lag_records.map(|records| Lag {
             records,
             bytes: row.lag_bytes,
-            has_exact_bytes: row.lag_bytes_exact,
+            has_exact_bytes: row.has_exact_lag_bytes(),
             source: LagSource::Answer,
         });
         self.lag = measured.or_else(|| match facts.forecast(row) {

@@ -16,6 +16,8 @@ const FEW_BROKERS: usize = 4;
 pub(crate) enum BrokerState {
     /// All its replicas are in sync.
     Up,
+    /// Its replicas outside the ISR have no leader to fetch from.
+    Waiting,
     /// Some of its replicas are outside the ISR.
     CatchingUp,
     /// Some of its replicas are outside the ISR, and the lag does not shrink.
@@ -185,6 +187,7 @@ fn brokers(facts: &ClusterFacts, history: &History) -> Vec<BrokerSummary> {
         broker.state = broker.state.max(match broker.eta {
             _ if row.offline => BrokerState::DirOffline,
             _ if row.is_in_sync() => BrokerState::Up,
+            _ if row.leader.is_none() => BrokerState::Waiting,
             InSyncIn::Never => BrokerState::Lagging,
             _ => BrokerState::CatchingUp,
         });

@@ -81,7 +81,9 @@ pub(crate) struct Digest {
     /// One tally for each log dir.
     pub(crate) dirs: Vec<Tally>,
     pub(crate) healthy: Tally,
-    /// What Kafka would delete from the partitions that need a decision; `None` if none does.
+    /// The partitions that need a decision.
+    pub(crate) undecided: Vec<LogId>,
+    /// What Kafka would delete from them; `None` if there are none.
     pub(crate) at_risk: Option<Loss>,
     /// The findings about log dirs and the host that block startup or lose data.
     pub(crate) host_problems: u64,
@@ -140,6 +142,7 @@ impl Digest {
             Status::Ok => self.healthy.add(row, status),
             Status::InProgress => self.in_progress.push(row.id),
             Status::NeedsDecision | Status::Postponed => {
+                self.undecided.push(row.id);
                 let loss = row.loss();
                 self.at_risk = Some(self.at_risk.map_or(loss, |sum| Loss {
                     records: (sum.records.zip(loss.records)).map(|(a, b)| a.saturating_add(b)),

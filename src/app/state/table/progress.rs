@@ -138,11 +138,18 @@ pub(crate) fn of_partition(world: &World, row: &LogRow) -> Option<Meter> {
     let segments = row.boot.as_ref().map_or(row.segments, |boot| boot.segments);
     let rate = world.logs.rates.of_partition(row.id);
     let left = bytes.zip(rate);
+    let left = left.and_then(|(bytes, rate)| seconds(bytes.total - bytes.done, rate));
+    // The estimate of the log dir has more samples, and no partition ends after its log dir.
+    let of_dir = || {
+        Activity::of(world)?
+            .dir(world.logs.dir_of(row)?)?
+            .seconds_left
+    };
     Some(Meter {
         bytes,
         items: Fraction::of(row.segments_read, segments),
         rate,
-        seconds_left: left.and_then(|(bytes, rate)| seconds(bytes.total - bytes.done, rate)),
+        seconds_left: left.map(|left| left.min(of_dir().unwrap_or(left))),
     })
 }
 

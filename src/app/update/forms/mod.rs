@@ -167,8 +167,8 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
             dialogs.admin_checks.insert(check.hash.clone(), check);
             return;
         }
-        FormReply::Checklist(flow, lines) => {
-            return super::mirror::show_checklist(state, &flow, lines);
+        FormReply::Checklist(request, lines) => {
+            return super::mirror::show_checklist(state, &request, lines);
         }
         FormReply::Cluster(made) => return super::leaders::show(state, made, effects),
         FormReply::Freed(results) => {

@@ -89,16 +89,22 @@ pub(super) fn open_at(
     }
 }
 
-/// Opens the viewer at the start of a partition, and asks for the file to export to.
-pub(super) fn open_export(state: &mut State, partition: PartitionDir, effects: &mut Vec<Effect>) {
+/// Opens the viewer at an offset, and asks for the file to export to.
+pub(super) fn open_export(
+    state: &mut State,
+    partition: PartitionDir,
+    from: Offset,
+    effects: &mut Vec<Effect>,
+) {
     let file = Field::proposed(format!("{}.jsonl", partition.name));
     open(
         state,
         partition,
-        (Anchor::Offset(Offset::ZERO), Grain::Records),
+        (Anchor::Offset(from), Grain::Records),
         effects,
     );
     if let Some(viewer) = &mut state.view.dialogs.viewer {
+        viewer.sought = Some(from).filter(|it| *it > Offset::ZERO);
         viewer.input = Some((InputKind::Export, file));
     }
 }

@@ -21,11 +21,11 @@ pub(super) fn start(story: Story) -> Start {
         ),
         Story::Released(Scenario::Retention) => (
             PaneId::Segments,
-            "Demo: before you recover, press W and type 1d to see what that would free.",
+            "Demo: clicks-0 needs only one day. Press W and type 1d to free the rest.",
         ),
         Story::Released(Scenario::FullDisk) => (
             PaneId::Volumes,
-            "Demo: data1 is full. Press R for the safest way, or F to choose yourself.",
+            "Demo: data1 is full. Press R for the safest way, or press F to choose.",
         ),
         Story::DyingDisk => (
             PaneId::Overview,
@@ -49,16 +49,18 @@ pub(super) fn start(story: Story) -> Start {
         ),
         Story::Released(Scenario::Boot) => (
             PaneId::Recovery,
-            "Demo: a real broker recovers 3.3 GiB. Watch each partition, or press 1.",
+            "Demo: a real broker recovers 3.3 GiB. Watch it until it has started.",
         ),
         Story::Released(Scenario::Cluster) => (
             PaneId::Replicas,
-            "Demo: broker 3 fails and catches up. To see its partitions, press Enter.",
+            "Demo: watch broker 3 fail, come back and catch up. This takes 2 minutes.",
         ),
     };
     Start {
         pane: Some(pane),
         hint: Some(hint.to_owned()),
+        hint_after_job: (story == Story::DyingDisk)
+            .then(|| "Demo: log.dirs is edited for you, a few seconds after the copy.".to_owned()),
     }
 }
 

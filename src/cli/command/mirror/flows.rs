@@ -83,11 +83,10 @@ fn json_lines(
 }
 
 fn headline(report: &mut MirrorReport<'_>, flow: &Flow, status: &FlowStatus) -> io::Result<()> {
-    let has_failed = status.tasks.iter().any(|task| task.state == "FAILED");
     let style = match flow.state {
         FlowState::Invalid => Style::Danger,
         FlowState::Off | FlowState::HeartbeatOnly => Style::Plain,
-        FlowState::Active if has_failed => Style::Danger,
+        FlowState::Active if status.has_failed() => Style::Danger,
         FlowState::Active if Loss::of_flow(status) == Loss::Exactly(0) => Style::Good,
         FlowState::Active => Style::Warning,
     };

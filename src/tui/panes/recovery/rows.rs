@@ -195,6 +195,7 @@ impl<'a> Listing<'a> {
         let (world, theme) = (self.world, self.theme);
         let meter = || progress::of_partition(world, row);
         let by_status = notes::style(recovery_pane::status_urgency(row.status()), theme);
+        let by_loss = notes::style(recovery_pane::loss_urgency(&world.logs, row), theme);
         let plain = |text: Option<String>| (text.unwrap_or_default(), theme.text);
         match field {
             Field::Name => plain(Some(row.dir_name.clone())),
@@ -212,6 +213,7 @@ impl<'a> Listing<'a> {
                     .map(text::duration),
             ),
             Field::Loss if row.status() == Status::Waiting => plain(None),
+            Field::Loss if world.logs.is_refetched(row) => ("none: refetch".to_owned(), by_loss),
             Field::Loss if row.status() == Status::ToTrim && row.corrupt_records().is_some() => {
                 let count = text::count(row.corrupt_records().unwrap_or(0));
                 (format!("{count}+ records"), by_status)
@@ -224,7 +226,10 @@ impl<'a> Listing<'a> {
                 plain(Some(recovery_pane::row_finding_kind(row)))
             }
             Field::Finding => plain(Some(recovery_pane::row_finding_label(row))),
-            Field::Result => (recovery_pane::progress::result(row, meter()), by_status),
+            Field::Result => (
+                recovery_pane::progress::result(&world.logs, row, meter()),
+                by_loss,
+            ),
             Field::Progress => plain(None),
         }
     }

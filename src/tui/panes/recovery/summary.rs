@@ -11,7 +11,7 @@ use super::head::{self, Head, Trend, lines};
 use super::rows::{Grid, Listing};
 use super::{bars, notes};
 use crate::app::State;
-use crate::app::recovery_pane::{Note, explain, progress};
+use crate::app::recovery_pane::{Note, explain, loss_urgency, progress};
 use crate::app::state::table::status::Status;
 use crate::app::verdict::gist;
 use crate::log::FindingCode;
@@ -186,8 +186,9 @@ fn sentences(state: &State) -> Vec<Note> {
     if let Some(row) = digest.worst.and_then(|id| world.logs.row(id)) {
         // A long name is shortened, so that the loss is always visible.
         let name = crate::tui::canvas::cut_middle(&row.dir_name, 36);
-        let text = format!("{}.", progress::worst(row)).replacen(&row.dir_name, &name, 1);
-        notes.push(Note::new("", text).with(Urgency::Danger));
+        let text =
+            format!("{}.", progress::worst(&world.logs, row)).replacen(&row.dir_name, &name, 1);
+        notes.push(Note::new("", text).with(loss_urgency(&world.logs, row)));
     }
     let first = digest
         .notable

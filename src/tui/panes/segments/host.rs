@@ -106,6 +106,10 @@ impl<'a> HostMap<'a> {
             text::plural(judged.logs.len() as u64, "partition", "partitions"),
             text::plural(judged.topics.len() as u64, "topic", "topics"),
         );
+        if let bytes @ 1.. = self.outlook.total.before_log_start {
+            let size = text::bytes(bytes);
+            line = format!("{line} Kafka also deletes {size} before a log start.");
+        }
         if self.outlook.compaction_backlog > 0 {
             let backlog = text::bytes(self.outlook.compaction_backlog);
             line = format!("{line} The compaction backlog is {backlog}.");

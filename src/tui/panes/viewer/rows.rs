@@ -5,7 +5,7 @@ use ratatui::text::Span;
 
 use crate::app::State;
 use crate::app::state::viewer::Viewer;
-use crate::plan::loss::{Count, LossEntry, RecordState};
+use crate::plan::loss::{Copies, Count, LossEntry, RecordState};
 use crate::present::account::count_text;
 use crate::present::records::{
     Content, Entry, Grain, Payload, loss_labels, offsets_text, readers_text,
@@ -26,10 +26,10 @@ pub(super) struct Shown<'a> {
 }
 
 impl Shown<'_> {
-    /// Retention is routine, so it must not look like a loss of data.
+    /// Neither retention nor a refetch may look like a loss of data.
     fn style(self, loss: &LossEntry) -> Style {
-        match loss.state {
-            RecordState::Expired => self.theme.warn,
+        match (loss.state, loss.other_copies) {
+            (RecordState::Expired, _) | (_, Copies::Proved) => self.theme.warn,
             _ => self.theme.danger,
         }
     }

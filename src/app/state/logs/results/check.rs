@@ -8,6 +8,7 @@ use crate::app::effect::PlanRequest;
 use crate::app::event::RuleResults;
 use crate::app::state::advice::{Advice, StartOutlook};
 use crate::app::state::lifecycle::{Lifecycle, Phase};
+use crate::app::state::table::status::Status;
 use crate::app::state::{LogId, LogRow, Logs};
 use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
@@ -163,6 +164,16 @@ impl Logs {
     /// Returns what a start of the broker would lose, once the check knows it.
     pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
         Some(&self.results.check.outlook.as_ref()?.loss)
+    }
+
+    /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
+    pub(crate) fn is_refetched(&self, row: &LogRow) -> bool {
+        let outlook = self.results.check.outlook.as_ref();
+        matches!(
+            row.status(),
+            Status::NeedsDecision | Status::Postponed | Status::ToTrim
+        ) && outlook.is_some_and(|it| it.refetched.contains(&row.dir_name))
+            && !self.derived().is_worse
     }
 
     /// Checks whether the check has chosen a next step, even one that is out of date.

@@ -1,0 +1,80 @@
+//! What the loss account needs from the listings of the log dirs. It is small, so that the listings can be freed.
+
+use super::accept::Acceptances;
+use crate::disk::release_free_memory;
+use crate::format::file_name::DirName;
+use crate::ops::broker::Inspection;
+use crate::ops::preflight::config::lost_partitions;
+use crate::plan::loss::{AcceptedKind, Cause, Holders, LossEntry, RecordState};
+use crate::plan::preflight::{LogDirFacts, StartupFacts};
+use crate::terms::{Offset, TopicPartition};
+
+pub(crate) struct Inventory {
+    /// The segments and the partitions that are not on disk.
+    pub(super) missing: Vec<LossEntry>,
+    /// The partitions on disk that may have other replicas.
+    pub(super) replicated: Vec<TopicPartition>,
+}
+
+impl Inventory {
+    pub(crate) fn of(inspection: &Inspection, facts: &StartupFacts) -> Self {
+        let holders = inspection.holders();
+        let logs = facts.dirs.iter().flat_map(LogDirFacts::logs);
+        let partitions = logs.filter_map(|log| match &log.parsed {
+            DirName::Normal(partition) if !log.parsed.is_cluster_metadata() => Some(partition),
+            _ => None,
+        });
+        let replicated = partitions.filter(|it| !holders(it).is_sole_replica());
+        Self {
+            missing: missing_files(facts, &holders),
+            replicated: replicated.cloned().collect(),
+        }
+    }
+
+    /// Makes the inventory, and frees `facts`.
+    pub(crate) fn replacing(inspection: &Inspection, facts: StartupFacts) -> Self {
+        let inventory = Self::of(inspection, &facts);
+        drop(facts);
+        release_free_memory();
+        inventory
+    }
+}
+
+fn missing_files(
+    facts: &StartupFacts,
+    holders: &dyn Fn(&TopicPartition) -> Holders,
+) -> Vec<LossEntry> {
+    let accepted = Acceptances::read(facts);
+    let missing = |name: &str, partition, range| LossEntry {
+        other_copies: holders(partition).copies_of_range(),
+        ..LossEntry::new(name, range, Cause::AlreadyLost, RecordState::Missing)
+    };
+    let mut entries = Vec::new();
+    for log in facts.dirs.iter().flat_map(LogDirFacts::logs) {
+        let DirName::Normal(partition) = &log.parsed else {
+            continue;
+        };
+        let name = &log.dir_name;
+        entries.extend(
+            log.emptied_segments()
+                .into_iter()
+                .map(|(base, end)| LossEntry {
+                    accepted: accepted.covers(AcceptedKind::Segment, name, base),
+                    ..missing(name, partition, (Some(base), Some(end)))
+                }),
+        );
+        let gaps = log.gaps.gaps.iter();
+        entries.extend(gaps.map(|gap| missing(name, partition, (Some(gap.from), Some(gap.to)))));
+    }
+    // An emptied segment is also a gap.
+    entries.dedup_by(|a, b| (&a.partition, a.first_offset) == (&b.partition, b.first_offset));
+    let lost = lost_partitions(facts);
+    entries.extend(lost.iter().map(|partition| {
+        let name = partition.to_string();
+        LossEntry {
+            accepted: accepted.covers(AcceptedKind::Partition, &name, Offset::ZERO),
+            ..missing(&name, partition, (Some(Offset::ZERO), None))
+        }
+    }));
+    entries
+}
