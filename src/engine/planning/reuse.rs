@@ -9,7 +9,7 @@ use std::sync::Arc;
 use super::discover::DirReading;
 use super::log_target::LogTarget;
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
-use crate::log::FindingCode;
+use crate::log::{Finding, FindingCode};
 use crate::plan::{OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::terms::Order;
 
@@ -78,6 +78,10 @@ impl<'a> Reusable<'a> {
         let mut plan = self.find(target)?.clone();
         if self.is_for_gate {
             plan.stamps = Vec::new();
+            // The gate asks for the segments only to count a loss.
+            if plan.findings.iter().all(Finding::is_quiet) {
+                plan.segments = Vec::new();
+            }
         }
         Some(plan)
     }
@@ -132,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_for_the_gate_lacks_only_the_stamps_of_the_reused_partitions() {
+    fn a_plan_for_the_gate_lacks_only_the_listings_of_the_reused_partitions() {
         let folder = tempfile::tempdir().unwrap();
         let demo = crate::demo::write_crashed(folder.path()).unwrap();
         let spec = PlanSpec::new(demo.log_dirs, demo.kafka_version, demo.now);
@@ -145,6 +149,9 @@ mod tests {
         let logs = scan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
         for log in logs.filter(|log| log.dir_name != "payments-1") {
             log.stamps.clear();
+            if !["notifications-0", "orders-2"].contains(&log.dir_name.as_str()) {
+                log.segments.clear();
+            }
         }
         assert!(trial.join().unwrap().plan == scan);
     }

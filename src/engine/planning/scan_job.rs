@@ -234,7 +234,7 @@ impl ScanJob<'_> {
         }
     }
 
-    /// Makes the plan of every target. The targets have no listing afterward.
+    /// Makes the plan of every target, and returns them by log dir. The targets have no listing afterward.
     fn plan(
         &self,
         targets: &mut [LogTarget],
@@ -242,7 +242,7 @@ impl ScanJob<'_> {
         volumes: &Volumes,
         contents: &Contents,
         reusable: &Reusable<'_>,
-    ) -> Result<Vec<(usize, PartitionPlan)>, EngineError> {
+    ) -> Result<Vec<Vec<PartitionPlan>>, EngineError> {
         let pace = match self.spec.beside {
             BrokerActivity::Nobody => ReadRateLimiter::unlimited(),
             BrokerActivity::LiveBroker { bytes_per_second } => {
@@ -262,7 +262,7 @@ impl ScanJob<'_> {
         // A pass over names and sizes finds no new damage, so it records nothing.
         let writes = self.spec.records_damage && self.spec.reading != Reading::Structure;
         let store = state_dir.map(|dir| DamageStore::open(dir, writes));
-        let planned = Mutex::new(Vec::with_capacity(targets.len()));
+        let planned = Mutex::new(vec![Vec::new(); self.spec.log_dirs.len()]);
         let targets: Vec<_> = targets.iter_mut().map(Mutex::new).collect();
         self.with_workers(|buffer| {
             while let Some((work, permit)) = pool.next() {
@@ -295,7 +295,9 @@ impl ScanJob<'_> {
                         };
                         if let Some(mut plan) = planned_log {
                             target.give_listing_to(&mut plan);
-                            lock(&planned).push((target.dir_index, plan));
+                            if let Some(plans) = lock(&planned).get_mut(target.dir_index) {
+                                plans.push(plan);
+                            }
                         }
                     }
                 }
@@ -389,11 +391,10 @@ impl ScanJob<'_> {
         &self,
         dirs: Vec<DirReading>,
         targets: &[LogTarget],
-        planned: Vec<(usize, PartitionPlan)>,
+        mut by_dir: Vec<Vec<PartitionPlan>>,
         settled: Vec<(usize, PartitionPlan)>,
     ) -> Vec<LogDirPlan> {
-        let mut by_dir: Vec<Vec<PartitionPlan>> = dirs.iter().map(|_| Vec::new()).collect();
-        for (index, plan) in planned.into_iter().chain(settled) {
+        for (index, plan) in settled {
             if let Some(plans) = by_dir.get_mut(index) {
                 plans.push(plan);
             }

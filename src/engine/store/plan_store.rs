@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::content_pack::ContentPack;
 use super::plan_file;
 use super::plan_hash::plan_hash;
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, release_free_memory};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
@@ -172,7 +172,12 @@ impl PlanStore {
 
     /// Reopens an already stored plan and refreshes its findings and its modification time. Findings are not part of
     /// the hash and can change, for example when a volume fills up.
-    fn open_again(&self, hash: &str, made: RecoveryPlan) -> Result<StoredPlan, EngineError> {
+    fn open_again(&self, hash: &str, mut made: RecoveryPlan) -> Result<StoredPlan, EngineError> {
+        // The stored plan has the same, and two copies of a large one would double the peak memory.
+        for log in made.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions) {
+            (log.steps, log.stamps, log.segments) = Default::default();
+        }
+        release_free_memory();
         let mut stored = self.open(hash)?;
         for (dir, made) in stored.plan.log_dirs.iter_mut().zip(made.log_dirs) {
             dir.findings = made.findings;

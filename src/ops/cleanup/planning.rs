@@ -95,6 +95,7 @@ impl CleanupInspection {
             _ => {}
         }
         if self.spec.quarantine.take().is_some() {
+            drop(made);
             made = self.preview()?;
         }
         if let Some(moves) = moves {

@@ -17,6 +17,7 @@ use super::offline::gate::{self, Refusal};
 use super::offline::prepare::{Observer, Planner, Purpose};
 use super::offline::request::Request;
 use super::{Context, OpError};
+use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
 use crate::plan::RecoveryPlan;
 use crate::present::next_step::{NextStep, StepKind};
@@ -145,6 +146,7 @@ impl<'a> Advisor<'a> {
 
     /// Returns the plan of a step if it passes the gate, or `None` if the plan changes nothing.
     fn trial(&mut self, step: &Step) -> Result<Option<RecoveryPlan>, Refusal> {
+        release_free_memory();
         let earlier = self.scan.clone().map(|plan| EarlierScan {
             plan,
             is_for_gate: matches!(step.request, Request::Recover(_)),

@@ -16,6 +16,7 @@ use super::spec::{
 use super::store::{PreparedPlan, store_plan, writable_state_dir};
 use super::stored::dir_of_another_broker;
 use super::version::check_version_before_planning;
+use crate::disk::release_free_memory;
 use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec,
     PlanStore, TruncationSpec, plan_undo, start_plan_reusing,
@@ -380,6 +381,8 @@ impl Planner<'_> {
         )?;
         let made = read.plan(context, inspection)?;
         self.observer.on_cleanup(&read, &made)?;
+        drop(read);
+        release_free_memory();
         let must_be_enough = self.purpose != Purpose::Review && !choices.is_lossless;
         if let Some(shortfall) = shortfall_text(&made).filter(|_| must_be_enough) {
             return Err(shortfall_refusal(&shortfall, made.chosen.freed));

@@ -105,8 +105,7 @@ impl<'a> LogLosses<'a> {
             Verdict::Ask(_) | Verdict::Truncate(_) | Verdict::Salvage(_) => false,
             _ => true,
         };
-        let is_quiet = |it: &Finding| it.severity == Severity::Routine && it.offset.is_none();
-        if is_ordinary && log.findings.iter().all(is_quiet) {
+        if is_ordinary && log.findings.iter().all(Finding::is_quiet) {
             return None;
         }
         let mut holders = holders(log.topic_partition.as_ref()?);
