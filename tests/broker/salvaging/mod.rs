@@ -438,7 +438,8 @@ impl Trial {
             .unwrap();
         let original = damage(&case.dir);
         let config = format!("--config={}/server.properties", self.node.display());
-        let words = [&config, "--kafka-version", target.version];
+        let state = format!("--state-dir={}/dashboard.state", self.folder.display());
+        let words = [&config, &state, "--kafka-version", target.version];
         let mut terminal = Terminal::krescue(&words, &self.folder, (160, 45));
         terminal.see("Next: press R");
         terminal.type_keys(&format!(":salvage --bootstrap {live} {}\r", case.name));
@@ -446,6 +447,7 @@ impl Trial {
         confirm(&mut terminal);
         terminal.see_wrapped("Press U to undo");
         assert!(segments(&case.dir) == original, "{}", terminal.text());
+        terminal.wait_for("the end of the check", |it| !it.contains("Next: wait"));
         terminal.type_keys("\x03");
         assert!(terminal.end());
     }

@@ -65,7 +65,7 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
         expected
     );
     let reset = "groups --group rdkafka --reset";
-    apply_on_screen(plan_on_screen(kafka, &broker, reset));
+    apply_on_screen(plan_on_screen(kafka, &broker, reset), "Applied: ");
     assert_eq!(librdkafka(&broker), "100");
     assert_eq!(cuts(&groups()), [Some(100), None, None]);
     krescue(kafka, &broker, "groups --reset --apply --yes-to-all").exits(0);

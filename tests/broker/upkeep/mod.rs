@@ -64,7 +64,8 @@ fn krescue(kafka: &Kafka, broker: &Broker, line: &str) -> RunOutput {
 /// Types `command` into the dashboard on the host of `broker`, and waits for its plan.
 fn plan_on_screen(kafka: &Kafka, broker: &Broker, command: &str) -> Terminal {
     let config = format!("--config={}/server.properties", broker.folder().display());
-    let words = [&config, "--kafka-version", &kafka.version];
+    let state = format!("--state-dir={}/state/krescue", broker.folder().display());
+    let words = [&config, &state, "--kafka-version", &kafka.version];
     let mut terminal = Terminal::krescue(&words, broker.folder(), (160, 45));
     terminal.see("RUNNING");
     terminal.see("live, ");
@@ -73,11 +74,11 @@ fn plan_on_screen(kafka: &Kafka, broker: &Broker, command: &str) -> Terminal {
     terminal
 }
 
-/// Applies the plan on screen, and quits.
-fn apply_on_screen(mut terminal: Terminal) {
+/// Applies the plan on screen, waits for `result`, and quits.
+fn apply_on_screen(mut terminal: Terminal, result: &str) {
     confirm(&mut terminal);
-    terminal.see("Applied: ");
-    terminal.type_keys(":quit\r");
+    terminal.see(result);
+    terminal.type_keys("\x03");
     assert!(terminal.end());
 }
 

@@ -195,7 +195,7 @@ mod lost_marker {
         });
         terminal.press_escape();
         terminal.see("w Enable changes");
-        apply_on_screen(terminal);
+        apply_on_screen(terminal, "the transaction has ended");
         assert_eq!(client(kafka, &broker, "count")[1], "ledger 2");
     }
 }
