@@ -361,6 +361,8 @@ pub(super) fn restorable(state: &State) -> Vec<BackupFacts> {
         let why_not = if request.is_none() {
             let arguments = restore_arguments(&change.plan);
             Some(format!("it belongs to a failover. Run krescue {arguments}"))
+        } else if state.world.is_of_another_cluster(change) {
+            Some("it was made to another cluster".to_owned())
         } else {
             let is_covered = newer.any(|it| it.plan.restore_request() == request);
             is_covered.then(|| "restore the newer change first".to_owned())

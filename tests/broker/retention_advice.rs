@@ -168,6 +168,9 @@ impl Scene {
         self.take_step("late-kept", "old_timestamps", 0);
         self.take_step("late-stamped", "old_timestamps", 1);
         self.take_step("ahead-freed", "future_timestamp", 1);
+        // The step names all records that are gone after it, also those that retention would delete.
+        let step = self.explanation("ahead-freed")["steps"][0].to_string();
+        assert!(step.contains("--to-offset 4"), "{step}");
         self.take_step("ahead-freed", "future_timestamp", 0);
         self.take_step("keyed-sooner", "active_segment", 0);
         self.wait_until(|| self.explanation("late-kept").is_null());

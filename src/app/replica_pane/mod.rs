@@ -383,7 +383,7 @@ impl<'a> Sample<'a> {
             notes.extend(Self::lag_basis(broker));
         }
         notes.extend(self.quorum());
-        let kept = state.world.in_force.iter();
+        let kept = state.world.emergency_settings();
         notes
             .extend(kept.map(|it| Tone::Warn.note(admin::reminder(&it.plan, it.since, state.now))));
         notes

@@ -8,12 +8,15 @@ use crate::app::operation::Operation;
 use crate::app::state::forms::query::{Answer, Question};
 use crate::app::state::forms::{FormRequest, Query};
 use crate::app::state::{Overlay, State};
+use crate::plan::ClusterRequest;
 
 pub(super) fn run(state: &mut State, task: Task, effects: &mut Vec<Effect>) {
     match task {
         Task::Records(partition, place) => viewer::open_at(state, partition, &place, effects),
         Task::Export(partition, from) => viewer::open_export(state, partition, from, effects),
         Task::Report(report) => {
+            let due = &mut state.view.dialogs.due_reports;
+            due.retain(|it| report.arguments.first().is_none_or(|command| command != it));
             state.view.overlays.push(Overlay::Lines {
                 title: report.title.to_owned(),
                 lines: vec!["Reading…".to_owned()],
@@ -22,7 +25,12 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Vec<Effect>) {
             ask(Question::Report(report), effects);
         }
         Task::Rescue(rescue) => forms::plan(state, FormRequest::Rescue(rescue), effects),
-        Task::Cluster(request) => leaders::plan(state, request, effects),
+        Task::Cluster(request) => {
+            if matches!(request, ClusterRequest::ResetGroups(_)) {
+                state.view.dialogs.due_reports.remove("groups");
+            }
+            leaders::plan(state, request, effects);
+        }
         Task::Admin(request) => acts::on_operation(state, Operation::Live(request), effects),
         Task::Mouse => {
             let is_off = &mut state.view.dialogs.is_mouse_off;

@@ -355,8 +355,9 @@ fn under_replicated(world: &World) -> Option<HostVerdict> {
 }
 
 fn emergency_setting(state: &State) -> Option<HostVerdict> {
-    let (first, others) = state.shown().in_force.split_first()?;
-    let others = match others.len() {
+    let mut settings = state.shown().emergency_settings();
+    let first = settings.next()?;
+    let others = match settings.count() {
         0 => String::new(),
         more => format!(" (and {more} more)"),
     };
@@ -438,6 +439,9 @@ fn without_problems(state: &State) -> HostVerdict {
     };
     let next = match health.sums.only_here {
         _ if world.broker.is_none() => String::new(),
+        _ if let Some(command) = state.view.dialogs.due_reports.first() => {
+            format!("type :{command} to check what the lost records have affected.")
+        }
         0 => "nothing to do. Before a stop, run krescue preflight --stop.".to_owned(),
         only => format!(
             "nothing to do. Stopping this broker takes {} offline.",

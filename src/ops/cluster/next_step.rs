@@ -160,6 +160,7 @@ async fn for_temporary_change(
 ) -> Option<NextStep> {
     let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
     let changes = store.active_changes().into_iter().rev();
+    let changes = changes.filter(|it| !it.plan.only_keeps_more());
     let mut ours = changes.filter(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
     let (request, change) = ours.find_map(|it| Some((it.plan.restore_request()?, it)))?;
     let what = change.plan.description();

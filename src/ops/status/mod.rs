@@ -351,6 +351,7 @@ fn active_changes(state_dir: &Path) -> Vec<String> {
     store
         .active_changes()
         .iter()
+        .filter(|saved| !saved.plan.only_keeps_more())
         .map(|saved| admin::reminder(&saved.plan, Timestamp(saved.since), now))
         .chain(store.unreadable())
         .collect()

@@ -3,6 +3,7 @@
 mod cluster;
 mod freed;
 mod groups;
+mod lasting;
 mod mirrors;
 mod moves;
 mod plan;

@@ -10,7 +10,7 @@ use crate::terms::{Offset, Timestamp};
 /// A timestamp may be this much older than its write, in ms, because of batching, retries and replication.
 const USUAL_DELAY_MS: i64 = 600_000;
 /// A timestamp may be this far in the future, in ms. It is the default of `message.timestamp.after.max.ms` since Kafka 4.0.
-const USUAL_SKEW_MS: i64 = 3_600_000;
+pub(crate) const USUAL_SKEW_MS: i64 = 3_600_000;
 /// A running broker writes its high watermarks at least this often, in ms.
 const CHECKPOINT_MS: i64 = 60_000;
 
@@ -119,33 +119,39 @@ fn future_timestamp(log: &RetainedLog, judged: &LogRetention, now: Timestamp) ->
     {
         return None;
     }
-    let is_possible = |offset: &Offset| {
-        facts.high_watermark.offset() >= Some(*offset) && !log.limits.may_be_tiered()
-    };
+    let delete_before = end_of_deletion(facts, judged, now).filter(|_| !log.limits.may_be_tiered());
     Some(Surprise::FutureTimestamp {
         segment: first,
-        delete_before: end_of_obstacle(facts, judged, now).filter(is_possible),
+        delete_before,
     })
 }
 
-/// Returns the offset after the last future segment that blocks an expired one, or else after the first future segment.
+/// Returns the offset after the last expired segment that future ones block, or else after the first future segment.
 ///
-/// No segment with a valid, unexpired timestamp is before it. Returns `None` if the obstacle is the active segment.
-fn end_of_obstacle(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> Option<Offset> {
+/// Retention would delete those expired segments at once, so the plan must count them. No segment with a valid, unexpired
+/// timestamp is before the offset. Returns `None` if the obstacle is the active segment or ends above the high watermark.
+fn end_of_deletion(facts: &LogFacts, judged: &LogRetention, now: Timestamp) -> Option<Offset> {
     let first = judged.deleted();
-    let mut end = facts.segments.get(first + 1)?.base_offset;
-    let mut follows_future = false;
-    for (segment, verdict) in facts.segments.iter().zip(&judged.segments).skip(first) {
+    let mut obstacle_end = facts.segments.get(first + 1)?.base_offset;
+    let (mut end, mut follows_future) = (obstacle_end, false);
+    let next_bases = facts.segments.iter().skip(1).map(|it| Some(it.base_offset));
+    let segments =
+        (facts.segments.iter().zip(&judged.segments)).zip(next_bases.chain([facts.log_end_offset]));
+    for ((segment, verdict), next_offset) in segments.skip(first) {
         let is_future = segment.largest_timestamp > now;
-        if !is_future && verdict.over_ms.is_none_or(|over| over <= 0) {
-            break;
-        }
-        if follows_future && !is_future {
-            end = segment.base_offset;
+        if !is_future {
+            if verdict.over_ms.is_none_or(|over| over <= 0) {
+                break;
+            }
+            if follows_future {
+                obstacle_end = segment.base_offset;
+            }
+            end = next_offset.unwrap_or(segment.base_offset);
         }
         follows_future = is_future;
     }
-    Some(end)
+    let high_watermark = facts.high_watermark.offset()?;
+    (high_watermark >= obstacle_end).then_some(end.min(high_watermark))
 }
 
 fn active_segment(log: &RetainedLog, judged: &LogRetention) -> Option<Surprise> {

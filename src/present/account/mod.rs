@@ -1,11 +1,13 @@
 //! The text of a loss account. Every statement about lost records comes from here.
 
 mod groups;
+mod outlook;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use self::groups::{groups_line, groups_text};
+pub(crate) use self::outlook::{lost_before, outlook, outranked_text};
 use super::loss::{MAX_NAMES, names_text};
 use super::next_step::NextStep;
 use super::plan_line::{PlanLine, Tone, line};
@@ -369,6 +371,17 @@ pub(crate) fn reset_step(account: &LossAccount) -> NextStep {
     NextStep::outside(Some("commit_beyond_cut"), text)
 }
 
+/// Returns the commands that show, once the broker is running, what the losses have done to clients.
+#[cfg(feature = "tui")]
+pub(crate) fn reports_after(account: &LossAccount) -> impl Iterator<Item = &'static str> {
+    let mut groups = account.entries.iter().flat_map(|it| &it.groups);
+    let is_beyond_end = groups.any(|it| it.effect == GroupEffect::BeyondEnd);
+    let transactions = may_hang(account).map(|_| "transactions");
+    transactions
+        .into_iter()
+        .chain(is_beyond_end.then_some("groups"))
+}
+
 /// Returns the warning that comes before a plan which loses data itself.
 pub(crate) fn plan_warning(account: &LossAccount) -> Option<String> {
     let entries: Vec<_> = account.deleted_by_plan().collect();
@@ -396,88 +409,4 @@ pub(crate) fn result_text(account: &LossAccount) -> String {
         .chain(others)
         .collect::<Vec<_>>()
         .join(" ")
-}
-
-/// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
-/// The statements about the partition `first` come before the others.
-pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
-    let statement = |cause, is_proved: bool, text: fn(String) -> String| {
-        let entries = account.of_cause(cause);
-        let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
-        let entries: Vec<_> = entries.collect();
-        let is_first = cause != Cause::StartupRetention
-            && entries
-                .iter()
-                .any(|it| Some(it.partition.as_str()) == first);
-        (!entries.is_empty()).then(|| (!is_first, text(brief(&entries))))
-    };
-    let statements = [
-        statement(Cause::StartupRecovery, false, |it| {
-            format!("Kafka would delete {it}")
-        }),
-        statement(Cause::AlreadyLost, false, |it| has_lost(&it)),
-        statement(Cause::StartupTruncation, false, |it| {
-            format!("Kafka will truncate {it} to follow the leader")
-        }),
-        statement(Cause::StartupRecovery, true, |it| {
-            format!("Kafka would delete and refetch {it}")
-        }),
-        statement(Cause::AlreadyLost, true, |it| {
-            format!("Kafka will fetch {it} again")
-        }),
-        may_hang(account).map(|text| (true, text)),
-        statement(Cause::StartupRetention, false, |it| {
-            format!("retention will delete {it}")
-        }),
-    ];
-    let mut statements: Vec<_> = statements.into_iter().flatten().collect();
-    statements.order_by_key(|(is_later, _)| *is_later);
-    statements.into_iter().map(|(_, text)| text).collect()
-}
-
-/// Returns the statement about the counted records that are gone already and cannot be fetched again.
-pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
-    let lost = account.of_cause(Cause::AlreadyLost);
-    let lost: Vec<_> = lost
-        .filter(|it| it.other_copies != Copies::Proved)
-        .collect();
-    let is_counted = |it: &&LossEntry| matches!(it.count, Count::Exact(1..) | Count::AtLeast(1..));
-    (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost)))
-}
-
-fn has_lost(what: &str) -> String {
-    format!("this broker has lost {what}")
-}
-
-/// Says what the start of a broker loses if it becomes leader although another replica is better.
-pub(crate) fn outranked_text(account: &LossAccount) -> String {
-    let entries: Vec<_> = account.of_cause(Cause::StartupTruncation).collect();
-    let then = if entries.is_empty() {
-        "although another replica is better".to_owned()
-    } else {
-        format!("and Kafka would then truncate {}", brief(&entries))
-    };
-    format!("this broker would become leader, {then}")
-}
-
-/// Sums up entries without their offsets.
-fn brief(entries: &[&LossEntry]) -> String {
-    let partitions = partitions_of(entries);
-    let total = Count::total(entries.iter().copied());
-    let valid: u64 = entries.iter().filter_map(|it| it.valid_records).sum();
-    let all = |state| entries.iter().all(|it| it.state == state);
-    let amount = total_text(entries);
-    match total {
-        _ if all(RecordState::Expired) => {
-            let size = text::bytes(entries.iter().map(|it| it.bytes).sum());
-            format!("{size} of {partitions}")
-        }
-        Count::Unknown if all(RecordState::Incomplete) => {
-            format!("the incomplete last batch of {partitions}")
-        }
-        _ if valid > 0 && total.number() != Some(valid) => {
-            format!("{amount} ({} valid) of {partitions}", text::count(valid))
-        }
-        _ => format!("{amount} of {partitions}"),
-    }
 }

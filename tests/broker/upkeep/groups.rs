@@ -4,10 +4,11 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
 
-use super::{apply_on_screen, eventually, krescue, lines, plan_on_screen};
+use super::{apply_on_screen, dashboard, eventually, krescue, lines, plan_on_screen};
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::kafka::{Kafka, run};
+use crate::support::terminal::confirm;
 use crate::support::trio::RunOutput;
 
 /// Prints the offset of the first record that librdkafka gets for the group `rdkafka`.
@@ -48,8 +49,15 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
     broker.stop();
 
     let expected = [Some(100), Some(100), None];
-    let truncate = "truncate orders-0 --to-offset 100 --apply --yes-to-all";
-    krescue(kafka, &broker, truncate).exits(0);
+    let mut terminal = dashboard(kafka, &broker);
+    plan_on_screen(
+        &mut terminal,
+        "Next: start",
+        "truncate orders-0 --to-offset 100",
+    );
+    confirm(&mut terminal);
+    terminal.see("Truncated orders-0");
+    terminal.see("Next: start");
     assert_eq!(
         cuts(&krescue(kafka, &broker, "groups --json").exits(3)),
         expected
@@ -65,7 +73,8 @@ fn reset(kafka: &Arc<Kafka>, folder: &Path) {
         expected
     );
     let reset = "groups --group rdkafka --reset";
-    apply_on_screen(plan_on_screen(kafka, &broker, reset), "Applied: ");
+    plan_on_screen(&mut terminal, "Next: type :groups", reset);
+    apply_on_screen(terminal, "Applied: ");
     assert_eq!(librdkafka(&broker), "100");
     assert_eq!(cuts(&groups()), [Some(100), None, None]);
     krescue(kafka, &broker, "groups --reset --apply --yes-to-all").exits(0);

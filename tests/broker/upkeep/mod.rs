@@ -61,17 +61,19 @@ fn krescue(kafka: &Kafka, broker: &Broker, line: &str) -> RunOutput {
     RunOutput::of(command.output().unwrap())
 }
 
-/// Types `command` into the dashboard on the host of `broker`, and waits for its plan.
-fn plan_on_screen(kafka: &Kafka, broker: &Broker, command: &str) -> Terminal {
+/// Opens the dashboard on the host of `broker`.
+fn dashboard(kafka: &Kafka, broker: &Broker) -> Terminal {
     let config = format!("--config={}/server.properties", broker.folder().display());
     let state = format!("--state-dir={}/state/krescue", broker.folder().display());
     let words = [&config, &state, "--kafka-version", &kafka.version];
-    let mut terminal = Terminal::krescue(&words, broker.folder(), (160, 45));
-    terminal.see("RUNNING");
-    terminal.see("live, ");
+    Terminal::krescue(&words, broker.folder(), (160, 45))
+}
+
+/// Types `command` once the screen shows `state`, and waits for its plan.
+fn plan_on_screen(terminal: &mut Terminal, state: &str, command: &str) {
+    terminal.see(state);
     terminal.type_keys(&format!(":{command}\r"));
     terminal.see("w Enable changes");
-    terminal
 }
 
 /// Applies the plan on screen, waits for `result`, and quits.

@@ -5,7 +5,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::{
-    apply_on_screen, eventually, kafka_tool, krescue, lines, partition_dir, plan_on_screen,
+    apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir,
+    plan_on_screen,
 };
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
@@ -187,7 +188,8 @@ mod lost_marker {
         assert_eq!(client(kafka, &broker, "count")[1], "ledger 0");
 
         let abort = "transactions --start-offset 0 --abort ledger-0";
-        let mut terminal = plan_on_screen(kafka, &broker, abort);
+        let mut terminal = dashboard(kafka, &broker);
+        plan_on_screen(&mut terminal, "HEALTHY", abort);
         terminal.type_keys("V");
         // The two records after the transaction are in its range, but stay.
         terminal.wait_for("five marked records", |it| {

@@ -388,3 +388,22 @@ fn a_temporary_change_is_shown_while_the_broker_is_stopped() {
         assert!(head.contains("STOPPED (crashed)"), "{pane}: {head}");
     }
 }
+
+#[test]
+fn neither_a_longer_retention_nor_a_change_to_another_cluster_is_an_emergency() {
+    let mut longer = shortened();
+    if let LiveAction::TopicConfigs { changes, .. } = &mut longer.act {
+        changes.truncate(1);
+        (changes[0].before, changes[0].value) = (Some("1000".to_owned()), Some("-1".to_owned()));
+    }
+    let elsewhere = LivePlan {
+        cluster_id: Some("another".to_owned()),
+        ..shortened()
+    };
+    for plan in [longer, elsewhere] {
+        let mut session = listed();
+        let since = Timestamp(NOW.0 - 7_200_000);
+        session.event(Event::InForce(vec![TemporaryChange { plan, since }]));
+        assert!(!session.screen(80, 24).contains("EMERGENCY"));
+    }
+}

@@ -131,8 +131,13 @@ fn a_preview_is_not_explained() {
 }
 
 #[test]
-fn the_deletion_ends_after_the_last_future_segment_that_blocks_an_expired_one() {
-    for (bases, before) in [(&[1000][..], 2000), (&[0, 2000], 3000)] {
+fn the_deletion_includes_each_expired_segment_that_a_future_one_blocks() {
+    for (bases, before) in [
+        (&[1000][..], 4000),
+        (&[0, 2000], 4000),
+        (&[0, 3000], 3000),
+        (&[0, 2000, 3000], 2000),
+    ] {
         let tree = written_at(STAMPED_S + 500, NOW_S);
         for base in bases {
             stamp_in_2100(&tree, *base);

@@ -7,7 +7,7 @@ pub(crate) mod review;
 pub(crate) mod truncate;
 pub(crate) mod version;
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -78,6 +78,8 @@ pub struct DialogsView {
     pub(crate) last_read: u64,
     /// Whether the mouse is left to the terminal.
     pub(crate) is_mouse_off: bool,
+    /// The reports that the losses of the applied plans call for, until they are opened.
+    pub(crate) due_reports: BTreeSet<&'static str>,
     /// What a demo says once a job has ended.
     pub(crate) hint_after_job: Option<String>,
 }

@@ -225,6 +225,10 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Vec<Effec
     let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
     let (level, text) =
         messages::job_ended(outcome, applied.zip(facts.as_ref().map(|it| &it.loss)));
+    if let Some(facts) = facts.filter(|_| !matches!(outcome, JobOutcome::Refused { .. })) {
+        let due = crate::present::account::reports_after(&facts.loss);
+        state.view.dialogs.due_reports.extend(due);
+    }
     state.world.ended = Some(FinishedJob {
         job,
         outcome: outcome.clone(),

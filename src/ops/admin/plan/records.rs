@@ -1,12 +1,14 @@
 //! Plans to delete records from the start of a partition.
 
 use crate::client::{Client, OffsetSpec};
-use crate::ops::OpError;
 use crate::ops::admin::account::{AdminPlan, name_offline_replicas};
 use crate::ops::admin::facts::{sizes, unknown_partition};
 use crate::ops::admin::groups_below::groups_below;
 use crate::ops::admin::loss::DeletedRanges;
 use crate::ops::admin::mirrors::mirrors_below;
+use crate::ops::{OpError, clock};
+use crate::plan::loss::Unchecked;
+use crate::plan::retention::surprise::USUAL_SKEW_MS;
 use crate::plan::{LiveAction, LiveLoss, LivePlan, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
@@ -72,6 +74,9 @@ pub(super) async fn plan(
     };
     let cuts = DeletedRanges::from([(partition.clone(), (log_start, before))]);
     let groups = groups_below(client, Some(&cuts)).await?;
+    let future = OffsetSpec::Since(clock::now().0.saturating_add(USUAL_SKEW_MS));
+    let future = offset(client, leader, future, partition).await?;
+    let unblocks = future.filter(|it| *it < before && before < high_watermark);
     let mut made = AdminPlan::from(LivePlan {
         schema: 1,
         topic_id: None,
@@ -93,6 +98,13 @@ pub(super) async fn plan(
         notes: Vec::new(),
         mirrors: mirrors_below(client, &partition.topic, Some(&cuts)).await?,
     });
+    if let Some(offset) = unblocks {
+        made.plan.notes.push(format!(
+            "The record at offset {offset} has a future timestamp, which blocks retention. Without it, Kafka also \
+             deletes the expired segments from offset {before} on, and this plan does not count those."
+        ));
+        made.loss.unchecked.insert(Unchecked::Retention);
+    }
     name_offline_replicas(client, &metadata, &mut made.loss).await;
     Ok(made)
 }

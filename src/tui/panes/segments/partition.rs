@@ -26,6 +26,8 @@ const MIN_TABLE: u16 = 3;
 const SPACIOUS: u16 = 22;
 /// From this height on, the blocks of the strip are two lines tall.
 const TALL: u16 = 30;
+/// Facts that are older than this are shown with their age.
+const FRESH_MS: i64 = 10_000;
 
 /// The open partition and everything that is needed to draw it.
 pub(super) struct PartitionView<'a> {
@@ -119,6 +121,12 @@ impl<'a> PartitionView<'a> {
         let size = match torn {
             0 => format!("{size} in {segments}"),
             _ => format!("{size} in {segments} (Kafka trims {})", text::bytes(torn)),
+        };
+        let (read, now) = (self.facts.at, self.state.now);
+        let size = if now.0.saturating_sub(read.0) > FRESH_MS {
+            format!("{size}, read {}", text::age(read, now))
+        } else {
+            size
         };
         let label = |text| Span::styled(text, theme.dim);
         let value = |text: String| Span::styled(text, theme.text);

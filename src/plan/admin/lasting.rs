@@ -1,0 +1,56 @@
+//! Tells the changes that an operator must restore from those that may stay.
+
+use super::{KeyChange, LiveAction, LivePlan};
+
+impl LivePlan {
+    /// Checks whether the plan only makes Kafka keep records longer. Restoring the old values would delete them.
+    pub(crate) fn only_keeps_more(&self) -> bool {
+        matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
+    }
+
+    /// Checks whether the plan is known to be for another cluster than `cluster_id`.
+    pub(crate) fn is_for_another(&self, cluster_id: Option<&str>) -> bool {
+        (self.cluster_id.as_deref().zip(cluster_id)).is_some_and(|(own, other)| own != other)
+    }
+}
+
+fn raises_limit(change: &KeyChange) -> bool {
+    // A negative limit means none.
+    let limit = |text: Option<&String>| {
+        let number: i64 = text?.trim().parse().ok()?;
+        Some(u64::try_from(number).unwrap_or(u64::MAX))
+    };
+    let old = change
+        .before
+        .as_ref()
+        .or(change.in_force.as_ref().map(|it| &it.0));
+    matches!(change.key.as_str(), "retention.ms" | "retention.bytes")
+        && limit(old)
+            .zip(limit(change.value.as_ref()))
+            .is_some_and(|(old, new)| new > old)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_known_higher_retention_limit_is_a_raise() {
+        for (key, old, new, is_raise) in [
+            ("retention.ms", Some("5"), Some("6"), true),
+            ("retention.bytes", Some("5"), Some("-1"), true),
+            ("retention.ms", Some("-1"), Some("6"), false),
+            ("retention.ms", Some("5"), None, false),
+            ("retention.ms", None, Some("6"), false),
+            ("segment.ms", Some("5"), Some("6"), false),
+        ] {
+            let change = KeyChange {
+                key: key.to_owned(),
+                value: new.map(str::to_owned),
+                before: None,
+                in_force: old.map(|it: &str| (it.to_owned(), "default".to_owned())),
+            };
+            assert_eq!(raises_limit(&change), is_raise, "{change:?}");
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The short statements about a loss account that a verdict or a result is made of.
+
+use super::{may_hang, partitions_of, total_text};
+use crate::plan::loss::{Cause, Copies, Count, LossAccount, LossEntry, RecordState};
+use crate::present::text;
+use crate::terms::Order;
+
+/// Returns what is lost apart from a plan, as one statement for each cause, worst first and without final periods.
+/// The loss that a repair can still prevent comes first, and then the statements about the partition `first`.
+pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String> {
+    let statement = |cause, is_proved: bool, text: fn(String) -> String| {
+        let entries = account.of_cause(cause);
+        let entries = entries.filter(|it| (it.other_copies == Copies::Proved) == is_proved);
+        let entries: Vec<_> = entries.collect();
+        let is_first = cause != Cause::StartupRetention
+            && entries
+                .iter()
+                .any(|it| Some(it.partition.as_str()) == first);
+        let is_avoidable = cause == Cause::StartupRecovery && !is_proved;
+        (!entries.is_empty()).then(|| ((!is_avoidable, !is_first), text(brief(&entries))))
+    };
+    let statements = [
+        statement(Cause::StartupRecovery, false, |it| {
+            format!("Kafka would delete {it}")
+        }),
+        statement(Cause::AlreadyLost, false, |it| has_lost(&it)),
+        statement(Cause::StartupTruncation, false, |it| {
+            format!("Kafka will truncate {it} to follow the leader")
+        }),
+        statement(Cause::StartupRecovery, true, |it| {
+            format!("Kafka would delete and refetch {it}")
+        }),
+        statement(Cause::AlreadyLost, true, |it| {
+            format!("Kafka will fetch {it} again")
+        }),
+        may_hang(account).map(|text| ((true, true), text)),
+        statement(Cause::StartupRetention, false, |it| {
+            format!("retention will delete {it}")
+        }),
+    ];
+    let mut statements: Vec<_> = statements.into_iter().flatten().collect();
+    statements.order_by_key(|(is_later, _)| *is_later);
+    statements.into_iter().map(|(_, text)| text).collect()
+}
+
+/// Returns the statement about the counted records that are gone already and cannot be fetched again.
+pub(crate) fn lost_before(account: &LossAccount) -> Option<String> {
+    let lost = account.of_cause(Cause::AlreadyLost);
+    let lost: Vec<_> = lost
+        .filter(|it| it.other_copies != Copies::Proved)
+        .collect();
+    let is_counted = |it: &&LossEntry| matches!(it.count, Count::Exact(1..) | Count::AtLeast(1..));
+    (lost.iter().any(is_counted)).then(|| has_lost(&brief(&lost)))
+}
+
+fn has_lost(what: &str) -> String {
+    format!("this broker has lost {what}")
+}
+
+/// Says what the start of a broker loses if it becomes leader although another replica is better.
+pub(crate) fn outranked_text(account: &LossAccount) -> String {
+    let entries: Vec<_> = account.of_cause(Cause::StartupTruncation).collect();
+    let then = if entries.is_empty() {
+        "although another replica is better".to_owned()
+    } else {
+        format!("and Kafka would then truncate {}", brief(&entries))
+    };
+    format!("this broker would become leader, {then}")
+}
+
+/// Sums up entries without their offsets.
+fn brief(entries: &[&LossEntry]) -> String {
+    let partitions = partitions_of(entries);
+    let total = Count::total(entries.iter().copied());
+    let valid: u64 = entries.iter().filter_map(|it| it.valid_records).sum();
+    let all = |state| entries.iter().all(|it| it.state == state);
+    let amount = total_text(entries);
+    match total {
+        _ if all(RecordState::Expired) => {
+            let size = text::bytes(entries.iter().map(|it| it.bytes).sum());
+            format!("{size} of {partitions}")
+        }
+        Count::Unknown if all(RecordState::Incomplete) => {
+            format!("the incomplete last batch of {partitions}")
+        }
+        _ if valid > 0 && total.number() != Some(valid) => {
+            format!("{amount} ({} valid) of {partitions}", text::count(valid))
+        }
+        _ => format!("{amount} of {partitions}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::terms::Offset;
+
+    #[test]
+    fn a_loss_that_can_be_prevented_comes_before_one_that_kafka_refetches() {
+        let cut = |name, other_copies| LossEntry {
+            other_copies,
+            ..LossEntry::new(
+                name,
+                (Some(Offset(0)), Some(Offset(9))),
+                Cause::StartupRecovery,
+                RecordState::Valid,
+            )
+        };
+        let mut account = LossAccount::default();
+        account.merge([
+            cut("clicks-0", Copies::Proved),
+            cut("ledger-0", Copies::None),
+        ]);
+        let statements = outlook(&account, Some("clicks-0"));
+        assert!(statements[0].ends_with("ledger-0"), "{statements:?}");
+    }
+}
