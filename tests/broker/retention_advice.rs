@@ -128,17 +128,23 @@ impl Scene {
         }
     }
 
-    fn explanation(&self, topic: &str) -> Value {
+    /// Runs a command with `--json`, and returns its first line of `kind`.
+    fn ask(&self, arguments: &[&str], kind: &str) -> Value {
         let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
         command.arg("--config").arg(self.broker.properties());
         command
             .arg("--state-dir")
             .arg(self.broker.folder().join("state"));
         command.args(["--bootstrap", &self.broker.bootstrap()]);
-        command.args(["segments", &format!("{topic}-0"), "--json"]);
+        command.args(arguments).arg("--json");
         let ran = RunOutput::of(command.output().unwrap());
-        let line = ran.lines.iter().find(|line| line["kind"] == "retention");
-        line.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err))["explanation"].clone()
+        let line = ran.lines.iter().find(|line| line["kind"] == kind);
+        line.unwrap_or_else(|| panic!("{}{}", ran.out, ran.err))
+            .clone()
+    }
+
+    fn explanation(&self, topic: &str) -> Value {
+        self.ask(&["segments", &format!("{topic}-0")], "retention")["explanation"].clone()
     }
 
     /// Runs the command of step `index` as it is printed.
@@ -168,6 +174,11 @@ impl Scene {
         self.take_step("late-kept", "old_timestamps", 0);
         self.take_step("late-stamped", "old_timestamps", 1);
         self.take_step("ahead-freed", "future_timestamp", 1);
+        let plan = self.ask(
+            &["delete-records", "ahead-0", "--to-offset", "1"],
+            "summary",
+        );
+        assert_eq!(plan["loss_account"]["unchecked"][0], "retention", "{plan}");
         // The step names all records that are gone after it, also those that retention would delete.
         let step = self.explanation("ahead-freed")["steps"][0].to_string();
         assert!(step.contains("--to-offset 4"), "{step}");

@@ -146,8 +146,8 @@ fn loss_verb(logs: &Logs, row: &LogRow) -> &'static str {
 pub(crate) fn worst(logs: &Logs, row: &LogRow) -> String {
     let name = &row.dir_name;
     match (row.status(), loss_label(row.loss())) {
-        (Status::NeedsDecision | Status::Postponed, Some(loss)) => {
-            format!("{name} would {} {loss}", loss_verb(logs, row))
+        (Status::NeedsDecision | Status::Postponed, Some(amount)) => {
+            format!("{name} would {} {amount}", loss_verb(logs, row))
         }
         _ => format!("{name}: {}", row.label()),
     }
@@ -159,15 +159,15 @@ pub(crate) fn result(logs: &Logs, row: &LogRow, meter: Option<Meter>) -> String 
         return format!("Trim {}+ corrupt records", text::count(count));
     }
     match (row.status(), loss_label(row.loss())) {
-        (Status::NeedsDecision | Status::Postponed, Some(loss)) => {
-            format!("Would {} {loss}", loss_verb(logs, row))
+        (Status::NeedsDecision | Status::Postponed, Some(amount)) => {
+            format!("Would {} {amount}", loss_verb(logs, row))
         }
-        (Status::ToTrim, Some(loss)) => match row.worst().filter(|it| it.lost_bytes > 0) {
+        (Status::ToTrim, Some(amount)) => match row.worst().filter(|it| it.lost_bytes > 0) {
             Some(finding) => format!(
-                "Trim {loss}: {}",
+                "Trim {amount}: {}",
                 crate::present::recovery::code(finding.code)
             ),
-            None => format!("Trim {loss}"),
+            None => format!("Trim {amount}"),
         },
         (Status::Lost | Status::Trimmed, _) if !row_finding_label(row).is_empty() => {
             row_finding_label(row)

@@ -34,7 +34,7 @@ pub(super) async fn plan(
         format!(
             "To keep a copy, run on a replica's host: krescue export {} --from-offset {start_offset} \
              --isolation-level read_uncommitted",
-            shell::quote(&partition.to_string())
+            shell::quote(partition.to_string())
         ),
     ];
     Ok(plan)
