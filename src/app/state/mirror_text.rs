@@ -215,6 +215,10 @@ pub(crate) fn selection(state: &State, world: &MirrorState) -> Option<(String, V
             let it = flow.positions.get(index)?;
             let name = format!("{} on {}-{}", it.group, it.topic, it.partition);
             let mut notes = group_notes(it, *figures.groups.get(index)?);
+            if figures.loss.rank().0 > 0 && it.read_again > Some(0) {
+                let text = "Records that are not copied yet replay only if MirrorMaker 2 still copies them.";
+                notes.push(Tone::Plain.note(text));
+            }
             if matches!(view.page, MirrorPage::Groups(_, None)) {
                 notes.insert(1, finish_note(state, flow));
             }

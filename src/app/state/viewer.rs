@@ -9,6 +9,7 @@ use crate::app::PaneId;
 use crate::plan::LiveAction;
 use crate::plan::loss::{LossAccount, LossEntry};
 use crate::present::records::{Batch, Entry, Grain, Window};
+use crate::present::text;
 use crate::terms::Offset;
 
 /// The viewer takes the place of the pane from which it was opened.
@@ -30,14 +31,38 @@ pub(crate) struct Viewer {
     pub(crate) record: Option<usize>,
     /// The id and the purpose of the read that is in progress.
     pub(crate) reading: Option<(u64, Purpose)>,
-    /// The offset that the operator typed, until its window arrives.
-    pub(crate) sought: Option<Offset>,
+    /// The offset to go to, until its window arrives.
+    pub(crate) sought: Option<Sought>,
     pub(crate) input: Option<(InputKind, Field)>,
     pub(crate) search: String,
     /// An error or the result of a search. It is not logged, because it can quote a record.
     pub(crate) message: Option<String>,
     /// The next offset of each consumer group.
     pub(crate) commits: BTreeMap<String, Offset>,
+}
+
+/// An offset to go to, and where it comes from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Sought {
+    Typed(Offset),
+    Loss(Offset),
+}
+
+impl Sought {
+    /// Returns a message if the row that was `found` is not the one.
+    pub(crate) fn miss_text(self, found: &Entry) -> Option<String> {
+        match self {
+            Self::Typed(offset) if !(found.first..=found.last).contains(&offset) => Some(format!(
+                "The log has no offset {}. To go to a time, type one such as 09:41.",
+                text::offset(offset)
+            )),
+            Self::Loss(offset) if offset > found.last.max(found.first) => Some(format!(
+                "The loss begins at offset {}, which this broker does not have. This is the end of its log.",
+                text::offset(offset)
+            )),
+            _ => None,
+        }
+    }
 }
 
 /// A window that was read.

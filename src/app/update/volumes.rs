@@ -124,7 +124,7 @@ pub(super) fn on_read(
         Err(cause) => notify(state, effects, Level::Error, &cause),
     }
     if is_done {
-        select_fullest(state);
+        select_worst(state);
         let polling = &mut state.view.volumes.polling;
         let begun = polling.walked_at.replace(state.now);
         polling.walk_ms = begun.map_or(0, |at| state.now.0.saturating_sub(at.0));
@@ -135,10 +135,14 @@ pub(super) fn on_read(
     free_space::start_if_waiting(state, effects);
 }
 
-/// Puts the cursor on the fullest log dir until the operator moves it.
-fn select_fullest(state: &mut State) {
+/// Puts the cursor on a failed log dir, or else on the fullest, until the operator moves it.
+fn select_worst(state: &mut State) {
+    let mut rows = state.world.volumes.iter().flat_map(|it| &it.report.rows);
+    let failed = rows
+        .find(|it| volume_pane::needs_repair(it))
+        .map(|it| it.facts.dir.as_path());
     if !state.view.volumes.has_selection()
-        && let Some(dir) = volume_pane::fullest_dir(&state.world)
+        && let Some(dir) = failed.or_else(|| volume_pane::fullest_dir(&state.world))
     {
         state.view.volumes.select_dir(dir);
     }

@@ -284,7 +284,7 @@ fn absent(world: &World) -> Option<HostVerdict> {
         }
         _ => return None,
     };
-    let next = see_replicas("read the broker's server log, and check its network.");
+    let next = see_replicas("read Kafka's server.log, and check the broker's network.");
     Some(HostVerdict::new(Label::Degraded, reason, next).with_urgency(Urgency::Danger))
 }
 

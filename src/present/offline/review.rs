@@ -3,7 +3,7 @@
 use super::effect::{caveats, effect, next_startup, remains};
 use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
-use crate::plan::loss::{Cause, LossAccount, RecordState};
+use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::plan::{
     Class, OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, TruncationTarget, Verdict,
 };
@@ -160,8 +160,11 @@ impl Risk {
             }
             (Some(Class::C), _) => data_loss("Valid records are deleted from this broker."),
         };
+        // The lines under the label list losses that the plan does not cause.
+        let has_losses = loss.entries.iter().any(LossEntry::is_data_loss);
+        let is_overstated = has_losses && label == class_word(Some(Class::A));
         Self {
-            label,
+            label: if is_overstated { "Adds no loss" } else { label },
             tone,
             class: class.or(plan.undoes.as_ref().map(|_| Class::A)),
             explanation,

@@ -64,6 +64,18 @@ fn the_retention_demo_opens_on_segments() {
 }
 
 #[test]
+fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
+    if !needs_root() {
+        return;
+    }
+    let (_temp, mut terminal) = demo(&["full-disk"], (160, 45));
+    terminal.see("Next: press R");
+    terminal.type_keys("R");
+    let screen = terminal.see("Adds no loss");
+    assert!(screen.contains("No other copy of telemetry-0"), "{screen}");
+}
+
+#[test]
 fn the_full_disk_demo_opens_on_volumes() {
     assert_opens_on(&["full-disk"], &["┌ 4 Volumes"], "or press F to choose.");
 }
@@ -239,6 +251,10 @@ fn the_dying_disk_is_evacuated_and_the_broker_may_start() {
     terminal.see("DO NOT START");
     let folder = folder_of(&temp, &terminal);
     assert!(std::fs::write(folder.join("data2/probe"), "").is_err());
+    terminal.see("─ data2 is read-only");
+    terminal.type_keys("4");
+    terminal.see("› data2");
+    terminal.type_keys("1");
     apply_next_step(&mut terminal, "copy the partitions off");
     terminal.see("Demo: log.dirs is edited for you");
     terminal.wait_for("a safe start without data2", |it| {
@@ -420,7 +436,12 @@ fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
     terminal.type_keys("R");
     terminal.see("w Enable changes");
     terminal.type_keys("V");
-    let screen = terminal.see("Missing records at offsets 751 to 856");
-    assert!(!screen.contains("may not include"), "{screen}");
+    terminal.see("The loss begins at offset 857, which this broker does not have");
+    terminal.type_keys("kG");
+    let screen = terminal.see("The broker has lost offsets");
+    assert!(
+        screen.contains("Missing records at offsets 751 to 856"),
+        "{screen}"
+    );
     quit(terminal);
 }

@@ -8,7 +8,7 @@ use crate::app::action::FormKind;
 use crate::app::event::Level;
 use crate::app::state::Field;
 use crate::app::state::forms::query::Question;
-use crate::app::state::viewer::{InputKind, Purpose, Viewer};
+use crate::app::state::viewer::{InputKind, Purpose, Sought, Viewer};
 use crate::app::update::forms;
 use crate::app::update::tasks::ask;
 use crate::app::{Action, Effect, State};
@@ -191,7 +191,7 @@ fn on_input(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
                 Ok(anchor) => {
                     viewer.record = None;
                     if let Anchor::Offset(offset) = anchor {
-                        viewer.sought = Some(offset);
+                        viewer.sought = Some(Sought::Typed(offset));
                     }
                     let purpose = Purpose::Jump(viewer.grain());
                     return read(state, anchor, purpose, effects);

@@ -11,12 +11,11 @@ use super::tasks::ask;
 use crate::app::event::Level;
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::Question;
-use crate::app::state::viewer::{InputKind, Page, Purpose, Viewer};
+use crate::app::state::viewer::{InputKind, Page, Purpose, Sought, Viewer};
 use crate::app::state::{Detail, DetailItem, Field, Overlay, SegmentKey, State, Subject};
 use crate::app::{Effect, PaneId, command, menu};
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::present::records::{Anchor, Grain, Window};
-use crate::present::text;
 use crate::terms::{Offset, Order};
 
 /// Opens the viewer in place of the pane and its dialogs.
@@ -104,7 +103,7 @@ pub(super) fn open_export(
         effects,
     );
     if let Some(viewer) = &mut state.view.dialogs.viewer {
-        viewer.sought = Some(from).filter(|it| *it > Offset::ZERO);
+        viewer.sought = (from > Offset::ZERO).then_some(Sought::Typed(from));
         viewer.input = Some((InputKind::Export, file));
     }
 }
@@ -226,7 +225,7 @@ fn open_loss(
         effects,
     );
     if let Some(viewer) = &mut state.view.dialogs.viewer {
-        viewer.loss_index = index;
+        (viewer.loss_index, viewer.sought) = (index, Some(Sought::Loss(first)));
     }
     true
 }
@@ -281,15 +280,9 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
                 })
             });
             viewer.cursor = cursor.unwrap_or(window.at);
-            let is_missed = |offset: &Offset| {
-                let found = window.entries.get(window.at);
-                found.is_some_and(|it| !(it.first..=it.last).contains(offset))
-            };
-            if let Some(offset) = sought.filter(is_missed) {
-                viewer.message = Some(format!(
-                    "The log has no offset {}. To go to a time, type one such as 09:41.",
-                    text::offset(offset)
-                ));
+            let missed = sought.zip(window.entries.get(window.at));
+            if let Some(message) = missed.and_then(|(sought, found)| sought.miss_text(found)) {
+                viewer.message = Some(message);
             }
             viewer.page = Some(Page {
                 id,
