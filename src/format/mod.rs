@@ -32,6 +32,7 @@ pub mod file_name;
 pub mod group_record;
 pub(crate) mod harmless;
 pub mod java;
+pub(crate) mod java_pattern;
 pub mod leader_epoch_checkpoint;
 pub mod legacy_message;
 pub mod meta_properties;

@@ -6,8 +6,7 @@
 use std::fmt;
 use std::sync::OnceLock;
 
-/// The backtracking limit, after which a match is unknown.
-const BACKTRACKS: usize = 200_000;
+use crate::format::java_pattern::{unquote, whole_match};
 
 /// Why a list of patterns cannot be applied.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -50,28 +49,14 @@ impl NamePattern {
             });
         }
         let joined = items.join("|");
-        let refused = |error: fancy_regex::Error| PatternError {
-            pattern: joined.clone(),
-            detail: error
-                .to_string()
-                .lines()
-                .last()
-                .unwrap_or_default()
-                .to_owned(),
+        let whole = match illegal_repetition(&unquote(&joined)) {
+            Some(at) => Err(format!("illegal repetition near index {at}")),
+            None => whole_match(&joined),
         };
-        let unquoted = unquote(&joined);
-        if let Some(at) = illegal_repetition(&unquoted) {
-            return Err(PatternError {
-                detail: format!("illegal repetition near index {at}"),
-                pattern: joined,
-            });
-        }
-        // Parse it without the wrapping group first, which could balance stray parentheses.
-        fancy_regex::Expr::parse_tree(&unquoted).map_err(refused)?;
-        let whole = fancy_regex::RegexBuilder::new(&format!("\\A(?:{unquoted})\\z"))
-            .backtrack_limit(BACKTRACKS)
-            .build()
-            .map_err(refused)?;
+        let whole = whole.map_err(|detail| PatternError {
+            pattern: joined,
+            detail,
+        })?;
         Ok(Self {
             items,
             each: OnceLock::new(),
@@ -91,7 +76,7 @@ impl NamePattern {
         let compile = || {
             self.items
                 .iter()
-                .map(|item| Self::parse_item(item))
+                .map(|item| whole_match(item).ok())
                 .collect()
         };
         let mut each = self.items.iter().zip(self.each.get_or_init(compile));
@@ -100,10 +85,6 @@ impl NamePattern {
             item.is_some_and(|item| item.is_match(name).unwrap_or(false))
         });
         found.map(|(item, _)| item.as_str())
-    }
-
-    fn parse_item(item: &str) -> Option<fancy_regex::Regex> {
-        fancy_regex::Regex::new(&format!("\\A(?:{})\\z", unquote(item))).ok()
     }
 
     /// Returns the items.
@@ -149,20 +130,6 @@ fn illegal_repetition(pattern: &str) -> Option<usize> {
         }
     }
     None
-}
-
-/// Escapes the text between `\Q` and `\E`, which Java takes literally.
-fn unquote(pattern: &str) -> String {
-    let mut out = String::new();
-    let mut rest = pattern;
-    while let Some((before, quoted)) = rest.split_once("\\Q") {
-        out.push_str(before);
-        let (text, after) = quoted.split_once("\\E").unwrap_or((quoted, ""));
-        out.push_str(&fancy_regex::escape(text));
-        rest = after;
-    }
-    out.push_str(rest);
-    out
 }
 
 /// The result of a filter for one name.

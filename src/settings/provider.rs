@@ -153,7 +153,7 @@ impl Providers<'_> {
 
     fn variable(self, name: &str, allowlist: Option<String>) -> Result<String, Unresolved> {
         let allows = |pattern: String| {
-            let whole = fancy_regex::Regex::new(&format!("^(?:{pattern})$"));
+            let whole = crate::format::java_pattern::whole_match(&pattern);
             whole.is_ok_and(|whole| whole.is_match(name).unwrap_or(false))
         };
         // What follows a second colon is not a name. It may be a default password.

@@ -266,7 +266,7 @@ fn startup(world: &World, boot: &Boot, digest: &Digest) -> Vec<Note> {
             let text = format!("Kafka {}{}.", started_in(world), read.unwrap_or_default());
             let trimmed = digest.total.count(Status::Trimmed);
             let (losses, urgency) = match boot.losses() {
-                0 if trimmed == 0 => ("No loss was reported.".to_owned(), None),
+                0 if trimmed == 0 => ("Its recovery reported no loss.".to_owned(), None),
                 0 => {
                     let trimmed = text::plural(trimmed, "partition", "partitions");
                     (format!("It trimmed {trimmed}."), None)

@@ -125,6 +125,8 @@ pub(crate) fn explain_row(facts: &RetentionFacts, outlook: &Outlook, row: &HostR
             sentences.push(format!("Retention: {}.", limits_label(&log.limits)));
         }
         let role = match log.leads {
+            // The metadata on the disk of a stopped broker is out of date.
+            Some(_) if !facts.host.is_served => "Stored",
             Some(true) => "Leader replica",
             Some(false) => "Follower replica",
             None => "Stored",

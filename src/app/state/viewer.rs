@@ -57,7 +57,7 @@ impl Sought {
                 text::offset(offset)
             )),
             Self::Loss(offset) if offset > found.last.max(found.first) => Some(format!(
-                "The loss begins at offset {}, which this broker does not have. This is the end of its log.",
+                "The loss from offset {} on is not shown: this broker's files end before it.",
                 text::offset(offset)
             )),
             _ => None,

@@ -412,7 +412,7 @@ fn without_problems(state: &State) -> HostVerdict {
             }
             (None, Subject::Recording) => HostVerdict::new(
                 Label::Unknown,
-                "The broker is running. The recording holds no answer from the cluster.",
+                "The broker is running. The recording has no answer from the cluster up to this point.",
                 "",
             ),
             (None, Subject::Host) => HostVerdict::new(

@@ -113,6 +113,7 @@ impl Scanner {
         if !presence_of(&inspection.candidate, &inspection.guarded).is_down() {
             return Ok(ScanMessage::PresenceChanged);
         }
+        crate::disk::release_free_memory();
         // It binds no port, because a broker that starts at the same moment would fail on it.
         let check = StartCheck::with_ports(context, inspection, Depth::Batches, Ports::Look, dirs);
         let result = check.result(context, Some(&plan));

@@ -115,7 +115,6 @@ impl CleanupLog {
         }
         plan.scan_bytes = self.startup_scan_sizes(facts).iter().sum();
         if !plan.steps.is_empty() {
-            plan.steps.shrink_to_fit();
             plan.stamps = stamps_of(&self.files);
         }
         plan

@@ -379,6 +379,7 @@ impl Planner<'_> {
             (request, choices),
             beside_broker,
         )?;
+        release_free_memory();
         let made = read.plan(context, inspection)?;
         self.observer.on_cleanup(&read, &made)?;
         drop(read);

@@ -467,7 +467,8 @@ fn problem(problem: &DirProblem) -> Finding {
              if it holds the metadata log."
                 .to_owned(),
         )
-        .next("Check dmesg for the cause, repair the file system, and mount it read-write."),
+        .next("If dmesg shows disk errors, first stop the broker and copy the partitions off with krescue evacuate. \
+             Then repair the file system, and mount it read-write."),
         DirProblem::Failing { errors, last } => dir(
             Severity::Loss,
             format!(

@@ -436,7 +436,7 @@ fn the_records_of_an_election_show_the_loss_that_the_verdict_names() {
     terminal.type_keys("R");
     terminal.see("w Enable changes");
     terminal.type_keys("V");
-    terminal.see("The loss begins at offset 857, which this broker does not have");
+    terminal.see("The loss from offset 857 on is not shown");
     terminal.type_keys("kG");
     let screen = terminal.see("The broker has lost offsets");
     assert!(

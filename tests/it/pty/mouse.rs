@@ -141,3 +141,13 @@ fn the_command_of_a_plan_is_shown_without_borders_and_copied() {
     assert!(!terminal.see_wrapped(&copied).contains('│'));
     quit(terminal);
 }
+
+#[test]
+fn a_click_on_the_listed_repairs_opens_their_dialog() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    terminal.type_keys("2");
+    terminal.click("Move it away and refetch it");
+    terminal.see("┌ Repair payments-1");
+    quit(terminal);
+}

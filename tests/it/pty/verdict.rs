@@ -333,3 +333,18 @@ fn a_recording_keeps_the_volumes_and_what_a_verify_found() {
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
+
+#[test]
+fn a_duplicate_partition_is_not_shown_as_empty() {
+    let tree = Tree::t4();
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "t-0", 4);
+    let dirs = format!("--log-dirs={0}/d1,{0}/d2", tree.path(".").display());
+    let state = format!("--state-dir={}", tree.path("state").display());
+    let mut terminal = Terminal::krescue(&[&dirs, &state], &tree.path("."), (160, 45));
+    terminal.see("DO NOT START");
+    terminal.type_keys("2");
+    terminal.see("Duplicate partition");
+    let screen = terminal.see("1 partition  unknown");
+    assert!(!screen.contains(" 0 B"), "{screen}");
+}

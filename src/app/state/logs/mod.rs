@@ -297,8 +297,11 @@ impl Logs {
                 };
                 if let Some(row) = self.row_mut(id) {
                     row.place = Place::Listed;
-                    // A listing skips the metadata log, so its zeros are not sizes.
-                    let is_counted = partition.segments > 0 || !row.is_metadata_log();
+                    // A listing skips the metadata log and what Kafka cannot load, so its zeros are not sizes.
+                    let is_fatal = |it: &Finding| it.severity == Severity::Fatal;
+                    let is_skipped =
+                        row.is_metadata_log() || partition.findings.iter().any(is_fatal);
+                    let is_counted = partition.segments > 0 || !is_skipped;
                     row.segments = is_counted.then_some(partition.segments);
                     row.bytes = is_counted.then_some(partition.bytes);
                     row.boot_reads = partition.boot_reads;

@@ -50,6 +50,8 @@ pub(crate) struct Tally {
     pub(crate) segments: u64,
     /// The size of the `.log` files.
     pub(crate) bytes: u64,
+    /// Whether `bytes` lacks a partition that was not listed because Kafka cannot load it.
+    pub(crate) lacks_bytes: bool,
     /// The bytes that Kafka reads at startup, of the partitions for which that is known.
     pub(crate) startup_bytes: u64,
 }
@@ -60,6 +62,7 @@ impl Tally {
         self.partitions += 1;
         self.segments = self.segments.saturating_add(row.segments.unwrap_or(0));
         self.bytes = self.bytes.saturating_add(row.bytes.unwrap_or(0));
+        self.lacks_bytes |= row.bytes.is_none() && status.is_problem();
         let reads = row.boot_reads.unwrap_or(0);
         self.startup_bytes = self.startup_bytes.saturating_add(reads);
     }

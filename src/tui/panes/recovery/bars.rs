@@ -135,7 +135,15 @@ fn still<'a>(tally: &Tally, shutdown: &'static str, theme: &'a Theme) -> Vec<Cel
     vec![
         Cell::drawn(move |width| stacked_bar(&parts, width)),
         Cell::text(partitions, theme.text),
-        Cell::text(text::bytes(tally.bytes), theme.text),
+        Cell::text(size_text(tally), theme.text),
         Cell::text(shutdown, theme.text),
     ]
+}
+
+fn size_text(tally: &Tally) -> String {
+    match (tally.lacks_bytes, tally.bytes) {
+        (false, bytes) => text::bytes(bytes),
+        (true, 0) => "unknown".to_owned(),
+        (true, bytes) => format!(">{}", text::bytes(bytes)),
+    }
 }

@@ -352,6 +352,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
             frame: PaneFrame::titled(title).headline(hint),
             prose: notes::prose(&text, theme),
             key: 'd',
+            on_click: needs_decision(state).then_some('R'),
         }
     });
     let mut facts = broker::startup_alerts(state);
@@ -361,6 +362,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
         frame: PaneFrame::titled(if has_alerts { "Startup" } else { "Broker" }),
         prose: notes::prose(&facts, theme),
         key: 'b',
+        on_click: None,
     };
     let is_problem = match state.view.table.selected_entry() {
         Some(Entry::Finding { .. }) => true,

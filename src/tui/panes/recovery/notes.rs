@@ -63,6 +63,8 @@ pub(super) struct TextBox {
     pub(super) prose: Prose,
     /// The key that opens the whole text.
     pub(super) key: char,
+    /// The key that a click on the text presses.
+    pub(super) on_click: Option<char>,
 }
 
 impl TextBox {
@@ -74,6 +76,9 @@ impl TextBox {
     /// Draws the paragraphs that fit. If some do not, the border names the key that shows them.
     pub(super) fn render(self, theme: &Theme, area: Rect, buf: &mut Buffer) {
         let inner = self.frame.render(theme, area, buf);
+        if let Some(key) = self.on_click {
+            clickable(area, Target::Key(KeyCode::Char(key)));
+        }
         let height = usize::from(inner.height);
         let mut lines: Vec<Line<'static>> = Vec::new();
         for paragraph in self.prose.paragraphs(0, inner.width) {
