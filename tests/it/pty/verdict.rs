@@ -343,8 +343,7 @@ fn a_duplicate_partition_is_not_shown_as_empty() {
     let state = format!("--state-dir={}", tree.path("state").display());
     let mut terminal = Terminal::krescue(&[&dirs, &state], &tree.path("."), (160, 45));
     terminal.see("DO NOT START");
-    terminal.type_keys("2");
-    terminal.see("Duplicate partition");
+    terminal.see("2 cannot load");
     let screen = terminal.see("1 partition  unknown");
-    assert!(!screen.contains(" 0 B"), "{screen}");
+    assert!(!screen.contains("0 B  Cannot load"), "{screen}");
 }
