@@ -372,7 +372,6 @@ pub(crate) fn reset_step(account: &LossAccount) -> NextStep {
 }
 
 /// Returns the commands that show, once the broker is running, what the losses have done to clients.
-#[cfg(feature = "tui")]
 pub(crate) fn reports_after(account: &LossAccount) -> impl Iterator<Item = &'static str> {
     let mut groups = account.entries.iter().flat_map(|it| &it.groups);
     let is_beyond_end = groups.any(|it| it.effect == GroupEffect::BeyondEnd);
