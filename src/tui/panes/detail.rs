@@ -1,5 +1,6 @@
 //! An open partition: its findings and segments, and the explanation and the bytes of the selected one.
 
+use crossterm::event::KeyCode;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect, Spacing};
 use ratatui::text::{Line, Span};
@@ -133,7 +134,8 @@ impl DetailView {
             let beside = Viewport::render(bytes(area.width).unwrap_or_default(), scroll, area, buf);
             self.text.end = self.text.end.max(beside.end);
         }
-        self.text.render_hint("J/K", theme, area, buf);
+        self.text
+            .render_hint(("J/K", KeyCode::Char('J')), theme, area, buf);
     }
 }
 

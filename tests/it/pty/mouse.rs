@@ -151,3 +151,17 @@ fn a_click_on_the_listed_repairs_opens_their_dialog() {
     terminal.see("┌ Repair payments-1");
     quit(terminal);
 }
+
+#[test]
+fn a_click_on_a_scroll_hint_scrolls() {
+    let temp = tempfile::tempdir().unwrap();
+    let mut terminal = demo(temp.path());
+    terminal.type_keys("2");
+    terminal.click("d More");
+    terminal.see("Corrupt batch at offsets 1660");
+    terminal.click("J/K Scroll");
+    terminal.wait_for("later lines", |it| {
+        !it.contains("Corrupt batch at offsets 1660")
+    });
+    quit(terminal);
+}

@@ -20,7 +20,7 @@ mod summary;
 
 pub(super) use summary::RecoverySummary;
 
-use crossterm::event::KeyEvent;
+use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Margin, Rect, Spacing};
 use ratatui::text::Span;
@@ -218,7 +218,8 @@ impl RecoveryPane {
         let inner = frame.render(theme, area, buf);
         let lines = notes::prose(&notes, theme).lines(inner.width);
         self.page = Viewport::render(lines, state.view.table.scroll, inner, buf);
-        self.page.render_hint("↑↓", theme, area, buf);
+        self.page
+            .render_hint(("↑↓", KeyCode::PageDown), theme, area, buf);
     }
 
     /// Draws the content of the main frame: the head, the table, and the folded partitions in the space that is left.

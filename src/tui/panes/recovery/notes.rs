@@ -92,21 +92,19 @@ impl TextBox {
                 let rest = Note::new("", format!("Press {} to read the rest.", self.key));
                 lines.push(spans(&rest, theme).into());
             }
-            let border = Rect {
-                y: area.bottom().saturating_sub(1),
-                height: 1,
-                ..area
-            };
-            clickable(border, Target::Key(KeyCode::Char(self.key)));
-            border_hint(&format!(" {} More ▼ ", self.key), theme, area, buf);
+            let hint = format!(" {} More ▼ ", self.key);
+            border_hint(&hint, KeyCode::Char(self.key), theme, area, buf);
             break;
         }
         Paragraph::new(lines).render(inner, buf);
     }
 }
 
-/// Writes a hint on the bottom border of the frame at `area`.
-fn border_hint(hint: &str, theme: &Theme, area: Rect, buf: &mut Buffer) {
+/// Writes a hint on the bottom border of the frame at `area`. A click on that border presses `key`.
+fn border_hint(hint: &str, key: KeyCode, theme: &Theme, area: Rect, buf: &mut Buffer) {
+    if let Some(bottom) = area.rows().next_back() {
+        clickable(bottom, Target::Key(key));
+    }
     let border = Rect {
         width: area.width.saturating_sub(1),
         ..area
@@ -143,16 +141,16 @@ impl Viewport {
         Self { height, end }
     }
 
-    /// Names `keys` on the border of the frame at `area` if the text continues.
+    /// Names `keys` on the border of the frame at `area` if the text continues. A click there presses `down`.
     pub(in crate::tui::panes) fn render_hint(
         self,
-        keys: &str,
+        (keys, down): (&str, KeyCode),
         theme: &Theme,
         area: Rect,
         buf: &mut Buffer,
     ) {
         if self.end > 0 {
-            border_hint(&format!(" {keys} Scroll "), theme, area, buf);
+            border_hint(&format!(" {keys} Scroll "), down, theme, area, buf);
         }
     }
 }

@@ -13,7 +13,7 @@
 
 mod rows;
 
-use crossterm::event::KeyCode::{Char, Home};
+use crossterm::event::KeyCode::{Char, Home, PageDown};
 use crossterm::event::KeyEvent;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -128,7 +128,7 @@ impl Pane for ViewerPane {
             let mut text = shown.facts(entry);
             shown.add_fields(&mut text, entry);
             self.record = Viewport::render(text.lines(inner.width), scroll, inner, buf);
-            return self.record.render_hint("↑↓", theme, area, buf);
+            return self.record.render_hint(("↑↓", PageDown), theme, area, buf);
         }
         let frame = frame.inside(match viewer.grain() {
             Grain::Batches => "batches",
