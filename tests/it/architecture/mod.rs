@@ -1,7 +1,7 @@
 //! Checks the code against the layer table in `src/lib.rs`.
 
 mod names;
-mod source;
+pub(crate) mod source;
 mod words;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -11,6 +11,7 @@ pub(crate) mod groups;
 pub(crate) mod leaders;
 mod loss;
 mod next_step;
+mod released;
 mod replicas;
 pub(crate) mod scripted;
 mod startup;

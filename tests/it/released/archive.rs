@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 use std::fs::{self, File};
+use std::io::Write as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
@@ -21,7 +22,17 @@ pub(super) const ROOT: &str = "/srv";
 const UNSTABLE: [&str; 4] = ["text", "next", "cause", "age_s"];
 
 pub(super) struct Archive {
+    name: String,
     files: Files,
+}
+
+impl Drop for Archive {
+    /// Names the archive in the output of a test that fails on it.
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let _ = writeln!(std::io::stderr(), "in the archive {}", self.name);
+        }
+    }
 }
 
 impl Archive {
@@ -31,8 +42,13 @@ impl Archive {
             env!("CARGO_MANIFEST_DIR")
         );
         Self {
+            name: name.to_owned(),
             files: unpack(&fs::read(path).unwrap()),
         }
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.files.contains_key(name)
     }
 
     pub(super) fn bytes(&self, name: &str) -> &[u8] {

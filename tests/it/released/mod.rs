@@ -5,6 +5,7 @@ mod pins;
 
 mod api;
 mod archive;
+mod scenarios;
 mod stored;
-mod stored_1abdcf8b;
+mod surface;
 mod unnamed;

@@ -1,4 +1,4 @@
-//! The public items of `krescue::app` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::app` at commit `753c681c`. Generated: do not edit.
 
 use jiff::tz::{TimeZone};
 use krescue::app::{Action, Effect, Event, Level, PaneId, PlanRequest, Scope, State};
@@ -17,7 +17,8 @@ use krescue::app::state::{Boot, BootRow, BrokerActivity, Choice, ClusterView, Co
     Pending, Place, PlanDialog, Prompt, ReplicaColumn, ReplicaScope, ReplicaTable, RetentionFacts, SegmentKey,
     SegmentsView, Setup, ShownPlan, StartupProblem, StoredReplicas, Subject, TemporaryChange, UsageItem, UsageKey, View,
     VolumeColumn, VolumeSort, VolumeUpdate, VolumesView, WhatIfEdit, WhatIfExtent, WhatIfField, Work, WorkKind, World};
-use krescue::app::state::forms::{DialogsView, Form, FormAnswer, FormReply, FormRequest, PartitionDir};
+use krescue::app::state::forms::{AdminCheck, BrokerResults, CleanupSelection, ClusterChange, ClusterReview, DialogsView,
+    Form, FormAnswer, FormReply, FormRequest, PartitionDir, Query, QueryAnswer, Rescue};
 use krescue::cluster::{MetadataImage, SettingsTable};
 use krescue::engine::{DirProgress, JobEvent, JobOutcome, LogState, Progress};
 use krescue::log::{Finding, Severity, Usage, UsageKind};
@@ -37,14 +38,14 @@ use krescue::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, Sho
 use krescue::present::confirm::{Phrase, PlanSummary};
 use krescue::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, Presence};
 use krescue::present::mirror::{MirrorRead, MirrorState};
-use krescue::present::mirror::failover::{FailoverRequest};
+use krescue::present::mirror::failover::{ChecklistRequest, FailoverRequest};
 use krescue::present::recording::{Fact, Verified};
 use krescue::present::replicas::facts::{ClusterFacts};
 use krescue::present::startup::crash_loop::{Forecast};
 use krescue::present::startup::status::{TroubleText};
 use krescue::present::urgency::{Urgency};
 use krescue::present::volumes::{VolumesFacts};
-use krescue::terms::{Offset, Position, Timestamp, TopicPartition};
+use krescue::terms::{KafkaVersion, Offset, Position, Timestamp, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{Debug};
 use std::hash::{Hash};
@@ -111,7 +112,8 @@ items!(krescue::app::state: Beside, Boot, BootDir, BootRow, BootTold, BrokerActi
     UsageItem, UsageKey, View, VolumeColumn, VolumeSort, VolumeUpdate, VolumesFacts, VolumesView, WhatIfEdit,
     WhatIfExtent, WhatIfField, WhatIfReach, Work, WorkKind, World, forms, free_lines, is_log, is_same_dir, log_key,
     row_of, seconds, segment_keys, shortens);
-items!(krescue::app::state::forms: DialogsView, Form, FormAnswer, FormReply, FormRequest, PartitionDir);
+items!(krescue::app::state::forms: AdminCheck, BrokerResults, CleanupSelection, ClusterChange, ClusterReview,
+    DialogsView, Form, FormAnswer, FormReply, FormRequest, PartitionDir, Query, QueryAnswer, Rescue);
 items!(krescue::app::text: UNKNOWN, age, bytes, bytes_of, clock, count, date_time, duration, offset, percent, plural,
     rate, until);
 items!(krescue::app::volume_pane: failed, fills, full, full_in, fullest, item_note, label, rates, state_line, summary,
@@ -191,7 +193,7 @@ signature!(State::refresh => fn(&mut State));
 signature!(State::selected_log => for<'this> fn(&'this State) -> Option<&'this LogRow>);
 signature!(State::shown => for<'this> fn(&'this State) -> &'this World);
 
-variants!(FormKind { Recover, Truncate, Retention, FreeSpace, Undo; _ });
+variants!(FormKind { Recover, Truncate, Retention, FreeSpace, Undo, AcceptLoss, Evacuate, Elect, ElectAll; _ });
 implements!(FormKind: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 implements!(ClusterVolumesView: Auto + Clone + Debug + Default);
@@ -219,7 +221,8 @@ fields!(BytesView { file: PathBuf, position: Position, from: Position, bytes: Ve
 implements!(BytesView: Auto + Clone + Debug + Default + Eq + PartialEq);
 
 variants!(CheckEvent { Started, Rules { 0: Arc<RuleResults> }, ScanStarted { 0: Timestamp }, Scanned { 0:
-    Arc<RecoveryPlan> }, Stopped, Failed { 0: String }; _ });
+    Arc<RecoveryPlan> }, Accounted { 0: Arc<_> }, Advised { 0: Arc<_> }, Stopped, Failed { 0: String }, LastStop { 0:
+    Arc<_> }, Lifecycle { 0: _ }, HostChanged; _ });
 implements!(CheckEvent: Auto + Clone + Debug);
 
 fields!(Field { name: &'static str, value: String, wrong: Option<String> });
@@ -654,7 +657,7 @@ implements!(VolumeSort: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 variants!(VolumeUpdate { Stored { 0: Vec<UsedSample> }, Space { at: Timestamp, dirs: BTreeMap<PathBuf, SpaceFacts> },
     Reclaimable { 0: BTreeMap<PathBuf, u64> }, Candidates { 0: Arc<CleanupCandidates> }, Alternatives { 0:
-    Box<FreeOffer> }; _ });
+    Box<FreeOffer> }, BackupSpace { 0: u64 }; _ });
 implements!(VolumeUpdate: Auto + Clone + Debug);
 
 fields!(VolumesView { open: Option<PathBuf>, path: Vec<UsageKey>, of_dirs: VolumeSort, of_items: VolumeSort, filter:
@@ -722,25 +725,46 @@ signature!(World::planned => for<'this> fn(&'this World, &LogRow) -> Option<&'th
 signature!(World::presence => for<'this> fn(&'this World) -> Option<&'this Presence>);
 signature!(World::running => for<'this> fn(&'this World) -> Option<&'this Work>);
 
+implements!(AdminCheck: Auto + Clone + Debug);
+
+implements!(BrokerResults: Auto + Clone + Debug);
+
+implements!(CleanupSelection: Auto + Clone + Debug + Eq + PartialEq);
+
+implements!(ClusterChange: Auto + Clone + Debug + Eq + PartialEq);
+
+implements!(ClusterReview: Auto + Clone + Debug);
+
 implements!(DialogsView: Auto + Clone + Debug + Default);
 
 implements!(Form: Auto + Clone + Debug);
 
-variants!(FormAnswer { Progress { done: u64, total: u64 }, Repairs { 0: Vec<(OnLoss, RecoveryPlan)> }, Recovery { plan:
-    Arc<RecoveryPlan>, hash: String, unstored: Option<String> }, Truncation { 0: Box<RecoveryPlan> }, Failed { 0: String
-    }; _ });
+variants!(FormAnswer { Progress { done: u64, total: u64 }, Repairs { 0: Vec<(OnLoss, RecoveryPlan)> }, Choices { 0: _ },
+    Recovery { plan: Arc<RecoveryPlan>, hash: String, unstored: Option<String> }, Truncation { 0: Box<RecoveryPlan> },
+    Preview { 0: Box<RecoveryPlan>, 1: Arc<_> }, Failed { 0: String }; _ });
 implements!(FormAnswer: Auto + Clone + Debug);
 
-variants!(FormReply { Answer { 0: FormRequest, 1: FormAnswer }, AppliedTitles { 0: HashMap<String, String> }; _ });
+variants!(FormReply { Answer { 0: FormRequest, 1: FormAnswer }, AppliedTitles { 0: HashMap<String, String> }, PlanFacts
+    { 0: Arc<_> }, Planning { done: u64, total: u64 }, Refused { 0: _ }, Admin { 0: AdminCheck }, Checklist { 0:
+    ChecklistRequest, 1: Vec<String> }, Cluster { 0: Arc<ClusterReview> }, Freed { 0: BrokerResults }, Query { 0:
+    QueryAnswer }; _ });
 implements!(FormReply: Auto + Clone + Debug);
 
 variants!(FormRequest { Cancel, Repairs { partitions: Vec<PartitionDir>, hand_over: HandOver }, Recovery { decisions:
     Vec<(PartitionDir, OnLoss)>, hand_over: HandOver }, Truncation { partition: PartitionDir, target: TruncationTarget
-    }; _ });
+    }, Step { 0: Vec<String> }, AcceptLoss, Evacuate { 0: PathBuf }, Cleanup { 0: CleanupSelection }, Balance { broker:
+    i32, throttle: Option<u64> }, Checklist { 0: ChecklistRequest }, Cluster { 0: ClusterChange }, ApplyCluster { 0:
+    String }, UseVersion { 0: KafkaVersion }, Rescue { 0: Rescue }, Query { 0: Query }; _ });
 implements!(FormRequest: Auto + Clone + Debug + PartialEq);
 
 fields!(PartitionDir { log_dir: PathBuf, name: String });
 implements!(PartitionDir: Auto + Clone + Debug + Eq + PartialEq);
+
+implements!(Query: Auto + Clone + Debug + Eq + PartialEq);
+
+implements!(QueryAnswer: Auto + Clone + Debug);
+
+implements!(Rescue: Auto + Clone + Debug + Eq + PartialEq);
 
 signature!(krescue::app::state::is_log => fn(&str) -> bool);
 

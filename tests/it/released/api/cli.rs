@@ -1,4 +1,4 @@
-//! The public items of `krescue::cli` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::cli` at commit `753c681c`. Generated: do not edit.
 
 use clap::{CommandFactory, Error, FromArgMatches, Parser, Subcommand, ValueEnum};
 use clap_complete::{Shell};
@@ -131,7 +131,8 @@ fields!(MetadataArgs { json: bool, command: MetadataCommand; .. });
 implements!(MetadataArgs: clap::Args + Auto + Debug + FromArgMatches);
 
 variants!(MetadataCommand { Check, Show, Repair { refetch: bool, plan: MetadataPlanArgs }, Rebuild { 0: MetadataPlanArgs
-    }, Quorum { 0: MetadataPlanArgs }, Export; _ });
+    }, Quorum { 0: MetadataPlanArgs }, Export, Backup { to: Option<PathBuf>, keep: NonZeroUsize, verify:
+    Option<PathBuf>; .. }; _ });
 implements!(MetadataCommand: Auto + Debug + FromArgMatches + Subcommand);
 
 fields!(MetadataPlanArgs { from: Option<PathBuf>, facts: Vec<PathBuf>, allow_missing: bool, answers: Answers,
@@ -189,8 +190,8 @@ fields!(RetentionArgs { topic: String, set: Vec<(String, String)>, reset: Vec<St
 implements!(RetentionArgs: clap::Args + Auto + Debug + FromArgMatches);
 
 fields!(SalvageArgs { partition: TopicPartition, from: Option<PathBuf>, no_other_copy: bool, transaction: Vec<(Offset,
-    TransactionOutcome)>, accept_large_correction: bool, json: bool, answers: Answers, quarantine: Option<Quarantine>;
-    .. });
+    TransactionOutcome)>, accept_large_correction: bool, drop_ambiguous: bool, json: bool, answers: Answers, quarantine:
+    Option<Quarantine>; .. });
 implements!(SalvageArgs: clap::Args + Auto + Debug + FromArgMatches);
 
 fields!(ScanArgs { json: bool, structure: bool, read_batches: bool, rate: Option<u64>, partition: Vec<TopicPartition>

@@ -1,15 +1,17 @@
-//! The public items of `krescue::client` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::client` at commit `753c681c`. Generated: do not edit.
 
 use bytes::{Bytes};
-use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse, AlterReplicaLogDirsRequest,
-    AlterReplicaLogDirsResponse, ApiVersionsRequest, ApiVersionsResponse, DeleteRecordsRequest, DeleteRecordsResponse,
-    DescribeAclsRequest, DescribeAclsResponse, DescribeClientQuotasRequest, DescribeClientQuotasResponse,
-    DescribeConfigsRequest, DescribeConfigsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeProducersRequest, DescribeProducersResponse,
-    DescribeQuorumRequest, DescribeQuorumResponse, DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse,
-    DescribeTransactionsRequest, DescribeTransactionsResponse, FetchRequest, FetchResponse, FetchSnapshotRequest,
-    FetchSnapshotResponse, FindCoordinatorRequest, FindCoordinatorResponse, IncrementalAlterConfigsRequest,
-    IncrementalAlterConfigsResponse, ListGroupsRequest, ListGroupsResponse, ListOffsetsRequest, ListOffsetsResponse,
+use kafka_protocol::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse, AlterPartitionReassignmentsRequest,
+    AlterPartitionReassignmentsResponse, AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, ApiVersionsRequest,
+    ApiVersionsResponse, DeleteRecordsRequest, DeleteRecordsResponse, DescribeAclsRequest, DescribeAclsResponse,
+    DescribeClientQuotasRequest, DescribeClientQuotasResponse, DescribeConfigsRequest, DescribeConfigsResponse,
+    DescribeGroupsRequest, DescribeGroupsResponse, DescribeLogDirsRequest, DescribeLogDirsResponse,
+    DescribeProducersRequest, DescribeProducersResponse, DescribeQuorumRequest, DescribeQuorumResponse,
+    DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse, DescribeTransactionsRequest,
+    DescribeTransactionsResponse, ElectLeadersRequest, ElectLeadersResponse, FetchRequest, FetchResponse,
+    FetchSnapshotRequest, FetchSnapshotResponse, FindCoordinatorRequest, FindCoordinatorResponse,
+    IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, ListGroupsRequest, ListGroupsResponse,
+    ListOffsetsRequest, ListOffsetsResponse, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
     ListTransactionsRequest, ListTransactionsResponse, MetadataRequest, MetadataResponse, OffsetCommitRequest,
     OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse, OffsetForLeaderEpochRequest,
     OffsetForLeaderEpochResponse, SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest,
@@ -65,6 +67,7 @@ compiles!(fn pin<This: Api>() { has_type!(&<This as Api>::SHAPE, Shape); });
 compiles!(fn needs<T: Message + Decodable + HeaderVersion>() {} fn pin<This: Api>() { needs::<<This as
     Api>::Response>(); });
 implements!(AlterClientQuotasRequest: Api<Response = AlterClientQuotasResponse>);
+implements!(AlterPartitionReassignmentsRequest: Api<Response = AlterPartitionReassignmentsResponse>);
 implements!(AlterReplicaLogDirsRequest: Api<Response = AlterReplicaLogDirsResponse>);
 implements!(ApiVersionsRequest: Api<Response = ApiVersionsResponse>);
 implements!(DeleteRecordsRequest: Api<Response = DeleteRecordsResponse>);
@@ -77,12 +80,14 @@ implements!(DescribeProducersRequest: Api<Response = DescribeProducersResponse>)
 implements!(DescribeQuorumRequest: Api<Response = DescribeQuorumResponse>);
 implements!(DescribeTopicPartitionsRequest: Api<Response = DescribeTopicPartitionsResponse>);
 implements!(DescribeTransactionsRequest: Api<Response = DescribeTransactionsResponse>);
+implements!(ElectLeadersRequest: Api<Response = ElectLeadersResponse>);
 implements!(FetchRequest: Api<Response = FetchResponse>);
 implements!(FetchSnapshotRequest: Api<Response = FetchSnapshotResponse>);
 implements!(FindCoordinatorRequest: Api<Response = FindCoordinatorResponse>);
 implements!(IncrementalAlterConfigsRequest: Api<Response = IncrementalAlterConfigsResponse>);
 implements!(ListGroupsRequest: Api<Response = ListGroupsResponse>);
 implements!(ListOffsetsRequest: Api<Response = ListOffsetsResponse>);
+implements!(ListPartitionReassignmentsRequest: Api<Response = ListPartitionReassignmentsResponse>);
 implements!(ListTransactionsRequest: Api<Response = ListTransactionsResponse>);
 implements!(MetadataRequest: Api<Response = MetadataResponse>);
 implements!(OffsetCommitRequest: Api<Response = OffsetCommitResponse>);

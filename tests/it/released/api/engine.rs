@@ -1,4 +1,4 @@
-//! The public items of `krescue::engine` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::engine` at commit `753c681c`. Generated: do not edit.
 
 use krescue::cluster::{Bootstrap, FoldedDir, FollowedDir, MetadataImage};
 use krescue::disk::{DiskError, Storage};
@@ -260,7 +260,7 @@ fields!(RetentionSpec { log_dirs: Vec<PathBuf>, selection: Option<BTreeSet<Topic
 implements!(RetentionSpec: Clone + Debug + Send + Sync + Unpin);
 
 fields!(SalvageSpec { is_standalone: bool, from: Option<PathBuf>, no_other_copy: bool, accepts_large_correction: bool,
-    transactions: BTreeMap<Offset, TransactionOutcome>; .. });
+    transactions: BTreeMap<Offset, TransactionOutcome>, drops_ambiguous: bool; .. });
 implements!(SalvageSpec: Clone + Debug + Default + Send + Sync + Unpin);
 
 alias!(krescue::engine::BootDirsRead = StartupReadProgress);

@@ -1,4 +1,4 @@
-//! The public items of `krescue::observe` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::observe` at commit `753c681c`. Generated: do not edit.
 
 use krescue::client::{Client, ClientError, ClusterMetadata, KafkaError, LogDirReport};
 use krescue::mirror::{ClusterFacts, DetailRequest, Thinning};
@@ -35,13 +35,14 @@ items!(krescue::observe: AgentKind, Attempt, BootMeter, BootMetrics, BootProgres
     LookDistance, MetricsAgent, MetricsAnswer, MetricsPoll, NamedMount, Origin, PollInterval, ProcessConfig,
     ProcessIdentity, ProcessLife, Reads, RecoveryThreads, SETTLE, SegmentBytes, SegmentsLeft, SignSources, SourceReport,
     Span, Supervision, ThreadReads, TimeEstimate, ToldBy, USUAL_CONFIGS, UnitLimits, UnitSetting, WorkReport,
-    agents_of_process, cluster, find_brokers, find_units, heap_of, is_broker, is_listening, kernel_io_errors,
+    agents_of_process, cluster, find_brokers, find_units, fuzzing, heap_of, is_broker, is_listening, kernel_io_errors,
     listening_here, log_file_of, max_map_count, mirror, mount_error, named_mounts, open_files_of, open_under,
     reads_per_byte, seconds_of, server_log, supervision_of, unit_setting, usual_configs, version_of_class_path,
     version_of_jar_dir, version_of_jar_name);
 items!(krescue::observe::cluster: BrokerSample, BrokerVolume, CATCH_UP_PAUSE, Cause, ClusterSample, Configs, DirState,
     HiddenTopics, InSyncIn, LOOK_LIMIT, MoveMeter, Quorum, QuorumReplica, ReplicaMeter, ReplicaRow, ReplicaSample,
     SAMPLE_TIMEOUT, Throttle, look_at_cluster, read_configs, sample_cluster);
+items!(krescue::observe::fuzzing: metrics, shell_script, unit_words);
 items!(krescue::observe::mirror: LiveRequest, look_again, read_copied, read_details, read_live_facts);
 items!(krescue::observe::server_log: Boot, BootDir, BootEnd, BootEvent, BootLog, BootPhase, BootProblem, BootTrouble,
     Boots, CleanerLog, DirFailure, DoneLog, GivenUp, Level, LineTime, LoadedLog, LogLine, LogReader, LogSource,
@@ -338,6 +339,12 @@ compiles!(async fn pin(client: &Arc<Client>, topics: Option<&[String]>, configs:
 signature!(krescue::observe::find_brokers => fn(&Path) -> BrokerSearch);
 
 signature!(krescue::observe::find_units => fn(&Path) -> Vec<BrokerUnit>);
+
+signature!(krescue::observe::fuzzing::metrics => fn(&[u8]) -> bool);
+
+signature!(krescue::observe::fuzzing::shell_script => fn(&str) -> usize);
+
+signature!(krescue::observe::fuzzing::unit_words => fn(&str) -> Vec<String>);
 
 signature!(krescue::observe::heap_of => fn(&Path, Option<&str>, Option<u32>) -> Option<Heap>);
 

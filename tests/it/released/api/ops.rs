@@ -1,4 +1,4 @@
-//! The public items of `krescue::ops` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::ops` at commit `753c681c`. Generated: do not edit.
 
 use clap::{Args, FromArgMatches};
 use krescue::cli::args::{GlobalArgs};
@@ -26,6 +26,7 @@ use krescue::present::recording::{Fact, Header, Recorded};
 use krescue::present::replicas::facts::{ReplicaForecast};
 use krescue::settings::{BrokerConfig, Flags, Overrides, Settings, SettingsError, Sourced};
 use krescue::terms::{KafkaVersion, Timestamp, TopicPartition};
+use serde_json::{Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{Debug, Display};
 use std::hash::{Hash};
@@ -37,13 +38,15 @@ use std::sync::{Arc};
 use crate::released::pins::Auto;
 
 items!(krescue: ops);
-items!(krescue::ops: Context, DataOrigin, ErrorCode, Exit, OpError, admin, broker, cluster, mirror, preflight,
+items!(krescue::ops: Context, DataOrigin, ErrorCode, Exit, OpError, admin, broker, cluster, fuzzing, mirror, preflight,
     recording, retention);
 items!(krescue::ops::admin: LiveApply, MoveEnd, kafka_options, make_live_plan);
 items!(krescue::ops::broker: Candidate, Identity, Inspection, NOT_DETECTED, Presence, ReadWhileRunning, SearchResult,
     TopicSettings, VersionBasis, VersionChoice, choose_version, find_candidates, only_candidate, presence_of,
     topic_settings);
 items!(krescue::ops::cluster: HostBroker, LiveClient, ReportedLogs, forecast_truncations, live_client);
+items!(krescue::ops::fuzzing: accepted_losses, gap_map, metadata_backup, mount, remote_log_record, rescue_pod,
+    superblock);
 items!(krescue::ops::mirror: ClusterLocation, ClusterSource, MirrorSources, failover_client, make_failover_plan,
     read_mirror);
 items!(krescue::ops::preflight: Ports, startup_facts, startup_facts_with_progress, startup_problems);
@@ -218,6 +221,20 @@ compiles!(async fn pin(client: &Client, sample: &ClusterSample, host: &HostBroke
 signature!(krescue::ops::cluster::live_client => fn(&Context, Result<Candidate, OpError>) -> Result<LiveClient,
     OpError>);
 signature!(krescue::cli::live_client => fn(&Context, Result<Candidate, OpError>) -> Result<LiveClient, OpError>);
+
+signature!(krescue::ops::fuzzing::accepted_losses => fn(&[u8]) -> String);
+
+signature!(krescue::ops::fuzzing::gap_map => fn(&[u8]) -> Option<String>);
+
+signature!(krescue::ops::fuzzing::metadata_backup => fn(&[u8]) -> Option<(Vec<u8>, String)>);
+
+signature!(krescue::ops::fuzzing::mount => fn(&[u8]) -> bool);
+
+signature!(krescue::ops::fuzzing::remote_log_record => fn(&[u8]) -> bool);
+
+signature!(krescue::ops::fuzzing::rescue_pod => fn(&[u8]) -> Option<Value>);
+
+signature!(krescue::ops::fuzzing::superblock => fn(&[u8]) -> Option<u64>);
 
 variants!(ClusterLocation { LogDirs { 0: Vec<PathBuf> }, Live { 0: String } });
 alias!(krescue::cli::args::ClusterAt = ClusterLocation);

@@ -1,4 +1,4 @@
-//! The public items of `krescue::present` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::present` at commit `753c681c`. Generated: do not edit.
 
 use jiff::tz::{TimeZone};
 use krescue::app::{Event};
@@ -24,7 +24,7 @@ use krescue::present::confirm::{Phrase, PlanSummary};
 use krescue::present::facts::{BackupFacts, BrokerChoice, BrokerFacts, LogDirFacts, PartitionFacts, Presence,
     Supervisor};
 use krescue::present::mirror::{MirrorFlow, MirrorState};
-use krescue::present::mirror::failover::{FailoverAction, FailoverRequest};
+use krescue::present::mirror::failover::{ChecklistRequest, FailoverAction, FailoverRequest};
 use krescue::present::recording::{Fact, Header, Recorded, Verified};
 use krescue::present::replicas::{Advice};
 use krescue::present::replicas::facts::{ClusterFacts, ClusterTotals, ReplicaForecast};
@@ -60,7 +60,7 @@ items!(krescue::present::facts: BackupFacts, BrokerChoice, BrokerFacts, LogDirFa
     Supervisor);
 items!(krescue::present::metadata: features, lines);
 items!(krescue::present::mirror: MirrorFlow, MirrorRead, MirrorState, failover);
-items!(krescue::present::mirror::failover: FailoverAction, FailoverRequest);
+items!(krescue::present::mirror::failover: ChecklistRequest, FailoverAction, FailoverRequest);
 items!(krescue::present::recording: Fact, Header, Recorded, Verified);
 items!(krescue::present::recovery: ask_reason, code, finding, hand_over, kept, loss, mend, owner, severity, step, stop);
 items!(krescue::present::replicas: Advice, advice, bytes_rate, cause, cluster_line, facts, ids, in_sync_in, lag_bytes,
@@ -349,6 +349,8 @@ implements!(MirrorState: Auto + Clone + Debug + Default);
 signature!(MirrorState::flow => for<'this> fn(&'this MirrorState, &FlowName) -> Option<&'this MirrorFlow>);
 signature!(MirrorState::lint_counts => fn(&MirrorState) -> (usize, usize));
 signature!(MirrorState::new => fn(&Facts, &[Flow], Option<KafkaVersion>) -> MirrorState);
+
+implements!(ChecklistRequest: Auto + Clone + Debug + Eq + PartialEq);
 
 variants!(FailoverAction { Set { 0: Vec<String> }, Restore });
 alias!(krescue::app::mirror_act::FailoverAct = FailoverAction);

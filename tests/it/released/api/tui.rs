@@ -1,4 +1,4 @@
-//! The public items of `krescue::tui` at commit `1abdcf8b`. Generated: do not edit.
+//! The public items of `krescue::tui` at commit `753c681c`. Generated: do not edit.
 
 use crossterm::event::{KeyCode, KeyEvent};
 use krescue::app::{Action, Level, State};
@@ -47,8 +47,8 @@ variants!(Charset { Unicode, Ascii });
 implements!(Charset: Auto + Clone + Copy + Debug + Eq + PartialEq);
 
 implements!(Root: Debug + Send + Unpin);
-signature!(Root::new => fn(Appearance) -> Root);
 signature!(Root::on_key => fn(&Root, &State, KeyEvent) -> Action);
+signature!(Root::new => fn(Appearance) -> Root);
 signature!(Root::render => fn(&mut Root, &State, Rect, &mut Buffer));
 
 fields!(where['a] Pen<'a> { buf: &'a mut Buffer, theme: &'a Theme, area: Rect });

@@ -10,7 +10,7 @@ from collections import defaultdict
 from pathlib import Path
 
 from pins import item_pins
-from rustdoc import Crate
+from rustdoc import Crate, inner, kind
 from syntax import Unnameable, shorten
 
 API: Path = Path(__file__).resolve().parents[1] / "api"
@@ -78,6 +78,25 @@ def layer_file(crate: Crate, layer: str, commit: str) -> str:
     return wrapped([*head, *uses, "", "use crate::released::pins::Auto;", "", *code.split("\n")])
 
 
+def members_file(crate: Crate) -> str:
+    """Lists the public fields, methods and associated items, one line for each type or trait."""
+    lines = []
+    for item in (crate.items[item] for item in crate.paths):
+        if kind(item) == "trait":
+            members = [crate.items[member] for member in inner(item)["items"]]
+        elif kind(item) in ("struct", "enum"):
+            impls = [inner(crate.items[impl]) for impl in inner(item)["impls"]]
+            ids = [member for impl in impls if not impl["trait"] for member in impl["items"]]
+            if "plain" in inner(item).get("kind", {}):
+                ids += inner(item)["kind"]["plain"]["fields"]
+            members = [crate.items[member] for member in ids if crate.items[member]["visibility"] == "public"]
+        else:
+            continue
+        if members:
+            lines.append(" ".join([item["name"], *sorted(member["name"] for member in members)]) + "\n")
+    return "".join(sorted(lines))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("commit", help="the released commit")
@@ -92,6 +111,7 @@ def main() -> None:
     gate = '#[cfg(feature = "tui")]\n'
     modules = [f"{gate if layer in TUI_LAYERS else ''}#[rustfmt::skip]\nmod {layer};\n" for layer in layers]
     files["mod.rs"] = MODULE_HEAD.format(commit=commit) + "".join(modules)
+    files["members.txt"] = members_file(crate)
     for name, text in files.items():
         (API / name).write_text(text)
 

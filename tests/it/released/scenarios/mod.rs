@@ -1,4 +1,4 @@
-//! Files that commit `1abdcf8b` stored still open. `tests/golden/released/README.md` describes them.
+//! Files that the releases from `1abdcf8b` on stored still open. `tests/golden/released/README.md` describes them.
 
 mod admin;
 mod facts;
@@ -15,8 +15,20 @@ use serde_json::Value;
 use super::archive::{Archive, ROOT};
 use crate::support::program::{RunOutput, run};
 
-fn open(name: &str) -> Archive {
-    Archive::open(&format!("1abdcf8b/{name}"))
+/// The released commits, oldest first.
+const RELEASES: [&str; 2] = ["1abdcf8b", "753c681c"];
+
+/// Opens the archive `name` of every release.
+fn archives(name: &str) -> impl Iterator<Item = Archive> {
+    archives_since(RELEASES[0], name)
+}
+
+/// Opens the archive `name` of the release `first` and of each later one.
+fn archives_since(first: &str, name: &str) -> impl Iterator<Item = Archive> {
+    let at = RELEASES.iter().position(|it| *it == first).unwrap();
+    RELEASES[at..]
+        .iter()
+        .map(move |commit| Archive::open(&format!("{commit}/{name}")))
 }
 
 fn folder(host: &str) -> PathBuf {

@@ -1,12 +1,13 @@
-# Shared by offline.sh and live.sh, which take the same arguments: KRESCUE REPOSITORY [KAFKA_CLASS_PATH].
+# Shared by offline.sh and live.sh, which take the same arguments: KRESCUE COMMIT [KAFKA_CLASS_PATH].
 # shellcheck shell=bash
 set -euo pipefail
 if [ -z "${IN_NAMESPACE:-}" ]; then
   exec env -i PATH=/usr/local/bin:/usr/bin:/usr/sbin HOME=/root IN_NAMESPACE=1 ONLY="${ONLY:-}" \
     unshare --mount --net --uts --pid --fork --mount-proc "$0" "$@"
 fi
-repository=$2
-archives=$(cd "$(dirname "$0")" && pwd)
+repository=$(cd "$(dirname "$0")/../../.." && pwd)
+archives=$repository/tests/golden/released/$2
+mkdir -p "$archives"
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Writes live.tar.zst with a build of commit 1abdcf8b and real Kafka 4.4.0 nodes. See ../README.md.
-# Usage, as root: live.sh KRESCUE REPOSITORY KAFKA_CLASS_PATH
+# Writes live.tar.zst with a build of the released COMMIT and real Kafka 4.4.0 nodes. See README.md.
+# Usage, as root: live.sh KRESCUE COMMIT KAFKA_CLASS_PATH
 . "$(dirname "$0")/common.sh"
 clock=()
 
@@ -24,7 +24,7 @@ crash() { kill -KILL "$1" && { wait "$1" 2>/dev/null || true; }; }
 settings=(log.retention.ms=-1 log.cleaner.enable=false log.index.size.max.bytes=4800)
 
 # An apply deletes its admin plan, so a state dir of their own keeps the plans.
-keep_plan() { cp -a "state/live/plans/$(plan_of "$1").json" /srv/planned/state/live/plans; }
+keep_plan() { cp -a --parents state/live/*/"$(plan_of "$1").json" /srv/planned; }
 
 # Stores the admin plan $1 and applies it.
 admin() {
@@ -35,7 +35,7 @@ admin() {
 }
 
 begin
-mkdir -p planned/state/live/plans
+mkdir planned
 # The crashed demo broker has open transactions. They hang once their coordinator has lost its state.
 unpack demo-data/crashed.tar.zst leader && cd leader
 rm data?/__transaction_state-?/0*
@@ -55,7 +55,12 @@ admin topic-configs retention payments --set retention.ms=3650d
 admin delete-records delete-records invoices-0 --to-offset 100
 admin producer-quota quota --client-id loud --producer-rate 1MiB/s
 admin move-replica move invoices-0 --to /srv/leader/data1
-admin balance balance --tolerance 1
+# The record of the throttle is kept from being deleted, as after a reboot during the balance.
+throttle=state/live/throttles/$(sed -n s/^cluster.id=//p data1/meta.properties | tr -d '\n' | sha256sum | cut -c -16)-1.json
+under=(strace -f -o /dev/null -P "$PWD/$throttle" -e "inject=unlink,unlinkat:retval=0")
+admin balance balance --tolerance 1 --throttle 50MiB/s
+under=()
+test -s "$throttle"
 admin cordon cordon /srv/leader/data2
 admin quota-restore quota --client-id loud --restore
 admin default-quota quota --producer-rate 100MiB/s

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Writes the archives that need no running broker, with a build of commit 1abdcf8b. See ../README.md.
-# Usage, as root: offline.sh KRESCUE REPOSITORY. The variable ONLY selects one archive.
+# Writes the archives that need no running broker, with a build of the released COMMIT. See README.md.
+# Usage, as root: offline.sh KRESCUE COMMIT. The variable ONLY selects one archive.
 . "$(dirname "$0")/common.sh"
 
 unpack demo-data/crashed.tar.zst "$scratch/crashed"
@@ -38,6 +38,12 @@ with_bad_index() {
 }
 with_lost_bytes() { undamaged && overwrite data1/orders-1/00000000000000000000.log 9000 'sixteen bad bytes'; }
 with_donor() { with_lost_bytes && mkdir donor && cp -a "$scratch/crashed/data1/orders-1" donor && find donor -name '*index' -delete; }
+without_tail() { with_donor && cp -a donor/orders-1/*.log data1/orders-1 && truncate -s 0 "$(find data1/orders-1 -name '*.log' | sort | tail -n 1)"; }
+with_second_dir() { copy_broker crashed data1/sessions-0 data2/invoices-0; }
+with_heap_dump_and_backup() {
+  undamaged && on_host truncate orders-1 --to-offset 100 --apply --yes-to-all >/dev/null
+  head -c 1M /dev/zero >data1/java_pid1.hprof && touch -d @1796040000 data1/*.hprof
+}
 
 voter() {
   copy_broker voter data1/orders-0 data2/orders-1 data1/orders-2 data2/late-0 data1/late-1 data1/last-0
@@ -60,13 +66,14 @@ with_other_facts() {
   with_other_copy && rm -r other/$metadata
   (cd other && on_host metadata export) >facts.json && rm -r other
 }
+with_backup() { voter && on_host metadata backup --to backups >/dev/null && mv backups/* metadata.backup && rm -r $metadata; }
 without_majority() { voter && configure controller.quorum.voters=1@127.0.0.1:0,2@127.0.0.2:0,3@127.0.0.3:0; }
 
 # Writes the archive $1 from two hosts that the function $2 sets up. $3 is the command that applies a stored plan, and
-# the other arguments are added to it to make the plan. With `no_undo`, the plan has no undo. With `kill_at`, the job of
-# a third host is killed before it renames or deletes that file.
+# the other arguments are added to it to make the plan, with the host's name for HOST. With `no_undo`, the plan has no
+# undo. With `kill_at`, the job of a third host is killed before it renames or deletes that file.
 scenario() {
-  local name=$1 set_up=$2 host command
+  local name=$1 set_up=$2 options=("${@:4}") host command
   [ "${ONLY:-$name}" = "$name" ] || return 0
   echo "$name"
   read -ra command <<<"$3"
@@ -74,7 +81,7 @@ scenario() {
   echo "$3" >expected/command.txt
   for host in planned applied ${kill_at:+killed}; do
     mkdir /srv/$host && cd /srv/$host && "$set_up"
-    on_host "${command[@]}" "${@:4}" --json >/srv/expected/$host-plan.jsonl
+    on_host "${command[@]}" "${options[@]/HOST/$host}" --json >/srv/expected/$host-plan.jsonl
   done
   apply() { on_host "${command[@]}" --apply --yes "$(plan_of "$1-plan")" --json >/dev/null; }
 
@@ -124,6 +131,37 @@ scenario metadata-restore-strays with_stray "metadata repair"
 scenario metadata-copy with_other_copy "metadata repair" --from other/data1
 kill_at=$metadata/krescue-is-repairing.cleaned scenario metadata-rebuild with_other_facts "metadata rebuild" --facts facts.json
 scenario metadata-single-voter without_majority "metadata quorum" --allow-missing
+scenario metadata-backup with_backup "metadata rebuild" --backup metadata.backup
+scenario accept-loss without_tail accept-loss
+scenario salvage-refill without_tail "salvage orders-1" --from donor/orders-1
+no_undo=1 scenario evacuate with_second_dir "evacuate ./data2 --to ./data1"
+
+# Runs krescue while every read of the file $1 fails.
+with_bad_sectors() {
+  local under=(strace -f -o /dev/null -P "$PWD/$1" -e "inject=read,pread64,preadv2,copy_file_range,sendfile:error=EIO")
+  on_host "${@:2}"
+}
+
+# What bad sectors leave in a log dir: the map of a copy's gaps, and an original that no backup could copy.
+if [ "${ONLY:-bad-sectors}" = bad-sectors ]; then
+  begin
+  mkdir /srv/copied && cd /srv/copied && with_second_dir
+  evacuate=(data2/invoices-0/00000000000000000000.log evacuate ./data2 --to ./data1 --json)
+  with_bad_sectors "${evacuate[@]}" >../expected/evacuate.jsonl
+  with_bad_sectors "${evacuate[@]}" --apply --yes "$(plan_of evacuate)" >/dev/null
+  test -s data1/invoices-0/*.krescue-unread
+  configure "log.dirs=$PWD/data1"
+  on_host preflight --json >../expected/preflight.jsonl
+  mkdir /srv/repaired && cd /srv/repaired && undamaged
+  mkdir state && mount -t tmpfs tmpfs state
+  with_bad_sectors data1/cleaner-offset-checkpoint preflight --fix --apply --yes-to-all --json >../expected/fix.jsonl
+  cp -a state copy && umount state && mv -T copy state
+  test -e data1/.krescue-original-*
+  freeze
+  cd /srv/repaired && on_host undo "$(plan_of fix)" --apply --yes-to-all --json >/dev/null
+  checksums >../expected/repaired-undone.sha256
+  finish bad-sectors
+fi
 
 # The files that are not plans: facts, known damage, the results of verify, and the audit of a purge and of a refusal.
 if [ "${ONLY:-facts}" = facts ]; then
@@ -157,3 +195,5 @@ fi
 clock=()
 no_undo=1 scenario cleanup-stale-files with_stale_files "cleanup --stale-files"
 no_undo=1 scenario cleanup-retention with_old_segments "cleanup --past-retention" --quarantine none
+no_undo=1 scenario cleanup-free with_heap_dump_and_backup "cleanup --free 2MiB --on ./data1" \
+  --select file:/srv/HOST/data1/java_pid1.hprof --also backups --quarantine none

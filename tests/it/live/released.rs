@@ -1,0 +1,181 @@
+//! State dirs that a released program wrote for these mock brokers. `tests/golden/released/README.md` describes them.
+
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::mpsc;
+use std::{env, fs};
+
+use serde_json::Value;
+
+use super::groups::with_groups;
+use super::leaders::{control, leaderless, remote};
+use super::scripted::Scripted;
+
+const RELEASES: [&str; 1] = ["753c681c"];
+const STATE_DIR: &str = "state/krescue";
+
+const RESET: &str = "groups --reset";
+const CANCEL: &str = "replicas --cancel-reassignment t-0";
+const DELETE: &str = "delete-records t-0 --to-offset 80";
+
+fn without_leader() -> Scripted {
+    let cluster = leaderless([50, 100]);
+    cluster.script().commits = vec![("billing", 250)];
+    cluster
+}
+
+/// Returns the cluster of [`without_leader`] after its election and 300 more records.
+fn after_election() -> Scripted {
+    let cluster = without_leader();
+    control(&cluster, |it| it.epochs[1].push((1, 100)));
+    let mut script = cluster.script();
+    (script.leader, script.isr, script.ends) = (3, vec![3], [400; 2]);
+    drop(script);
+    cluster
+}
+
+fn with_reassignment() -> Scripted {
+    let cluster = with_groups(300);
+    cluster.script().replicas = vec![1, 2, 3];
+    control(&cluster, |it| it.adding = vec![1]);
+    cluster
+}
+
+fn fixture(commit: &str, name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join(format!("tests/golden/released/{commit}/mock/{name}"))
+}
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    assert!(
+        Command::new("cp")
+            .arg("-rT")
+            .args([from, to])
+            .status()
+            .unwrap()
+            .success()
+    );
+}
+
+/// Returns a cluster for each release, whose host has that release's state dir `name`.
+fn restored(name: &str, start: fn() -> Scripted) -> impl Iterator<Item = Scripted> {
+    RELEASES.into_iter().map(move |commit| {
+        let cluster = start();
+        copy(&fixture(commit, name), &cluster.tree.path(STATE_DIR));
+        cluster
+    })
+}
+
+/// Applies the only plan in the folder `plans` by its hash, and returns the summary.
+fn apply(cluster: &Scripted, plans: &str, command: &str) -> Value {
+    let dir = cluster.tree.path(&format!("{STATE_DIR}/live/{plans}"));
+    let file = fs::read_dir(dir).unwrap().next().unwrap().unwrap().path();
+    let hash = file.file_stem().unwrap().display();
+    remote(cluster, &format!("{command} --apply --yes {hash} --json"))
+        .exits(0)
+        .summary()
+}
+
+#[test]
+fn an_election_is_applied() {
+    for cluster in restored("elect", without_leader) {
+        let summary = apply(&cluster, "cluster-plans", "elect");
+        assert_eq!(summary["loss_account"]["entries"][0]["first_offset"], 100);
+        assert_eq!(cluster.script().leader, 3);
+        assert_eq!(cluster.script().replicas, [1, 2, 3]);
+    }
+}
+
+#[test]
+fn a_reset_is_applied() {
+    for cluster in restored("reset", || with_groups(100)) {
+        apply(&cluster, "cluster-plans", RESET);
+        assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 50)]);
+    }
+}
+
+#[test]
+fn a_reassignment_is_canceled() {
+    for cluster in restored("cancel", with_reassignment) {
+        apply(&cluster, "cluster-plans", CANCEL);
+        assert_eq!(cluster.script().replicas, [2, 3]);
+    }
+}
+
+#[test]
+fn a_deletion_is_applied_with_its_stored_loss_account() {
+    for cluster in restored("delete", || with_groups(100)) {
+        let summary = apply(&cluster, "plans", DELETE);
+        // The plan alone names no group.
+        assert_eq!(
+            summary["loss_account"]["entries"][0]["groups"][0]["group"],
+            "slow"
+        );
+        assert_eq!(cluster.script().changes, [2]);
+    }
+}
+
+#[test]
+fn the_order_that_a_killed_election_left_is_restored() {
+    for cluster in restored("killed", after_election) {
+        cluster.script().replicas = vec![3, 2, 1];
+        remote(&cluster, "elect --apply --yes-to-all").exits(0);
+        assert_eq!(cluster.script().replicas, [1, 2, 3]);
+    }
+}
+
+#[test]
+fn the_audit_shows_a_cut_until_a_reset_has_settled_it() {
+    for (name, state) in [("elected", "beyond_cut"), ("settled", "ok")] {
+        for cluster in restored(name, after_election) {
+            assert_eq!(
+                remote(&cluster, "groups --json").kind("commit")[0]["state"],
+                state
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "writes the fixtures of the commit KRESCUE_COMMIT with its program KRESCUE_PROGRAM"]
+fn writes_the_state_dirs_of_a_release() {
+    let [commit, program] = ["KRESCUE_COMMIT", "KRESCUE_PROGRAM"].map(|it| env::var(it).unwrap());
+    let start = |cluster: &Scripted, name: &str, line: &str| {
+        let mut command = Command::new(&program);
+        let state_dir = fixture(&commit, name);
+        command
+            .env_clear()
+            .env("KRESCUE_STATE_DIR", state_dir)
+            .args(["--bootstrap", &cluster.address()]);
+        command
+            .args(line.split(' '))
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap()
+    };
+    let [elect, reset] = ["elect", RESET].map(|it| format!("{it} --apply --yes-to-all"));
+    for (cluster, name, line, exit) in [
+        (without_leader(), "elect", "elect", 3),
+        (with_groups(100), "reset", RESET, 3),
+        (with_reassignment(), "cancel", CANCEL, 3),
+        (with_groups(100), "delete", DELETE, 3),
+        (without_leader(), "elected", &elect, 0),
+        (without_leader(), "settled", &elect, 0),
+        (after_election(), "settled", &reset, 0),
+    ] {
+        assert_eq!(
+            start(&cluster, name, line).wait().unwrap().code(),
+            Some(exit),
+            "{line}"
+        );
+    }
+    let cluster = without_leader();
+    let (change, changes) = mpsc::sync_channel(0);
+    // After the first change, the broker waits for a receiver that never comes.
+    cluster.script().on_change = Box::new(move || i16::from(change.send(()).is_err()));
+    let mut child = start(&cluster, "killed", &elect);
+    changes.recv().unwrap();
+    child.kill().unwrap();
+    child.wait().unwrap();
+}
