@@ -77,7 +77,7 @@
 //! |---|---|---|
 //! | `terms` | Offsets, positions, epochs and other numbers as types | nothing |
 //! | `format` | Decodes and encodes Kafka's files. No I/O, and no panic on any input | terms |
-//! | `disk` | Reads files, and changes them only through `Storage` | terms, format |
+//! | `disk` | Reads and changes files. Kafka's change only through `Storage` | terms, format |
 //! | `log` | Checks one partition from the bytes that it is given | terms, format |
 //! | `cluster` | Builds the KRaft metadata image | terms, format |
 //! | `plan` | Decides. The same inputs give the same plan | terms, format, log, cluster |

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use crate::app::state::forms::query::Question;
 use crate::app::state::forms::{FormRequest, Query};
 use crate::app::{Effect, Event, Level};
+use crate::disk::files;
 use crate::engine::Confirmed;
 use crate::ops::mirror::read_mirror;
 use crate::ops::recording::Recorder;
@@ -243,7 +244,7 @@ impl Dashboard {
     fn save_screen(&mut self) {
         let text = to_text(&self.drawn);
         let place = self.state_file("screens", "txt");
-        let written = place.as_ref().map(|path| std::fs::write(path, text));
+        let written = place.as_ref().map(|path| files::write(path, text));
         match (place, written) {
             (Some(path), Some(Ok(()))) => {
                 self.tell(
@@ -268,7 +269,7 @@ impl Dashboard {
     fn state_file(&self, folder: &str, ending: &str) -> Option<PathBuf> {
         let dir = &self.context.settings.state_dir.as_ref()?.value;
         let dir = dir.join(folder);
-        std::fs::create_dir_all(&dir).ok()?;
+        files::create_dir_all(&dir, 0o777).ok()?;
         let time: String = now()
             .rfc3339()
             .chars()

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::marker::Marker;
 use super::tree::{DemoError, DemoTree, read_properties, unpack_broker};
+use crate::disk::files;
 use crate::terms::Timestamp;
 
 /// `demo-data/README.md` describes the archive and how it was generated.
@@ -32,7 +33,7 @@ pub(super) fn remove_damage(folder: &Path) -> Result<(), DemoError> {
 
     let edit = |partition: &str, base: u32, change: fn(&File) -> std::io::Result<()>| {
         let path = folder.join(format!("data1/{partition}/{base:020}.log"));
-        let file = File::options().read(true).write(true).open(&path);
+        let file = files::edit(&path);
         let edited = file.and_then(|file| {
             let modified = file.metadata()?.modified()?;
             change(&file)?;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::full_disk::FullVolume;
 use super::tree::{DemoError, DemoTree, point_to, unpack_broker};
-use crate::disk::{enter_user_namespace, mount_private_tmpfs, remount_read_only};
+use crate::disk::{enter_user_namespace, files, mount_private_tmpfs, remount_read_only};
 
 /// `demo-data/README.md` describes the archive.
 const ARCHIVE: &[u8] = include_bytes!("../../demo-data/dying-disk.tar.zst");
@@ -19,7 +19,7 @@ pub(crate) fn write_dying_disk(
     folder: &Path,
 ) -> Result<Result<(DemoTree, FullVolume), std::io::Error>, DemoError> {
     let dir = folder.join(DYING);
-    fs::create_dir(&dir).map_err(DemoError::at(&dir))?;
+    files::create_dir(&dir, 0o777).map_err(DemoError::at(&dir))?;
     let mount = || mount_private_tmpfs(&dir, CAPACITY);
     if let Err(error) = mount().or_else(|_| enter_user_namespace().and_then(|()| mount())) {
         return Ok(Err(error));

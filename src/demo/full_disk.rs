@@ -1,11 +1,13 @@
 //! The full-disk demo: the embedded broker with its first log dir on a full tmpfs, and the files that typically fill a
 //! volume.
 
-use std::fs::{self, File, FileTimes};
+use std::fs::{self, FileTimes};
 use std::path::{Path, PathBuf};
 
 use super::tree::{DemoError, DemoTree, write_crashed};
-use crate::disk::{VolumeSpace, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
+use crate::disk::{
+    VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs,
+};
 use crate::format::file_name::PARTITION_METADATA;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::terms::Uuid;
@@ -82,7 +84,7 @@ pub(crate) fn fill_disk(
     write: fn(&Path) -> Result<DemoTree, DemoError>,
 ) -> Result<FullDisk, DemoError> {
     let dir = folder.join("data1");
-    fs::create_dir(&dir).map_err(DemoError::at(&dir))?;
+    files::create_dir(&dir, 0o777).map_err(DemoError::at(&dir))?;
     let volume = match mount_private_tmpfs(&dir, CAPACITY) {
         Ok(()) => FullVolume::Own(dir.clone()),
         Err(error) => FullVolume::Limited(error.to_string()),
@@ -115,7 +117,7 @@ fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
         topic_id: Uuid(*b"returns of 2025!"),
     };
     let path = stray.join(PARTITION_METADATA);
-    fs::write(&path, metadata.encode()).map_err(DemoError::at(&path))?;
+    files::write(&path, metadata.encode()).map_err(DemoError::at(&path))?;
     // Segments that were awaiting deletion when the broker was killed.
     let telemetry = find(tree, "telemetry-0")?;
     let log = first_log(&telemetry)?;
@@ -123,9 +125,9 @@ fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
     let deleted = holder.join("00000000000000000000.log.deleted");
     copy_file(&log, &deleted)?;
     let dump = dir.join("java_pid812.hprof");
-    fs::write(&dump, vec![0x4a; DUMP]).map_err(DemoError::at(&dump))?;
+    files::write(&dump, vec![0x4a; DUMP]).map_err(DemoError::at(&dump))?;
     let then = FileTimes::new().set_modified(modified(&log)?);
-    let file = File::open(&dump).map_err(DemoError::at(&dump))?;
+    let file = files::edit(&dump).map_err(DemoError::at(&dump))?;
     file.set_times(then).map_err(DemoError::at(&dump))
 }
 
@@ -166,7 +168,7 @@ fn first_partition(dir: &Path) -> Result<PathBuf, DemoError> {
 /// Copies a partition's segments and small files with their modification times. The indexes are mostly holes and are
 /// skipped.
 fn copy_log(from: &Path, to: &Path) -> Result<(), DemoError> {
-    fs::create_dir(to).map_err(DemoError::at(to))?;
+    files::create_dir(to, 0o777).map_err(DemoError::at(to))?;
     for path in entries(from)? {
         let is_index = path
             .extension()
@@ -179,9 +181,11 @@ fn copy_log(from: &Path, to: &Path) -> Result<(), DemoError> {
 }
 
 fn copy_file(from: &Path, to: &Path) -> Result<(), DemoError> {
-    fs::copy(from, to).map_err(DemoError::at(to))?;
+    fs::read(from)
+        .and_then(|bytes| files::write(to, bytes))
+        .map_err(DemoError::at(to))?;
     let times = FileTimes::new().set_modified(modified(from)?);
-    let file = File::open(to).map_err(DemoError::at(to))?;
+    let file = files::edit(to).map_err(DemoError::at(to))?;
     file.set_times(times).map_err(DemoError::at(to))
 }
 

@@ -1,6 +1,6 @@
 //! The large demo: the embedded broker with added partitions of any total size, some of them damaged.
 
-use std::fs::{self, File};
+use std::fs::{self};
 use std::io::Write as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::template::Template;
 use super::tree::{DemoError, DemoTree, write_crashed};
-use crate::disk::VolumeSpace;
+use crate::disk::{VolumeSpace, files};
 use crate::format::file_name::{
     FileKind, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA,
     segment_file_name,
@@ -182,7 +182,7 @@ impl Writer<'_> {
         size: u64,
         damage: Damage,
     ) -> Result<Offset, DemoError> {
-        fs::create_dir(dir).map_err(DemoError::at(dir))?;
+        files::create_dir(dir, 0o777).map_err(DemoError::at(dir))?;
         write(&dir.join(PARTITION_METADATA), &source.metadata)?;
         let epochs = leader_epoch_checkpoint::encode(&[EpochEntry {
             epoch: LeaderEpoch(0),
@@ -239,7 +239,7 @@ fn write_segment(
     damage: Damage,
 ) -> Result<(), DemoError> {
     let path = dir.join(segment_file_name(base, FileKind::Log));
-    let file = File::create(&path).map_err(DemoError::at(&path))?;
+    let file = files::create(&path, files::SHARED).map_err(DemoError::at(&path))?;
     let bytes = template.bytes().get(..len).unwrap_or_default();
     let damaged = || -> std::io::Result<()> {
         (&file).write_all(bytes)?;
@@ -282,14 +282,12 @@ fn write_segment(
 }
 
 fn write(path: &Path, bytes: &[u8]) -> Result<(), DemoError> {
-    fs::write(path, bytes).map_err(DemoError::at(path))
+    files::write(path, bytes).map_err(DemoError::at(path))
 }
 
 fn write_sparse(path: &Path, bytes: &[u8], len: u64) -> Result<(), DemoError> {
     write(path, bytes)?;
-    File::options()
-        .write(true)
-        .open(path)
+    files::edit(path)
         .and_then(|file| file.set_len(len))
         .map_err(DemoError::at(path))
 }

@@ -1,11 +1,12 @@
 //! Registers the partitions that the large demo adds in its metadata log. Kafka would otherwise treat them as strays.
 
-use std::fs::{self, File};
+use std::fs::{self};
 use std::io::Write as _;
 use std::path::Path;
 
 use super::large::{FIRST, PARTITIONS, TOPICS, find_partition};
 use super::tree::{DemoError, DemoTree};
+use crate::disk::files;
 use crate::format::file_name::{FileKind, PARTITION_METADATA, segment_file_name};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::record::NewRecord;
@@ -42,7 +43,7 @@ pub(crate) fn register_partitions(tree: &DemoTree) -> Result<(), DemoError> {
         records_count: count,
         ..last
     };
-    let file = File::options().append(true).open(&path);
+    let file = files::append(&path);
     file.and_then(|mut file| file.write_all(&encode_batch(&header, &records)))
         .map_err(DemoError::at(&path))
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::UNIX_EPOCH;
 
 use super::tree::{DemoError, read_properties};
+use crate::disk::files;
 use crate::terms::Timestamp;
 
 /// The name of the file.
@@ -35,7 +36,7 @@ impl Marker {
             let _ = writeln!(text, "{HOST_KEY}={host}");
         }
         let path = folder.join(MARKER);
-        fs::write(&path, text).map_err(DemoError::at(&path))
+        files::write(&path, text).map_err(DemoError::at(&path))
     }
 
     /// Reads the marker of `folder`. Also returns how many milliseconds the demo's clock is ahead of the wall clock.

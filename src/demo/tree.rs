@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::disk::{UnpackError, unpack};
+use crate::disk::{UnpackError, files, unpack};
 use crate::format::properties::{Properties, Property};
 use crate::format::quantity::size_text;
 use crate::terms::{KafkaVersion, Timestamp};
@@ -139,8 +139,8 @@ pub(super) fn set_properties(config: &Path, values: &[(&str, &str)]) -> Result<(
     let text = properties.encode("the demo's log dirs");
     // A dashboard may be reading the file.
     let new = config.with_extension("new");
-    fs::write(&new, text).map_err(DemoError::at(&new))?;
-    fs::rename(&new, config).map_err(DemoError::at(config))
+    files::write(&new, text).map_err(DemoError::at(&new))?;
+    files::rename(&new, config).map_err(DemoError::at(config))
 }
 
 #[cfg(test)]

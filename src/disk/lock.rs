@@ -1,14 +1,15 @@
 //! Kafka's `.lock`: a POSIX record lock over the whole file (`FileLock`). `flock` is invisible to Java.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::os::fd::AsFd;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
 
 use super::error::{DiskAction, DiskError};
+use super::files;
 use super::hang::{Care, guarded};
 use super::ownership::Ownership;
 use super::session::check_writable;
@@ -79,12 +80,7 @@ impl LogDirLock {
         if matches!(storage.stat(&path), Err(error) if error.is_not_found()) {
             storage.write_file(&path, b"", &lock_owner(dir)?)?;
         }
-        let file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .custom_flags(libc::O_NONBLOCK)
-            .open(&path)
-            .map_err(DiskError::of(DiskAction::Open, &path))?;
+        let file = files::edit(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         // An open-file-description lock: it conflicts with Java's, and is not lost when another descriptor closes.
         match fcntl(
             file.as_fd(),
@@ -123,11 +119,7 @@ pub fn lock_state(dir: &Path) -> Result<LockState, DiskError> {
 }
 
 fn state_of_path(path: &Path) -> Result<LockState, DiskError> {
-    let file = match OpenOptions::new()
-        .read(true)
-        .custom_flags(libc::O_NONBLOCK)
-        .open(path)
-    {
+    let file = match files::open(path) {
         Ok(file) => file,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(LockState::Free),
         Err(error) => return Err(DiskError::new(DiskAction::Open, path, error)),

@@ -6,8 +6,10 @@ mod allocator;
 mod compat;
 mod direct;
 mod error;
+pub(crate) mod files;
 mod hang;
 mod io_priority;
+mod links;
 mod listing;
 mod lock;
 mod log_dir;
@@ -26,6 +28,7 @@ mod storage;
 mod superblock;
 mod tree_usage;
 mod unpack;
+mod user;
 mod volume;
 mod watchdog;
 

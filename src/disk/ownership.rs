@@ -1,14 +1,18 @@
 //! The owner, group, mode and extended attributes that a new file must receive.
 
 use std::ffi::{CStr, CString};
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io;
-use std::os::fd::AsFd;
+use std::os::fd::{AsFd, AsRawFd as _};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use rustix::fs::{Gid, Mode, Uid, XattrFlags};
 use rustix::io::{Errno, retry_on_intr};
+
+use super::error::{DiskAction, DiskError};
+use super::hang::{Care, guarded};
+use super::links::Place;
 
 /// The attributes of a file that krescue creates, so that the broker's user can keep using it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,23 +31,46 @@ impl Ownership {
     /// Reads the attributes of `path`. For a directory, the mode is that of a file in it, without execute or set-id
     /// bits.
     pub fn of(path: &Path) -> io::Result<Self> {
-        let metadata = std::fs::metadata(path)?;
-        let mode = if metadata.is_dir() {
-            metadata.mode() & 0o666
-        } else {
-            metadata.mode() & 0o7777
-        };
-        let attributes = if metadata.is_file() {
-            attributes(path)
-        } else {
-            Vec::new()
-        };
-        Ok(Self {
+        let (mut owner, metadata) = Self::read(path, !path.is_dir())?;
+        if metadata.is_dir() {
+            owner.mode &= 0o666;
+        }
+        if !metadata.is_file() {
+            owner.attributes.clear();
+        }
+        Ok(owner)
+    }
+
+    /// Reads what a copy of the directory `dir` must receive, with its ACLs.
+    pub(crate) fn of_dir(dir: &Path) -> Result<Self, DiskError> {
+        let read = guarded(Care::Remote, (DiskAction::Stat, dir), |it| {
+            Self::read(it, false)
+        });
+        Ok(read
+            .flatten()
+            .map_err(DiskError::of(DiskAction::Stat, dir))?
+            .0)
+    }
+
+    fn read(path: &Path, is_file: bool) -> io::Result<(Self, Metadata)> {
+        let mut place = Place::of(path)?;
+        let entry = File::from(place.follow(is_file)?.ok_or(Errno::NOENT)?);
+        let metadata = entry.metadata()?;
+        let mut owner = Self {
             uid: metadata.uid(),
             gid: metadata.gid(),
-            mode,
-            attributes,
-        })
+            mode: metadata.mode() & 0o7777,
+            attributes: Vec::new(),
+        };
+        match place.link.filter(|it| it.user.uid != owner.uid) {
+            // A link must not make root create a file in the name of another user.
+            Some(link) => (owner.uid, owner.gid) = (link.user.uid, link.user.gid),
+            None => {
+                owner.attributes =
+                    attributes(Path::new(&format!("/proc/self/fd/{}", entry.as_raw_fd())))
+            }
+        }
+        Ok((owner, metadata))
     }
 
     /// Applies the attributes to an open file, skipping those that already match.
@@ -53,8 +80,11 @@ impl Ownership {
             let (uid, gid) = (Uid::from_raw(self.uid), Gid::from_raw(self.gid));
             retry_on_intr(|| rustix::fs::fchown(file.as_fd(), Some(uid), Some(gid)))?;
         }
-        if metadata.mode() & 0o7777 != self.mode {
-            let mode = Mode::from_raw_mode(self.mode);
+        // The broker's user chooses the contents, so the file must not become a program that runs as somebody else.
+        let is_program = !metadata.is_dir() && self.mode & 0o111 != 0;
+        let mode = self.mode & if is_program { 0o1777 } else { 0o7777 };
+        if metadata.mode() & 0o7777 != mode {
+            let mode = Mode::from_raw_mode(mode);
             retry_on_intr(|| rustix::fs::fchmod(file.as_fd(), mode))?;
         }
         for (name, value) in &self.attributes {
@@ -143,7 +173,7 @@ fn read_sized(read: impl Fn(&mut [u8]) -> Result<usize, Errno>) -> Option<Vec<u8
 fn is_kept(name: &CStr) -> bool {
     let name = name.to_bytes();
     let of_bytes: [&[u8]; 3] = [b"security.capability", b"security.evm", b"security.ima"];
-    name == b"system.posix_acl_access"
+    name.starts_with(b"system.posix_acl_")
         || name.starts_with(b"user.")
         || name.starts_with(b"trusted.")
         || (name.starts_with(b"security.") && !of_bytes.contains(&name))

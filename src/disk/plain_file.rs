@@ -1,9 +1,9 @@
 //! Positional reads of a regular file.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd as _};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -36,10 +36,7 @@ impl PlainFile {
     }
 
     fn open_here(path: &Path) -> io::Result<Self> {
-        let file = OpenOptions::new()
-            .read(true)
-            .custom_flags(nix::libc::O_NONBLOCK | nix::libc::O_CLOEXEC)
-            .open(path)?;
+        let file = super::files::open(path)?;
         let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
         if stat.kind == EntryKind::Dir {
             return Err(io::Error::from(io::ErrorKind::IsADirectory));

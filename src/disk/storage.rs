@@ -3,11 +3,12 @@
 //! Tests wrap [`RealStorage`] to stop after the n-th change, which simulates SIGKILL.
 
 use std::cell::Cell;
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use nix::fcntl::OFlag;
 use rustix::io::retry_on_intr;
 
 use super::error::{DiskAction, DiskError};
@@ -15,7 +16,7 @@ use super::hang::{Care, guarded};
 use super::ownership::Ownership;
 use super::plain_file::PlainFile;
 use super::session::check_writable;
-use super::{listing, read_once};
+use super::{files, listing, read_once};
 
 /// The type of a directory entry. Symlinks are followed, as Java's `File` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -141,7 +142,7 @@ pub trait Storage: Send + Sync {
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError>;
     /// Creates or truncates a file, applies `owner` and writes `bytes`.
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError>;
-    /// Creates `to` with mode 0600, containing `len` bytes of `from` starting at `position`.
+    /// Creates `to` with mode 0600, containing `len` bytes of `from` starting at `position`. Holes stay holes.
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError>;
     /// Copies a range of `from` into the existing file `to`, which grows as needed.
     fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError>;
@@ -157,7 +158,7 @@ pub trait Storage: Send + Sync {
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError>;
     /// Unlinks a file.
     fn remove(&self, path: &Path) -> Result<(), DiskError>;
-    /// Removes a dir, which must be empty.
+    /// Removes an empty dir, or a link to a dir.
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError>;
     /// Creates a dir and its parents, mode 0700, where they are missing.
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError>;
@@ -200,29 +201,16 @@ impl Storage for RealStorage {
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, path)?;
-        let mut file = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(owner.mode & 0o777)
-            .open(path)
-            .map_err(DiskError::of(DiskAction::Create, path))?;
-        owner
-            .apply(&file)
-            .map_err(DiskError::of(DiskAction::SetOwner, path))?;
+        let mut file =
+            files::create_for(path, owner).map_err(DiskError::of(DiskAction::Create, path))?;
         file.write_all(bytes)
             .map_err(DiskError::of(DiskAction::Write, path))
     }
 
     fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
-        let target = OpenOptions::new()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(0o600)
-            .open(to)
-            .map_err(DiskError::of(DiskAction::Create, to))?;
+        let target =
+            files::create(to, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, to))?;
         let piece = Piece {
             from: position,
             len,
@@ -233,19 +221,13 @@ impl Storage for RealStorage {
 
     fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Write, to)?;
-        let target = OpenOptions::new()
-            .write(true)
-            .open(to)
-            .map_err(DiskError::of(DiskAction::Open, to))?;
+        let target = files::edit(to).map_err(DiskError::of(DiskAction::Open, to))?;
         copy_piece(from, piece, &target, to)
     }
 
     fn set_owner(&self, path: &Path, owner: &Ownership) -> Result<(), DiskError> {
         check_writable(DiskAction::SetOwner, path)?;
-        OpenOptions::new()
-            .read(true)
-            .custom_flags(nix::libc::O_NOFOLLOW | nix::libc::O_NONBLOCK)
-            .open(path)
+        files::open_attributes(path, OFlag::O_NOFOLLOW)
             .and_then(|file| owner.apply(&file))
             .map_err(DiskError::of(DiskAction::SetOwner, path))
     }
@@ -263,53 +245,45 @@ impl Storage for RealStorage {
             },
             last_modification: time,
         };
-        File::open(path)
+        files::open_attributes(path, OFlag::empty())
             .and_then(|file| Ok(retry_on_intr(|| rustix::fs::futimens(&file, &times))?))
             .map_err(DiskError::of(DiskAction::SetTime, path))
     }
 
     fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
         check_writable(DiskAction::SetLen, path)?;
-        let cut = || loop {
-            match nix::unistd::truncate(path, len.try_into().map_err(io::Error::other)?) {
-                Err(nix::errno::Errno::EINTR) => {}
-                done => return Ok(done?),
-            }
-        };
-        cut().map_err(DiskError::of(DiskAction::SetLen, path))
+        files::edit(path)
+            .and_then(|file| file.set_len(len))
+            .map_err(DiskError::of(DiskAction::SetLen, path))
     }
 
     fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Rename, from)?;
-        std::fs::rename(from, to).map_err(DiskError::of(DiskAction::Rename, from))
+        files::rename(from, to).map_err(DiskError::of(DiskAction::Rename, from))
     }
 
     fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Link, from)?;
-        std::fs::hard_link(from, to).map_err(DiskError::of(DiskAction::Link, from))
+        files::hard_link(from, to).map_err(DiskError::of(DiskAction::Link, from))
     }
 
     fn remove(&self, path: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Remove, path)?;
-        std::fs::remove_file(path).map_err(DiskError::of(DiskAction::Remove, path))
+        files::remove_file(path).map_err(DiskError::of(DiskAction::Remove, path))
     }
 
     fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Remove, dir)?;
-        std::fs::remove_dir(dir).map_err(DiskError::of(DiskAction::Remove, dir))
+        files::remove_dir(dir).map_err(DiskError::of(DiskAction::Remove, dir))
     }
 
     fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
         check_writable(DiskAction::Create, dir)?;
-        std::fs::DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(dir)
-            .map_err(DiskError::of(DiskAction::Create, dir))
+        files::create_dir_all(dir, 0o700).map_err(DiskError::of(DiskAction::Create, dir))
     }
 
     fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
-        File::open(path)
+        files::open(path)
             .and_then(|file| file.sync_all())
             .map_err(DiskError::of(DiskAction::Sync, path))
     }
@@ -320,7 +294,7 @@ impl Storage for RealStorage {
 
     fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
         let sync = || -> io::Result<()> {
-            let file = File::open(path)?;
+            let file = files::open(path)?;
             retry_on_intr(|| rustix::fs::syncfs(&file))?;
             Ok(())
         };
@@ -333,18 +307,36 @@ thread_local! {
     static COPY_BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) };
 }
 
-/// Copies a range of a regular file into an open file.
+/// Copies a range of a regular file into an open file. A hole is skipped where the target has no old bytes.
 fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(), DiskError> {
     /// The disk starts writing after this many bytes, and at the end of a large piece.
     const WRITEBACK_STEP: u64 = 16 << 20;
     let source = PlainFile::open(from).map_err(DiskError::of(DiskAction::Open, from))?;
     let mut bytes = COPY_BUFFER.take();
     let mut done = 0;
+    let unwritable = |error| DiskError::new(DiskAction::Write, to, error);
+    let old_len = target.metadata().map_err(unwritable)?.len();
+    let mut data_end = 0;
     while done < piece.len {
-        let window = usize::try_from(piece.len - done).unwrap_or(usize::MAX);
-        bytes.resize(window.min(1 << 20), 0);
         let at = piece.from.saturating_add(done);
         let failed = |error| DiskError::new(DiskAction::Read, from, error).at(at);
+        let mut window = (piece.len - done).min(1 << 20);
+        if piece.to.saturating_add(done) >= old_len {
+            if at >= data_end {
+                let end = source.opened_len().map_err(failed)?;
+                let data = source.next_data(at).map_err(failed)?.unwrap_or(end);
+                if data > at {
+                    done = piece.len.min(done + (data - at));
+                    target
+                        .set_len(piece.to.saturating_add(done))
+                        .map_err(unwritable)?;
+                    continue;
+                }
+                data_end = source.data_end(at).map_err(failed)?;
+            }
+            window = window.min(data_end.saturating_sub(at));
+        }
+        bytes.resize(usize::try_from(window).unwrap_or(0), 0);
         bytes = source.read_owned(bytes, at).map_err(failed)?;
         if bytes.is_empty() {
             return Err(failed(io::ErrorKind::UnexpectedEof.into()));
@@ -352,7 +344,7 @@ fn copy_piece(from: &Path, piece: Piece, target: &File, to: &Path) -> Result<(),
         let at = piece.to.saturating_add(done);
         target
             .write_all_at(&bytes, at)
-            .map_err(|error| DiskError::new(DiskAction::Write, to, error).at(at))?;
+            .map_err(|error| unwritable(error).at(at))?;
         done += bytes.len() as u64;
         if done.is_multiple_of(WRITEBACK_STEP) || done == piece.len && done >= WRITEBACK_STEP / 8 {
             super::page_cache::start_writeback(target, piece.to, done);

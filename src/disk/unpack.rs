@@ -1,11 +1,12 @@
 //! Extracts krescue's own archives, keeping sparse files sparse.
 
-use std::fs::{self, File, FileTimes};
+use std::fs::{self, FileTimes};
 use std::io::{self, Read};
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
+use super::files;
 use super::{DiskAction, DiskError};
 use crate::format::archive::{ArchiveError, Entry, Node, entries};
 
@@ -36,7 +37,8 @@ pub fn unpack(packed: &[u8], folder: &Path) -> Result<(), UnpackError> {
         let path = folder.join(&*entry.path);
         match &entry.node {
             Node::Directory => {
-                fs::create_dir_all(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
+                files::create_dir_all(&path, 0o777)
+                    .map_err(DiskError::of(DiskAction::Create, &path))?;
                 dirs.push((path, entry));
             }
             Node::File { length, parts } => {
@@ -63,7 +65,8 @@ fn decompress(packed: &[u8]) -> Result<Vec<u8>, UnpackError> {
 }
 
 fn write_file(path: &Path, length: u64, parts: &[(u64, &[u8])]) -> Result<(), DiskError> {
-    let file = File::create(path).map_err(DiskError::of(DiskAction::Create, path))?;
+    let file =
+        files::create(path, files::SHARED).map_err(DiskError::of(DiskAction::Create, path))?;
     let write = || -> io::Result<()> {
         file.set_len(length)?;
         for (position, bytes) in parts {
@@ -77,8 +80,9 @@ fn write_file(path: &Path, length: u64, parts: &[(u64, &[u8])]) -> Result<(), Di
 fn set_attributes(path: &Path, entry: &Entry<'_>) -> Result<(), DiskError> {
     let set = || -> io::Result<()> {
         let modified = UNIX_EPOCH + Duration::from_secs(entry.modified);
-        File::open(path)?.set_times(FileTimes::new().set_modified(modified))?;
-        fs::set_permissions(path, fs::Permissions::from_mode(entry.mode & 0o777))
+        let file = files::open_attributes(path, nix::fcntl::OFlag::empty())?;
+        file.set_times(FileTimes::new().set_modified(modified))?;
+        file.set_permissions(fs::Permissions::from_mode(entry.mode & 0o777))
     };
     set().map_err(DiskError::of(DiskAction::SetOwner, path))
 }

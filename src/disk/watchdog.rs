@@ -33,6 +33,8 @@ const CALLS: &[(libc::c_long, DiskAction, Named)] = &[
     (libc::SYS_getdents64, DiskAction::List, Named::Descriptor),
     (libc::SYS_statfs, DiskAction::Stat, Named::Path),
     (libc::SYS_openat, DiskAction::Open, Named::At),
+    (libc::SYS_openat2, DiskAction::Open, Named::At),
+    (libc::SYS_fstat, DiskAction::Stat, Named::Descriptor),
     (libc::SYS_statx, DiskAction::Stat, Named::At),
     (libc::SYS_readlinkat, DiskAction::Stat, Named::At),
     #[cfg(any(target_arch = "x86_64", target_arch = "aarch64"))]
@@ -42,7 +44,7 @@ const CALLS: &[(libc::c_long, DiskAction, Named)] = &[
     #[cfg(target_arch = "x86_64")]
     (libc::SYS_readlink, DiskAction::Stat, Named::Path),
     #[cfg(target_arch = "x86_64")]
-    (libc::SYS_rename, DiskAction::Rename, Named::Path),
+    (libc::SYS_renameat, DiskAction::Rename, Named::At),
 ];
 
 /// A thread that waits in a call. Two equal values mean that it has not run in between.

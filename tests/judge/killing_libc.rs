@@ -38,9 +38,9 @@ macro_rules! interpose {
     };
 }
 
-interpose!(rename(from: *const c_char, to: *const c_char));
+interpose!(renameat(at: c_int, from: *const c_char, to_at: c_int, to: *const c_char));
 interpose!(linkat(at: c_int, from: *const c_char, to_at: c_int, to: *const c_char, flags: c_int));
-interpose!(unlink(path: *const c_char));
+interpose!(unlinkat(at: c_int, path: *const c_char, flags: c_int));
 interpose!(ftruncate64(fd: c_int, len: i64));
 interpose!(fsync(fd: c_int));
 interpose!(fdatasync(fd: c_int));

@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -13,6 +12,7 @@ use tracing_subscriber::{Layer as _, fmt};
 
 use super::escape::EventWriter;
 use super::options;
+use crate::disk::files;
 use crate::ops::{ErrorCode, OpError, diagnostics};
 
 /// What the terminal is used for.
@@ -66,12 +66,7 @@ pub(in crate::cli) fn start_logging(file: Option<&Path>, console: Console) -> Re
 
 /// Opens the log file for appending. Only its owner can read a new one, because events name topics, hosts and paths.
 fn open(path: &Path) -> Result<File, OpError> {
-    let file = File::options()
-        .append(true)
-        .create(true)
-        .mode(0o600)
-        .open(path);
-    file.map_err(|error| {
+    files::append_output(path).map_err(|error| {
         OpError::failed(format!("cannot open the log file {}", path.display()))
             .code(ErrorCode::FileUnwritable)
             .because(&error)

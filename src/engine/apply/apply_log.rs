@@ -220,14 +220,8 @@ impl<'a> PartitionApply<'a> {
             Err(error) if error.is_not_found() => {}
             found => return found.map(drop),
         }
-        let log_dir = storage.stat(self.log_dir)?;
+        let owner = Ownership::of_dir(self.log_dir)?;
         storage.create_dir(&self.dir)?;
-        let owner = Ownership {
-            uid: log_dir.uid,
-            gid: log_dir.gid,
-            mode: log_dir.mode,
-            attributes: Vec::new(),
-        };
         storage.set_owner(&self.dir, &owner)?;
         storage.sync_dir(self.log_dir)
     }

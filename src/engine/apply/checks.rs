@@ -15,8 +15,8 @@ use super::space::check_space;
 use super::stamps::{check_log_dir, check_names, check_partition};
 use super::unchanged::is_failed_dir;
 use crate::disk::{
-    LockError, LockState, LogDirListing, LogDirLock, Storage, Volume, lock_state, users_in,
-    writers_in,
+    LOCK_FILE, LockError, LockState, LogDirListing, LogDirLock, Storage, Volume, lock_state,
+    users_in, writers_in,
 };
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::backup::quarantine::plan_folder;
@@ -24,6 +24,7 @@ use crate::engine::job::job_spec::JobSpec;
 use crate::engine::job::volumes::Volumes;
 use crate::engine::read::dir_facts::stamps;
 use crate::engine::store::plan_store::StoredPlan;
+use crate::format::file_name::META_PROPERTIES;
 use crate::plan::{
     DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, Verdict,
 };
@@ -194,21 +195,25 @@ fn all_dirs(plan: &RecoveryPlan, also_locked: &[PathBuf]) -> Vec<PathBuf> {
     let planned = plan.log_dirs.iter().map(|dir| &dir.path);
     for dir in planned.chain(also_locked) {
         // Lock a directory with two names only once: the second attempt would fail on our own lock.
-        let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.clone());
-        if !all.contains(&real) {
-            all.push(real);
+        if all.iter().all(|it| real_path(it) != real_path(dir)) {
+            all.push(dir.clone());
         }
     }
     all
 }
 
+/// Returns the path by which two directories are compared. Using it for a change would bypass the check of its links.
+pub(super) fn real_path(dir: &Path) -> PathBuf {
+    dir.canonicalize().unwrap_or_else(|_| dir.to_owned())
+}
+
 fn check_outside_log_dirs(path: &Path, what: &str, log_dirs: &[PathBuf]) -> Result<(), String> {
     let existing = path.ancestors().find(|path| path.exists());
     let real = existing.and_then(|path| std::fs::canonicalize(path).ok());
-    match log_dirs
-        .iter()
-        .find(|dir| real.as_ref().is_some_and(|real| real.starts_with(dir)))
-    {
+    match log_dirs.iter().find(|dir| {
+        real.as_ref()
+            .is_some_and(|real| real.starts_with(real_path(dir)))
+    }) {
         Some(dir) => Err(format!(
             "the {what} {} is inside the log dir {}: choose another location",
             path.display(),
@@ -258,13 +263,20 @@ fn lock_all(
         .filter_map(|dir| std::fs::canonicalize(&dir.path).ok())
         .collect();
     let mut locks = Vec::new();
-    for dir in all {
+    // A configuration can name any directory, and no file is created in one that Kafka has never used.
+    let is_used = |dir: &&PathBuf| {
+        let is_missing = |name| matches!(dir.join(name).try_exists(), Ok(false));
+        changed.contains(&real_path(dir))
+            || !dir.is_dir()
+            || ![LOCK_FILE, META_PROPERTIES].into_iter().all(is_missing)
+    };
+    for dir in all.iter().filter(is_used) {
         match LogDirLock::acquire(storage, dir) {
             Ok(lock) => {
                 tracing::debug!(target: "engine", log_dir = ?dir, "Locked a log dir");
                 locks.push(lock);
             }
-            Err(LockError::Disk(error)) if !changed.contains(dir) => {
+            Err(LockError::Disk(error)) if !changed.contains(&real_path(dir)) => {
                 notes.push(format!(
                     "not locked and left unchanged: {}",
                     error.message()

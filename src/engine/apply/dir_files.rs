@@ -8,7 +8,7 @@ use std::path::Path;
 use super::checks::is_changed;
 use super::new_owner::new_owner;
 use super::repair::apply_repair;
-use crate::disk::{DiskError, LogDirListing, Storage};
+use crate::disk::{DiskError, LogDirListing, Ownership, Storage};
 use crate::engine::EngineError;
 use crate::engine::backup::journal::{CheckpointBackup, DirBackups, Journal, JournalLine};
 use crate::engine::backup::quarantine::{
@@ -343,9 +343,21 @@ pub(super) fn write_checkpoint(
     name: &str,
     bytes: &[u8],
 ) -> Result<(), DiskError> {
+    let owner = new_owner(log_dir, &log_dir.join(name))?;
+    write_owned(storage, log_dir, name, bytes, &owner)
+}
+
+/// Works like [`write_checkpoint`] with a given owner and mode.
+pub(super) fn write_owned(
+    storage: &dyn Storage,
+    log_dir: &Path,
+    name: &str,
+    bytes: &[u8],
+    owner: &Ownership,
+) -> Result<(), DiskError> {
     let path = log_dir.join(name);
     let temp = with_suffix(&path, TEMP_SUFFIX);
-    storage.write_file(&temp, bytes, &new_owner(log_dir, &path)?)?;
+    storage.write_file(&temp, bytes, owner)?;
     storage.sync_file(&temp)?;
     storage.rename(&temp, &path)?;
     tracing::debug!(target: "engine", ?path, len = bytes.len(), "Wrote a file in the log dir");

@@ -11,7 +11,6 @@ use super::new_owner::new_owner;
 use crate::disk::{DiskError, EntryKind, Ownership, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::engine::read::file_bytes::hole_at_end;
 use crate::format::file_name::META_PROPERTIES;
 use crate::plan::metadata::GUARD_FILE;
 use crate::plan::preflight::METADATA_LOG_DIR;
@@ -58,13 +57,10 @@ impl<'a> MetadataLog<'a> {
     /// empty directory like a missing one.
     pub(super) fn prepare(&self, quarantine: Option<&Path>) -> Result<(), DiskError> {
         if self.log.stamps.is_empty() {
-            let parent = self.storage.stat(self.log_dir)?;
-            let owner = Ownership {
-                uid: parent.uid,
-                gid: parent.gid,
-                mode: parent.mode,
-                attributes: Vec::new(),
-            };
+            if self.dir.is_symlink() {
+                return Ok(());
+            }
+            let owner = Ownership::of_dir(self.log_dir)?;
             self.storage.create_dir(&self.dir)?;
             self.storage.set_owner(&self.dir, &owner)?;
             return self.storage.sync_dir(self.log_dir);
@@ -96,7 +92,10 @@ impl<'a> MetadataLog<'a> {
             }
             let (from, to) = (self.dir.join(&entry.name), unfinished.join(&entry.name));
             // Kafka writes to the files that stay, so only the others can share an inode with their backup.
-            if !removed.contains(entry.name.as_str()) || self.storage.link(&from, &to).is_err() {
+            if !removed.contains(entry.name.as_str())
+                || from.is_symlink()
+                || self.storage.link(&from, &to).is_err()
+            {
                 self.copy(&from, &to)?;
             }
         }
@@ -110,12 +109,7 @@ impl<'a> MetadataLog<'a> {
 
     fn copy(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
         let len = self.storage.stat(from)?.len;
-        let hole = hole_at_end(self.storage, from, len)?;
-        self.storage.copy_range(from, 0, len - hole, to)?;
-        if hole > 0 {
-            self.storage.set_len(to, len)?;
-        }
-        Ok(())
+        self.storage.copy_range(from, 0, len, to)
     }
 
     /// Durably writes the guard file. Its first line is the hash of the plan.
@@ -135,7 +129,7 @@ impl<'a> MetadataLog<'a> {
     pub(super) fn release(&self) -> Result<(), DiskError> {
         self.storage.remove(&self.dir.join(GUARD_FILE))?;
         self.storage.sync_dir(&self.dir)?;
-        if self.is_undo && self.storage.list(&self.dir)?.is_empty() {
+        if self.is_undo && !self.dir.is_symlink() && self.storage.list(&self.dir)?.is_empty() {
             self.storage.remove_dir(&self.dir)?;
             self.storage.sync_dir(self.log_dir)?;
         }

@@ -10,7 +10,7 @@ use rustix::fs::{Access, access};
 use super::checks::is_changed;
 use super::new_owner::new_owner;
 use super::repair::entry_path;
-use crate::disk::Storage;
+use crate::disk::{Storage, files};
 use crate::plan::{FileOwner, LogDirPlan, Step, StepAction};
 
 /// Checks that a log dir's top-level files can be changed.
@@ -30,8 +30,13 @@ pub(in crate::engine) fn check_log_permissions(
     steps: &[&Step],
 ) -> Result<(), String> {
     let dir = log_dir.join(dir_name);
-    // Changing an owner or a mode needs no write permission on the directory.
-    let changes_names = |step: &&Step| !matches!(step.action, StepAction::SetOwner { .. });
+    // Changing an owner or a mode, or removing the directory itself, needs no write permission on it.
+    let changes_names = |step: &&Step| {
+        !matches!(
+            step.action,
+            StepAction::SetOwner { .. } | StepAction::RemoveDir
+        )
+    };
     if steps.iter().any(changes_names) {
         check_dir_writable(&dir)?;
     }
@@ -94,13 +99,13 @@ pub(super) fn check_dir_writable(dir: &Path) -> Result<(), String> {
 }
 
 fn check_access(path: &Path, wanted: Access) -> Result<(), String> {
-    access(path, wanted).map_err(|error| refusal(path, &error.into()))
+    files::check_access(path, wanted).map_err(|error| refusal(path, &error))
 }
 
 /// Checks for an immutable flag or a read-only mount. Otherwise only the directory's permissions decide about removal.
 fn check_not_immutable(path: &Path) -> Result<(), String> {
     match access(path, Access::WRITE_OK) {
-        Err(error @ (rustix::io::Errno::PERM | rustix::io::Errno::ROFS)) => {
+        Err(error @ (rustix::io::Errno::PERM | rustix::io::Errno::ROFS)) if !path.is_symlink() => {
             Err(refusal(path, &error.into()))
         }
         _ => Ok(()),
@@ -143,11 +148,14 @@ pub(in crate::engine) fn check_set_owner(path: &Path, to: &FileOwner) -> Result<
         ));
     }
     check_not_immutable(path)?;
+    files::check_attributes(path).map_err(|error| refusal(path, &error))?;
     check_chown(path, to.uid, to.gid)
 }
 
 fn refusal(path: &Path, error: &io::Error) -> String {
     let hint = match error.raw_os_error() {
+        // The refusal of a link has its own next step.
+        None => return format!("{} cannot be changed: {error}", path.display()),
         Some(nix::libc::EPERM) => "check its attributes with lsattr",
         Some(nix::libc::EROFS) => "remount the volume read-write",
         _ => "run as the broker's user or as root",

@@ -28,17 +28,11 @@ pub(in crate::engine) fn begin_copy(
     copy: &Path,
     steps: &[Step],
 ) -> Result<(), DiskError> {
-    let stat = storage.stat(source)?;
+    let owner = Ownership::of_dir(source)?;
     match storage.stat(copy) {
         Err(error) if error.is_not_found() => storage.create_dir(copy)?,
         found => drop(found?),
     }
-    let owner = Ownership {
-        uid: stat.uid,
-        gid: stat.gid,
-        mode: stat.mode,
-        attributes: Vec::new(),
-    };
     storage.set_owner(copy, &owner)?;
     let copied = steps
         .iter()

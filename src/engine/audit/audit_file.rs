@@ -6,13 +6,13 @@
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::backup::journal::end_torn_line;
 use crate::engine::job::job_spec::Confirmed;
 use crate::engine::store::plan_store::{create_dirs, sync_dir};
@@ -199,13 +199,7 @@ impl AuditFile {
     pub(in crate::engine) fn open(state_dir: &Path) -> Result<Self, DiskError> {
         create_dirs(state_dir)?;
         let path = lock_path(state_dir);
-        let lock = File::options()
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .mode(0o600)
-            .open(&path)
-            .map_err(DiskError::of(DiskAction::Open, &path))?;
+        let lock = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         let newest = locked(&lock, &path, || Newest::open(state_dir))?;
         Ok(Self {
             state_dir: state_dir.to_owned(),
@@ -258,7 +252,7 @@ impl AuditFile {
     fn rotate(&self) -> Result<(), DiskError> {
         for number in (0..MAX_FILES - 1).rev() {
             let from = self.name(number);
-            match std::fs::rename(&from, self.name(number + 1)) {
+            match files::rename(&from, &self.name(number + 1)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     return Err(DiskError::new(DiskAction::Rename, &from, error));
                 }
@@ -277,12 +271,7 @@ impl Newest {
     fn open(state_dir: &Path) -> Result<Self, DiskError> {
         let path = file_name(state_dir, 0);
         let open = || {
-            let file = File::options()
-                .append(true)
-                .read(true)
-                .create(true)
-                .mode(0o600)
-                .open(&path)?;
+            let file = files::append(&path)?;
             let inode = file.metadata()?.ino();
             Ok((file, inode))
         };

@@ -7,13 +7,12 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;
 use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use serde::{Deserialize, Serialize};
 
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::job::job_spec::{JobSpec, Who};
 use crate::engine::store::plan_store::{create_dirs, sync_dir, write_synced};
 use crate::engine::{EngineError, JobOutcome, StoredPlan};
@@ -131,13 +130,7 @@ impl Journal {
         create_dirs(&dir)?;
         sync_dir(state_dir)?;
         let path = journal_path(state_dir, hash);
-        let mut file = File::options()
-            .append(true)
-            .create(true)
-            .read(true)
-            .mode(0o600)
-            .open(&path)
-            .map_err(DiskError::of(DiskAction::Open, &path))?;
+        let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Open, &path))?;
         end_torn_line(&mut file).map_err(DiskError::of(DiskAction::Write, &path))?;
         sync_dir(&dir)?;
         Ok(Self {
@@ -364,7 +357,7 @@ pub(in crate::engine) fn drop_backup_records(
         bytes.push(b'\n');
     }
     write_synced(&temp, &bytes)?;
-    std::fs::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
+    files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
     Ok(sync_dir(&journals(state_dir))?)
 }
 

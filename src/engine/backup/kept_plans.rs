@@ -5,7 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::journal::{JournalContents, JournalLine, drop_backup_records, journal_hashes};
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
 use crate::engine::job::handle::{JobState, list_jobs};
 use crate::engine::{EngineError, JobOutcome, Who, plan_undo};
@@ -134,7 +134,7 @@ pub fn purge_backup(
     if !is_full {
         recorded?;
     }
-    match std::fs::remove_dir_all(&kept.dir) {
+    match files::remove_dir_all(&kept.dir) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             return Err(DiskError::new(DiskAction::Remove, &kept.dir, error).into());
         }

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::disk::{DiskAction, DiskError, Ownership, Storage};
+use crate::disk::{DiskAction, DiskError, Ownership, Storage, files};
 use crate::engine::EngineError;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::{hash_range, hole_at_end, is_zeros};
@@ -64,6 +64,9 @@ impl QuarantineDir<'_> {
         &self,
         cut: RemovedRange<'_>,
     ) -> Result<RangeBackup, DiskError> {
+        if !cut.in_place && cut.path.is_symlink() {
+            return self.back_up_link(cut);
+        }
         // The active segment's indexes are preallocated with 10 MiB each and hold only a few entries.
         let hole = match cut.quarantine {
             Quarantine::Regenerable if cut.is_whole() => {
@@ -116,6 +119,31 @@ impl QuarantineDir<'_> {
             }),
             path: (taken != BackupMethod::Nothing).then_some(target),
             sha256: sha256.filter(|_| hole == 0),
+        })
+    }
+
+    /// Keeps a link that is deleted or replaced. Its target stays where it is, and is not read.
+    fn back_up_link(&self, cut: RemovedRange<'_>) -> Result<RangeBackup, DiskError> {
+        let path = self.root.map(|root| backup_path(root, cut));
+        if let Some(target) = path.as_ref().filter(|it| !it.is_symlink()) {
+            self.storage.create_dir(target.parent().unwrap_or(target))?;
+            files::copy_link(cut.path, target)
+                .map_err(DiskError::of(DiskAction::Copy, cut.path))?;
+        }
+        let dir = cut.path.parent().unwrap_or(cut.path);
+        let owner = Ownership::of(dir).map_err(DiskError::of(DiskAction::Stat, dir))?;
+        let file = path.is_some().then(|| SavedFile {
+            path: path.clone(),
+            len: cut.until,
+            hole: 0,
+            sha256: None,
+            mtime_ns: cut.stamp.mtime_ns,
+            owner: file_owner(&owner),
+        });
+        Ok(RangeBackup {
+            file,
+            path,
+            sha256: None,
         })
     }
 
@@ -207,6 +235,9 @@ pub(in crate::engine) fn restore_to_temp(
         storage.set_len(temp, kept.len)?;
         return Ok(storage.set_mtime(temp, kept.mtime_ns)?);
     };
+    if is_link(kept) {
+        return Ok(files::copy_link(source, temp).map_err(DiskError::of(DiskAction::Copy, source))?);
+    }
     verify_backup(storage, kept)?;
     let stat = storage.stat(source)?;
     let is_itself = stat.mtime_ns == kept.mtime_ns
@@ -219,12 +250,17 @@ pub(in crate::engine) fn restore_to_temp(
     Ok(storage.set_mtime(temp, kept.mtime_ns)?)
 }
 
+/// Checks whether the backup is of a symbolic link.
+fn is_link(kept: &SavedFile) -> bool {
+    kept.sha256.is_none() && kept.path.as_ref().is_some_and(|it| it.is_symlink())
+}
+
 /// Verifies the length and the hash of a backup.
 pub(in crate::engine) fn verify_backup(
     storage: &dyn Storage,
     kept: &SavedFile,
 ) -> Result<(), EngineError> {
-    let Some(path) = &kept.path else {
+    let Some(path) = kept.path.as_ref().filter(|_| !is_link(kept)) else {
         return Ok(());
     };
     let len = storage.stat(path)?.len;

@@ -3,7 +3,6 @@
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _, SeekFrom};
-use std::os::unix::fs::OpenOptionsExt;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -17,7 +16,7 @@ use serde::Deserialize;
 use super::job_dir::{JobDir, jobs_dir};
 use super::job_spec::{JobId, JobSpec};
 use super::progress_file::read_progress;
-use crate::disk::{DiskAction, DiskError, changes_forbidden};
+use crate::disk::{DiskAction, DiskError, changes_forbidden, files};
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::{EngineError, JobEvent, JobOutcome, LogState, Progress};
@@ -236,12 +235,7 @@ fn spawn(state_dir: &Path, id: &JobId, dir: &JobDir) -> Result<Child, EngineErro
         .unwrap_or_else(|| PathBuf::from("/proc/self/exe"));
     let log = |name: &str| {
         let path = dir.file(name);
-        File::options()
-            .append(true)
-            .create(true)
-            .mode(0o600)
-            .open(&path)
-            .map_err(DiskError::of(DiskAction::Create, &path))
+        files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))
     };
     let log_file = JOB_LOG_FILE.get().into_iter();
     Command::new(&program)

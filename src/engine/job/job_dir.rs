@@ -15,7 +15,7 @@ use std::path::{Path, PathBuf};
 
 use super::job_spec::{JobId, JobSpec};
 use super::process::ProcessId;
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::store::plan_store::{create_dirs, write_synced};
 use crate::engine::{EngineError, JobOutcome};
 use crate::terms::Timestamp;
@@ -37,7 +37,7 @@ impl JobDir {
         for number in 0.. {
             let id = job_id(spec.started_at, &spec.plan, number);
             let dir = jobs.join(&id.0);
-            match std::fs::create_dir(&dir) {
+            match files::create_dir(&dir, 0o700) {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
                 Err(error) => {
                     return Err(DiskError::new(DiskAction::Create, &dir, error).into());
@@ -91,7 +91,7 @@ impl JobDir {
         let temp = self.file(&format!("pid.{}", std::process::id()));
         write_synced(&temp, text.unwrap_or_default().as_bytes())?;
         let whole = self.file("pid");
-        std::fs::rename(&temp, &whole).map_err(DiskError::of(DiskAction::Rename, &temp))
+        files::rename(&temp, &whole).map_err(DiskError::of(DiskAction::Rename, &temp))
     }
 
     /// Returns the job's process, if it is still running.
@@ -113,7 +113,7 @@ impl JobDir {
         let text =
             serde_json::to_vec(outcome).map_err(|error| EngineError::damaged(&path, &error))?;
         write_synced(&temp, &text)?;
-        std::fs::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
+        files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp))?;
         Ok(())
     }
 

@@ -3,7 +3,6 @@
 use std::fs::File;
 use std::io::Write as _;
 use std::mem::ManuallyDrop;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -16,7 +15,7 @@ use super::context::{Emit, JobContext};
 use super::job_dir::JobDir;
 use super::job_spec::JobId;
 use super::progress_file::ProgressFile;
-use crate::disk::{DiskAction, DiskError, RealStorage, report_hangs_to, watch_log_dirs};
+use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
 use crate::engine::apply::run::apply;
 use crate::engine::store::plan_store::PlanStore;
 use crate::engine::{EngineError, JobEvent, JobOutcome, Phase};
@@ -115,12 +114,7 @@ struct EventsFile {
 impl EventsFile {
     fn create(dir: &JobDir) -> Result<Arc<Self>, DiskError> {
         let path = dir.file("events.jsonl");
-        let file = File::options()
-            .append(true)
-            .create(true)
-            .mode(0o600)
-            .open(&path)
-            .map_err(DiskError::of(DiskAction::Create, &path))?;
+        let file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
         Ok(Arc::new(Self {
             file,
             buffered: Mutex::default(),

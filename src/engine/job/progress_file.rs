@@ -10,10 +10,10 @@
 //! A reader that meets a half-written file sees a wrong CRC and reads again.
 
 use std::fs::File;
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::{EngineError, Progress};
 
 const MAGIC: &[u8; 8] = b"KRPROG01";
@@ -38,13 +38,8 @@ impl ProgressFile {
             .map(|dir| BYTES_PER_DIR + 6 * dir.log_dir.as_os_str().len())
             .sum();
         let size = (HEADER_LEN + BYTES_PER_DIR + paths).next_multiple_of(4096);
-        let file = File::options()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(0o600)
-            .open(path)
-            .map_err(DiskError::of(DiskAction::Create, path))?;
+        let file =
+            files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
         let this = Self { file, size };
         this.write(first)
             .map_err(DiskError::of(DiskAction::Write, path))?;

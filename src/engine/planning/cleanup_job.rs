@@ -350,23 +350,24 @@ impl CleanupDir {
                     proof,
                 }
             };
-            if kind == UsageKind::IndexCache && log.files.is_empty() && log.error.is_none() {
-                continue;
-            }
             if log.is_deleted_whole() {
+                // Kafka too deletes only the link.
+                let is_link = path.join(&log.name).is_symlink();
+                let files: Vec<&Listed> = log.files.iter().filter(|_| !is_link).collect();
+                if kind == UsageKind::IndexCache && files.is_empty() && log.error.is_none() {
+                    continue;
+                }
                 let proof = match kind {
-                    _ if log.files.iter().any(|file| !is_regular_file(file)) => {
-                        StaleProof::Missing(
-                            "it contains something that is not a regular file".to_owned(),
-                        )
-                    }
+                    _ if files.iter().any(|file| !is_regular_file(file)) => StaleProof::Missing(
+                        "it contains something that is not a regular file".to_owned(),
+                    ),
                     _ if log.error.is_some() => {
                         StaleProof::Missing(log.error.clone().unwrap_or_default())
                     }
                     UsageKind::DeleteDirs | UsageKind::IndexCache => StaleProof::Proved,
                     _ => (spec.proof)(path, &log.parsed, topic_id(storage, &path.join(&log.name))),
                 };
-                found.push(leftover(kind, log.files.iter().collect(), proof));
+                found.push(leftover(kind, files, proof));
                 continue;
             }
             if kind == UsageKind::Metadata {

@@ -8,13 +8,13 @@
 //! A content is checked against its hash when it is read.
 
 use std::collections::HashMap;
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::EngineError;
 use crate::plan::{Content, hex, sha256};
 
@@ -42,12 +42,7 @@ struct PackState {
 impl ContentPack {
     /// Creates an empty pack.
     pub(in crate::engine) fn create(path: &Path) -> Result<Self, DiskError> {
-        let mut file = OpenOptions::new()
-            .read(true)
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(path)
+        let mut file = files::create_new(path, files::PRIVATE)
             .map_err(DiskError::of(DiskAction::Create, path))?;
         file.write_all(MAGIC)
             .map_err(DiskError::of(DiskAction::Write, path))?;

@@ -4,15 +4,13 @@
 //! records let them report such damage anyway. A record counts only while the damaged bytes are still on disk.
 
 use std::collections::HashMap;
-use std::fs::{self, File};
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::fs::{self};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::plan_store::create_dirs;
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::log::{DamagedPlace, Finding};
 use crate::plan::{FileStamp, sha256};
 
@@ -101,7 +99,7 @@ impl DamageStore {
             return Ok(());
         }
         if records.is_empty() {
-            return fs::remove_file(&path).map_err(DiskError::of(DiskAction::Remove, &path));
+            return files::remove_file(&path).map_err(DiskError::of(DiskAction::Remove, &path));
         }
         create_dirs(&self.folder)?;
         let dir_name = dir_name.to_owned();
@@ -111,17 +109,5 @@ impl DamageStore {
 }
 
 fn write_atomically(path: &Path, content: &PartitionFile) -> std::io::Result<()> {
-    let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
-    let mut options = File::options();
-    options.create(true).write(true).truncate(true).mode(0o600);
-    let mut file = options.open(&temporary)?;
-    let written = file
-        .write_all(&serde_json::to_vec(content)?)
-        .and_then(|()| file.sync_all())
-        .and_then(|()| fs::rename(&temporary, path));
-    if written.is_err() {
-        // The first error is the one to report.
-        let _ = fs::remove_file(&temporary);
-    }
-    written
+    files::replace(path, &serde_json::to_vec(content)?, files::PRIVATE)
 }

@@ -7,14 +7,12 @@
 //! | `STATE/live/in-force/HASH.json` | from just before it is sent until it is rejected or its old values are restored |
 
 use std::fs::File;
-use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::plan_store::{create_dirs, sync_dir};
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, audit_line};
 use crate::engine::{Confirmed, EngineError, Who};
 use crate::plan::loss::LossAccount;
@@ -280,20 +278,9 @@ pub(super) fn find_hash(plans: &Path, prefix: &str) -> Result<String, EngineErro
 pub(super) fn write(dir: &Path, name: &str, value: &impl Serialize) -> Result<(), EngineError> {
     create_dirs(dir)?;
     let path = dir.join(format!("{name}.json"));
-    let staged = dir.join(format!(".{name}.{}", std::process::id()));
     let failed = |error| DiskError::new(DiskAction::Write, &path, error);
     let bytes = serde_json::to_vec(value).map_err(|error| failed(error.into()))?;
-    let mut file = File::options()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(&staged)
-        .map_err(failed)?;
-    file.write_all(&bytes)
-        .and_then(|()| file.sync_all())
-        .map_err(failed)?;
-    std::fs::rename(&staged, &path).map_err(failed)?;
+    files::replace(&path, &bytes, files::PRIVATE).map_err(failed)?;
     Ok(sync_dir(dir)?)
 }
 
@@ -319,7 +306,7 @@ pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, Engin
 }
 
 pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
-    match std::fs::remove_file(path) {
+    match files::remove_file(path) {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(DiskError::new(DiskAction::Remove, path, error).into())
         }

@@ -4,7 +4,6 @@
 
 use std::fs::File;
 use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::content_pack::ContentPack;
 use super::plan_file;
 use super::plan_hash::plan_hash;
-use crate::disk::{DiskAction, DiskError, release_free_memory};
+use crate::disk::{DiskAction, DiskError, files, release_free_memory};
 use crate::engine::EngineError;
 use crate::engine::job::process::is_alive;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
@@ -109,7 +108,7 @@ impl Staging {
 impl Drop for RemoveOnDrop {
     fn drop(&mut self) {
         // The folder is already gone if it became a plan's. After any other failure, the next save tries again.
-        let _ = std::fs::remove_dir_all(&self.0);
+        let _ = files::remove_dir_all(&self.0);
     }
 }
 
@@ -154,7 +153,7 @@ impl PlanStore {
         pack.sync()
             .map_err(DiskError::of(DiskAction::Sync, &dir.0.join(CONTENTS)))?;
         sync_dir(&dir.0)?;
-        match std::fs::rename(&dir.0, &folder) {
+        match files::rename(&dir.0, &folder) {
             Ok(()) => sync_dir(&self.plans)?,
             // Another krescue stored the same plan meanwhile.
             Err(_) if folder.join(PLAN).exists() => return self.open(&hash),
@@ -197,12 +196,12 @@ impl PlanStore {
         let number = NEXT_TEMP_NUMBER.fetch_add(1, Ordering::Relaxed);
         let temp = folder.join(format!("{PLAN}.{}.{number}", std::process::id()));
         let written = write_plan(&temp, &mut stored.plan).map_err(|_| ());
-        let renamed = written.and_then(|()| std::fs::rename(&temp, &path).map_err(|_| ()));
+        let renamed = written.and_then(|()| files::rename(&temp, &path).map_err(|_| ()));
         // If the state volume is full, the stored file stays as it was. The refreshed findings are still returned.
         if renamed.is_err() {
             let path = path.display();
             tracing::warn!(target: "engine", "krescue could not update the findings in {path}. The plan is valid.");
-            let _ = std::fs::remove_file(&temp);
+            let _ = files::remove_file(&temp);
         }
         Ok(stored)
     }
@@ -315,7 +314,7 @@ impl PlanStore {
                 .and_then(|pid| pid.parse().ok());
             if pid.is_some_and(|pid| !is_alive(pid)) {
                 tracing::debug!(target: "engine", path = ?entry.path(), "Removing a stale staging folder");
-                let _ = std::fs::remove_dir_all(entry.path());
+                let _ = files::remove_dir_all(&entry.path());
             }
         }
     }
@@ -352,22 +351,13 @@ fn contents_of(plan: &mut RecoveryPlan) -> impl Iterator<Item = &mut Content> {
 
 /// Creates a directory and its parents with mode 0700.
 pub(in crate::engine) fn create_dirs(dir: &Path) -> Result<(), DiskError> {
-    std::fs::DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(dir)
-        .map_err(DiskError::of(DiskAction::Create, dir))
+    files::create_dir_all(dir, 0o700).map_err(DiskError::of(DiskAction::Create, dir))
 }
 
 /// Writes a file with mode 0600 and syncs it.
 pub(in crate::engine) fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    let mut file = File::options()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(path)
-        .map_err(DiskError::of(DiskAction::Create, path))?;
+    let mut file =
+        files::create(path, files::PRIVATE).map_err(DiskError::of(DiskAction::Create, path))?;
     file.write_all(bytes)
         .and_then(|()| file.sync_all())
         .map_err(DiskError::of(DiskAction::Write, path))
@@ -381,7 +371,7 @@ pub(in crate::engine) fn sync_dir(dir: &Path) -> Result<(), DiskError> {
 }
 
 fn remove_if_there(path: &Path) -> Result<(), DiskError> {
-    match std::fs::remove_file(path) {
+    match files::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(DiskError::new(DiskAction::Remove, path, error))
         }

@@ -6,14 +6,13 @@
 //! | `STATE/live/throttles/KEY.lock` | locked while a balance of that broker runs |
 
 use std::fs::{File, TryLockError};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::live_store::{names, read, remove, write};
 use super::plan_store::create_dirs;
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::EngineError;
 use crate::plan::{LivePlan, sha256};
 
@@ -60,11 +59,7 @@ impl BalanceLock {
         let cluster = sha256(cluster_id.unwrap_or_default().as_bytes());
         let key = format!("{cluster:.16}-{broker}");
         let path = dir.join(format!("{key}.lock"));
-        let file = File::options()
-            .append(true)
-            .create(true)
-            .mode(0o600)
-            .open(&path);
+        let file = files::append(&path);
         let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
         match file.try_lock() {
             Ok(()) => Ok(Some(Self {

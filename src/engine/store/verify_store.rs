@@ -3,13 +3,12 @@
 use std::collections::HashMap;
 use std::fs::File;
 use std::io::{BufRead as _, BufReader, Write as _};
-use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::plan_store::create_dirs;
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::EngineError;
 use crate::log::Finding;
 use crate::plan::{FileStamp, sha256};
@@ -61,14 +60,12 @@ impl VerifyStore {
                 }
             }
         }
-        let file = File::options()
-            .create(true)
-            .write(true)
-            .append(resume)
-            .truncate(!resume)
-            .mode(0o600)
-            .open(&path)
-            .map_err(DiskError::of(DiskAction::Create, &path))?;
+        let file = if resume {
+            files::append(&path)
+        } else {
+            files::create(&path, files::PRIVATE)
+        };
+        let file = file.map_err(DiskError::of(DiskAction::Create, &path))?;
         Ok(Self {
             path,
             known,

@@ -1,11 +1,9 @@
 //! Stores a bounded history of each volume's used space, as JSON lines in `STATE/volumes.jsonl`.
 
-use std::fs::File;
 use std::io::Write as _;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use crate::disk::{DiskAction, DiskError};
+use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::store::plan_store::{create_dirs, write_synced};
 use crate::plan::volumes::{UsedSample, WINDOWS_MS};
 use crate::terms::Timestamp;
@@ -55,15 +53,10 @@ pub fn keep_volume_samples(
         let text: Vec<u8> = kept.chain(due).flat_map(line).collect();
         let temp = state_dir.join(format!("{FILE}.tmp"));
         write_synced(&temp, &text)?;
-        return std::fs::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp));
+        return files::rename(&temp, &path).map_err(DiskError::of(DiskAction::Rename, &temp));
     }
     let text: Vec<u8> = due.into_iter().flat_map(line).collect();
-    let mut file = File::options()
-        .append(true)
-        .create(true)
-        .mode(0o600)
-        .open(&path)
-        .map_err(DiskError::of(DiskAction::Create, &path))?;
+    let mut file = files::append(&path).map_err(DiskError::of(DiskAction::Create, &path))?;
     file.write_all(&text)
         .map_err(DiskError::of(DiskAction::Write, &path))
 }

@@ -1,15 +1,14 @@
 //! Writes, rotates and reads backups of the cluster's metadata.
 
-use std::fs::{self, DirBuilder, File, Permissions};
-use std::io::{self, Write as _};
+use std::fs::{self, File};
+use std::io::{self};
 use std::num::NonZeroUsize;
-use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
 use super::leader::fetch_committed;
 use super::node::{inspect, read_node, unreadable};
 use crate::cluster::inspection::LogEnd;
-use crate::disk::RealStorage;
+use crate::disk::{RealStorage, files};
 use crate::engine::read_current_files;
 use crate::format::quantity::duration_text;
 use crate::ops::broker::candidate::real_path;
@@ -51,11 +50,7 @@ pub(crate) fn save_backup(
             .because(&error)
             .hint("Name a directory that this user can write to, on a volume with free space.")
     };
-    DirBuilder::new()
-        .recursive(true)
-        .mode(0o700)
-        .create(dir)
-        .map_err(unwritable)?;
+    files::create_dir_all(dir, 0o700).map_err(unwritable)?;
     // Two runs must not delete each other's file.
     let folder = File::open(dir).map_err(unwritable)?;
     rustix::fs::flock(&folder, rustix::fs::FlockOperation::LockExclusive)
@@ -81,7 +76,7 @@ pub(crate) fn save_backup(
     let is_written = same.is_none();
     let path = same.unwrap_or_else(|| dir.join(backup.file_name()));
     if is_written {
-        write_private(dir, &path, &backup.encode())
+        files::replace(&path, &backup.encode(), files::PRIVATE)
             .and_then(|()| folder.sync_all())
             .map_err(unwritable)?;
         read_backup(&path)?;
@@ -90,7 +85,7 @@ pub(crate) fn save_backup(
     let deleted: Vec<PathBuf> = older.into_iter().map(|(_, path)| path).collect();
     deleted
         .iter()
-        .try_for_each(fs::remove_file)
+        .try_for_each(|it| files::remove_file(it))
         .map_err(unwritable)?;
 
     let lag = context.now.0.saturating_sub(backup.as_of().0);
@@ -197,18 +192,6 @@ fn siblings(dir: &Path, backup: &Backup) -> io::Result<Vec<(LogEnd, PathBuf)>> {
     }
     found.sort();
     Ok(found)
-}
-
-/// Creates `path` with all of `bytes` or not at all, for its owner only.
-fn write_private(dir: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut builder = tempfile::Builder::new();
-    let mut file = builder
-        .prefix(".krescue-")
-        .permissions(Permissions::from_mode(0o600))
-        .tempfile_in(dir)?;
-    file.write_all(bytes)?;
-    file.as_file().sync_all()?;
-    file.persist(path).map(drop).map_err(|it| it.error)
 }
 
 /// Reads a backup, and checks its checksum and its records.

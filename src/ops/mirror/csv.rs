@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::ops::RangeFrom;
 use std::path::{Path, PathBuf};
 
+use crate::disk::files;
 use crate::mirror::FailoverPosition;
 use crate::ops::{ErrorCode, OpError};
 use crate::terms::printable::{is_unprintable, printable};
@@ -23,13 +24,13 @@ pub(crate) fn write_csv<'a>(
             .because(error)
             .hint("Pass a writable directory: --csv DIR.")
     };
-    std::fs::create_dir_all(dir).map_err(|error| failed(dir, &error))?;
+    files::create_dir_all(dir, 0o777).map_err(|error| failed(dir, &error))?;
     let contents = contents(positions);
     let names = file_names(contents.keys().copied());
     let mut files = BTreeMap::new();
     for ((group, name), lines) in names.into_iter().zip(contents.values()) {
         let path = dir.join(name);
-        std::fs::write(&path, lines).map_err(|error| failed(&path, &error))?;
+        files::write(&path, lines).map_err(|error| failed(&path, &error))?;
         files.insert(group, path);
     }
     Ok(files)

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use crate::disk::files;
 use crate::engine::{AcknowledgedCut, Donor, DonorError, SalvageSpec};
 use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::log::{Finding, FindingCode};
@@ -155,7 +156,7 @@ fn checked_donor(dir: &Path, inspection: &Inspection) -> Result<PathBuf, String>
     if own.any(|it| is_it(it) || is_replica && is_it(&it.join(name))) {
         return Err("this is the damaged replica itself".to_owned());
     }
-    Ok(real)
+    files::real_dir(dir).map_err(|error| error.to_string())
 }
 
 /// Returns the findings that say why a partition is not salvaged.

@@ -1,11 +1,12 @@
 //! Writes a recording, one JSON line for each fact.
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io::{self, BufWriter, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
+use crate::disk::files;
 use crate::observe::BootReport;
 use crate::ops::{ErrorCode, OpError};
 use crate::present::recording::{Fact, Header, Recorded};
@@ -54,7 +55,7 @@ impl Recorder {
                 "Choose a path outside the log dirs. Unexpected files there can make Kafka fail.",
             ));
         }
-        let file = OpenOptions::new().write(true).create_new(true).open(&path);
+        let file = files::create_new(&path, files::SHARED);
         let file = file.map_err(|error| {
             OpError::usage(format!("cannot record to {}", path.display()))
                 .code(ErrorCode::FileUnwritable)

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::PartitionRecords;
-use crate::disk::RealStorage;
+use crate::disk::{RealStorage, files};
 use crate::engine::{ExportFilter, ExportSink, ExportedRecord, Isolation, RecordLines, Skipped};
 use crate::ops::OpError;
 use crate::present::text::plural;
@@ -59,11 +59,9 @@ impl PartitionRecords {
             let text = format!("{} already exists. Choose another name", file.display());
             return Err(OpError::refused(text));
         }
-        let mut builder = tempfile::Builder::new();
-        let partial = builder.prefix("krescue-export-").suffix(".partial");
-        let partial = partial.tempfile_in(&folder).map_err(failed)?;
+        let partial = files::TempFile::beside(&file).map_err(failed)?;
         let mut sink = Sink {
-            lines: RecordLines::new(partial.as_file(), false),
+            lines: RecordLines::new(&partial.file, false),
             skipped: 0,
         };
         let filter = ExportFilter {
@@ -78,10 +76,8 @@ impl PartitionRecords {
             .export(&RealStorage, &self.limiter, &filter, &mut sink);
         let (counts, skipped) = (counts.map_err(failed)?, sink.skipped);
         sink.lines.flush().map_err(failed)?;
-        partial.as_file().sync_all().map_err(failed)?;
-        partial
-            .persist_noclobber(&file)
-            .map_err(|it| failed(it.error))?;
+        partial.file.sync_all().map_err(failed)?;
+        partial.keep_as(&file).map_err(failed)?;
         let records = plural(counts.records, "record", "records");
         let left_out = [
             (counts.aborted_records, "aborted record", "aborted records"),

@@ -1,9 +1,8 @@
 //! Writes the file for the textfile collector of `node_exporter`.
 
-use std::io::Write as _;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use crate::disk::files;
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::present::status::Status;
@@ -38,18 +37,8 @@ pub(crate) fn write_metrics(
         presence: inspection.presence.summary(),
         now: context.now,
     };
-    // The collector reads only names that end in .prom.
-    let temporary = absolute.with_extension(format!("{}.tmp", std::process::id()));
-    let write = || -> std::io::Result<()> {
-        let mut file = std::fs::File::create(&temporary)?;
-        // The collector runs as another user, and the umask would restrict a mode that is given at creation.
-        file.set_permissions(std::fs::Permissions::from_mode(0o644))?;
-        file.write_all(metrics(status, &subject).as_bytes())?;
-        file.sync_all()?;
-        std::fs::rename(&temporary, &absolute)
-    };
-    write().map_err(|error| {
-        let _ = std::fs::remove_file(&temporary);
+    // The collector runs as another user.
+    files::replace(&absolute, metrics(status, &subject).as_bytes(), 0o644).map_err(|error| {
         OpError::failed(format!("cannot write {}", path.display()))
             .code(ErrorCode::FileUnwritable)
             .because(&error)

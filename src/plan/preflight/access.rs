@@ -147,6 +147,8 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
     let is_known =
         |dir: &&LogDirFacts| dir.state == DirState::Listed || dir.access != Access::default();
     for dir in facts.dirs.iter().filter(is_dir).filter(is_known) {
+        // The broker's user may be able to edit log.dirs, and must not be given any directory that it names.
+        let is_log_dir = dir.state != DirState::Listed || dir.entry(META_PROPERTIES).is_some();
         let top_level = denied_at_top_level(user, dir);
         if let Some(first) = top_level.first() {
             let at_boot = offline(facts, &dir.path);
@@ -158,8 +160,13 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
                 )
                 .dir(&dir.path)
                 .file(first.name)
-                .next(next_step(user, &dir.path, &top_level))
-                .fix(top_level.iter().map(|refused| dir_fix(user, refused))),
+                .next(next_step(user, &dir.path, &top_level, is_log_dir))
+                .fix(
+                    top_level
+                        .iter()
+                        .filter(|_| is_log_dir)
+                        .map(|refused| dir_fix(user, refused)),
+                ),
             );
         }
         for log in &dir.partitions {
@@ -191,8 +198,18 @@ pub(super) fn owner(facts: &StartupFacts) -> Vec<Problem> {
                 .dir(&dir.path)
                 .partition(&log.dir_name)
                 .file(first.name)
-                .next(next_step(user, &dir.path.join(&log.dir_name), &refused))
-                .fix(refused.iter().map(|refused| step(user, refused))),
+                .next(next_step(
+                    user,
+                    &dir.path.join(&log.dir_name),
+                    &refused,
+                    is_log_dir,
+                ))
+                .fix(
+                    refused
+                        .iter()
+                        .filter(|_| is_log_dir)
+                        .map(|refused| step(user, refused)),
+                ),
             );
         }
     }
@@ -226,11 +243,13 @@ fn text(user: &StartupUser, first: &Denied<'_>, count: usize, at_boot: StartupEf
     )
 }
 
-fn next_step(user: &StartupUser, dir: &Path, refused: &[Denied<'_>]) -> String {
-    format!(
-        "Run krescue preflight --fix to change the owner, or run: {}",
-        chown_command(Some(user), dir, refused)
-    )
+fn next_step(user: &StartupUser, dir: &Path, refused: &[Denied<'_>], is_log_dir: bool) -> String {
+    let command = chown_command(Some(user), dir, refused);
+    if is_log_dir {
+        format!("Run krescue preflight --fix to change the owner, or run: {command}")
+    } else {
+        format!("The log dir has no {META_PROPERTIES}. If it really is Kafka's, run: {command}")
+    }
 }
 
 /// Returns the owner as `chown` takes it. `NAME:` means the login group, which a bare uid does not have.

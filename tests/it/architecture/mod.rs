@@ -236,3 +236,30 @@ fn slices_are_sorted_through_one_copy_of_the_stable_sort() {
     let paths: Vec<_> = sorting.map(|file| file.path.to_str().unwrap()).collect();
     assert_eq!(paths, ["terms/order.rs"], "use the methods of terms::Order");
 }
+
+/// A call of `std::fs` would follow the links of the broker's user with root's rights.
+#[test]
+fn only_the_disk_layer_changes_files() {
+    let change = r"\bfs::(write|copy|rename|remove_\w+|create_dir\w*|set_permissions|hard_link|symlink|l?chown)\b|\bFile::(create|options)|\b(OpenOptions|DirBuilder|tempfile_in)\b";
+    let change = regex::Regex::new(change).unwrap();
+    // These read /dev/kmsg, and count the requests to a demo's cluster.
+    let exempt = [
+        "disk",
+        "observe/kernel_records.rs",
+        "client/recorded/mod.rs",
+    ];
+    let mut found = Vec::new();
+    for file in all_files() {
+        if !exempt.iter().any(|it| file.path.starts_with(it)) {
+            let calls = change.find_iter(&file.code);
+            found.extend(calls.map(|it| {
+                format!(
+                    "{}: use disk::files, not {}",
+                    file.path.display(),
+                    it.as_str()
+                )
+            }));
+        }
+    }
+    assert_none(found);
+}

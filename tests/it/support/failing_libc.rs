@@ -10,6 +10,7 @@ use std::io::{Seek as _, Write as _};
 use std::ops::Range;
 use std::path::PathBuf;
 
+const AT_FDCWD: c_int = -100;
 const EIO: c_int = 5;
 const EMFILE: c_int = 24;
 const RTLD_NEXT: isize = -1;
@@ -19,9 +20,10 @@ unsafe extern "C" {
     fn __errno_location() -> *mut c_int;
 }
 
-fn named(path: *const c_char) -> Option<PathBuf> {
+fn named_in(dir: c_int, path: *const c_char) -> Option<PathBuf> {
     // SAFETY: libc's callers give a string that ends with a zero.
-    std::path::absolute(unsafe { CStr::from_ptr(path) }.to_str().ok()?).ok()
+    let name = unsafe { CStr::from_ptr(path) }.to_str().ok()?;
+    std::path::absolute(opened(dir).unwrap_or_default().join(name)).ok()
 }
 
 fn opened(fd: c_int) -> Option<PathBuf> {
@@ -62,9 +64,10 @@ macro_rules! interpose {
     };
 }
 
-interpose!(open64(path: *const c_char, flags: c_int, mode: u32) -> c_int, named(path), EMFILE);
-interpose!(mkdir(path: *const c_char, mode: u32) -> c_int, named(path), EIO);
-interpose!(rename(from: *const c_char, to: *const c_char) -> c_int, named(from), EIO);
+interpose!(open64(path: *const c_char, flags: c_int, mode: u32) -> c_int, named_in(AT_FDCWD, path), EMFILE);
+interpose!(openat(dir: c_int, path: *const c_char, flags: c_int, mode: u32) -> c_int, named_in(dir, path), EMFILE);
+interpose!(mkdirat(dir: c_int, path: *const c_char, mode: u32) -> c_int, named_in(dir, path), EIO);
+interpose!(renameat(dir: c_int, from: *const c_char, to_dir: c_int, to: *const c_char) -> c_int, named_in(dir, from), EIO);
 interpose!(read(fd: c_int, to: *mut u8, len: usize) -> isize, opened(fd), EIO);
 interpose!(pread64(fd: c_int, to: *mut u8, len: usize, at: i64) -> isize, opened(fd), EIO, at..at + len as i64);
 interpose!(write(fd: c_int, from: *const u8, len: usize) -> isize, opened(fd), EIO);

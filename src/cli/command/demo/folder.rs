@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
 use crate::cli::args::{Scenario, Story};
+use crate::disk::files;
 use crate::engine::{JobState, list_jobs};
 use crate::ops::{ErrorCode, OpError};
 use crate::settings::is_tmpfs;
@@ -64,7 +65,7 @@ fn remove_abandoned(parent: &Path) {
         let is_dead = pid.is_some_and(|pid| !Path::new("/proc").join(pid.to_string()).exists());
         if is_dead && !has_running_job(&entry.path()) {
             // Another user's folder stays.
-            let _ = fs::remove_dir_all(entry.path());
+            let _ = files::remove_dir_all(&entry.path());
         }
     }
 }

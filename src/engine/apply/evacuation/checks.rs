@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use crate::disk::{LockError, LogDirListing, LogDirLock, Ownership, Storage, Volume, VolumeSpace};
-use crate::engine::apply::checks::check_volume;
+use crate::engine::apply::checks::{check_volume, real_path};
 use crate::engine::apply::dir_progress::check_resumed_dir;
 use crate::engine::apply::obstacles::Obstacle;
 use crate::engine::apply::permission::{check_chown, check_dir_writable};
@@ -80,13 +80,7 @@ pub(in crate::engine::apply) fn lock_targets(
     };
     unchanged(plan.source)?;
     plan.others.iter().try_for_each(unchanged)?;
-    let source = storage.stat(&plan.source.path).map_err(|it| it.message())?;
-    let owner = Ownership {
-        uid: source.uid,
-        gid: source.gid,
-        mode: source.mode,
-        attributes: Vec::new(),
-    };
+    let owner = Ownership::of_dir(&plan.source.path).map_err(|it| it.message())?;
     let is_used = |dir: &&LogDirPlan| !dir.mends.is_empty();
     for dir in plan
         .others
@@ -94,25 +88,27 @@ pub(in crate::engine::apply) fn lock_targets(
         .filter(|it| it.stamps.is_empty())
         .filter(is_used)
     {
-        let created = storage.create_dir(&dir.path);
-        let created = created.and_then(|()| storage.set_owner(&dir.path, &owner));
-        created.map_err(|it| it.message())?;
+        // The broker's user must be able to pass through new parents too.
+        let parents = dir.path.ancestors().skip(1).take_while(|it| !it.exists());
+        let new: Vec<&Path> = parents.chain([dir.path.as_path()]).collect();
+        storage.create_dir(&dir.path).map_err(|it| it.message())?;
+        for dir in new {
+            storage.set_owner(dir, &owner).map_err(|it| it.message())?;
+        }
     }
-    let real = |dir: &Path| dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
     let changed = plan
         .others
         .iter()
         .filter(|it| !it.stamps.is_empty() || is_used(it));
-    let changed: Vec<PathBuf> = changed.map(|it| real(&it.path)).collect();
+    let changed: Vec<PathBuf> = changed.map(|it| real_path(&it.path)).collect();
     let mut locks = Vec::new();
-    let mut dirs: Vec<PathBuf> = all.iter().map(|it| real(it)).collect();
-    dirs.retain(|it| *it != real(&plan.source.path));
-    dirs.sort();
-    dirs.dedup();
-    for dir in dirs {
-        match LogDirLock::acquire(storage, &dir) {
+    for dir in all
+        .iter()
+        .filter(|it| real_path(it) != real_path(&plan.source.path))
+    {
+        match LogDirLock::acquire(storage, dir) {
             Ok(lock) => locks.push(lock),
-            Err(LockError::Disk(_)) if !changed.contains(&dir) => {}
+            Err(LockError::Disk(_)) if !changed.contains(&real_path(dir)) => {}
             Err(LockError::Disk(error)) => return Err(error.message()),
             Err(held @ LockError::Held { .. }) => return Err(format!("{held}: stop it first")),
         }

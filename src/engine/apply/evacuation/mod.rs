@@ -17,9 +17,10 @@ pub(super) use self::checks::{check_targets, lock_targets};
 use self::rescue::Rescue;
 use self::staging::{BeginError, StagedFile, Staging};
 use super::apply_log::ApplyShared;
-use super::dir_files::{begin_arrival, finish_log_dir, write_checkpoint};
+use super::dir_files::{begin_arrival, finish_log_dir, write_checkpoint, write_owned};
 use super::log_failure::ApplyFailure;
-use crate::disk::watch_failing_dir;
+use super::new_owner::new_owner;
+use crate::disk::{Ownership, unless_hung, watch_failing_dir};
 use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{Audit, PartitionAudit, action_lengths};
 use crate::engine::read::dir_facts::read_whole;
@@ -129,11 +130,22 @@ impl<'a> Job<'a> {
     fn prepare_targets(&self) -> Result<(), ApplyFailure> {
         let (storage, source) = (self.shared.storage, &self.plan.source.path);
         let used: BTreeSet<&Path> = self.plan.copies().map(|(_, to)| to).collect();
+        let owner_of =
+            |name: &str| unless_hung(&source.join(name), |it| Ownership::of(it).ok()).flatten();
         for dir in self.plan.others {
             if dir.mends.is_empty() && !used.contains(dir.path.as_path()) {
                 continue;
             }
             finish_log_dir(storage, self.shared.journal, dir)?;
+            for written in dir.mends.iter().filter(|_| dir.stamps.is_empty()) {
+                if let Some(owner) = owner_of(written.name()) {
+                    let owner = Ownership {
+                        mode: owner.mode,
+                        ..new_owner(&dir.path, &dir.path.join(written.name()))?
+                    };
+                    storage.set_owner(&dir.path.join(written.name()), &owner)?;
+                }
+            }
             begin_arrival(storage, dir)?;
         }
         let text = format!("{}\n", source.display());
@@ -148,8 +160,9 @@ impl<'a> Job<'a> {
                 &source.join(BOOTSTRAP_FILE),
                 limits::SMALL_FILE.bytes(),
             )
+            && let Some(owner) = owner_of(BOOTSTRAP_FILE)
         {
-            write_checkpoint(storage, to, BOOTSTRAP_FILE, &bytes)?;
+            write_owned(storage, to, BOOTSTRAP_FILE, &bytes, &owner)?;
         }
         Ok(())
     }

@@ -84,7 +84,8 @@ impl<'a> Staging<'a> {
             storage.sync_volume(dir)?;
         }
         storage.create_dir(dir)?;
-        storage.set_owner(dir, &owner_of(&stat, stat.mode))?;
+        let owner = Ownership::of_dir(&source).map_err(|it| of_source(StampError::Disk(it)))?;
+        storage.set_owner(dir, &owner)?;
         let mut staging = Self {
             plan,
             dir,

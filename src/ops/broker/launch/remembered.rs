@@ -1,14 +1,13 @@
 //! Remembers the broker that krescue last saw running, because a stopped one leaves fewer traces.
 
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, Write as _};
-use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::io::{self};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
 use super::container::ContainerFiles;
 use super::{Launch, in_dir};
+use crate::disk::files;
 use crate::observe::{read_text, server_log_of, version_of_jar_name};
 use crate::ops::Context;
 use crate::ops::broker::Candidate;
@@ -78,24 +77,12 @@ impl LastBroker {
     }
 
     fn write(&self, state_dir: &Path) -> io::Result<()> {
-        DirBuilder::new()
-            .recursive(true)
-            .mode(0o700)
-            .create(state_dir)?;
-        let temporary = state_dir.join(format!("{FILE}.{}.tmp", std::process::id()));
-        let mut options = File::options();
-        let mut file = options
-            .write(true)
-            .create_new(true)
-            .mode(0o600)
-            .open(&temporary)?;
-        let written = (file.write_all(&serde_json::to_vec(self)?))
-            .and_then(|()| fs::rename(&temporary, state_dir.join(FILE)));
-        if written.is_err() {
-            // The first error is the one to report.
-            let _ = fs::remove_file(&temporary);
-        }
-        written
+        files::create_dir_all(state_dir, 0o700)?;
+        files::replace(
+            &state_dir.join(FILE),
+            &serde_json::to_vec(self)?,
+            files::PRIVATE,
+        )
     }
 
     /// Returns the launch. Only the jars as they are now prove its version: an upgrade removes the old ones.

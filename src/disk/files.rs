@@ -1,0 +1,287 @@
+//! The replacements for `std::fs` with which krescue changes any file. They resolve paths as `links.rs` describes.
+
+use std::fs::File;
+use std::io::{self, Write as _};
+use std::os::fd::AsRawFd as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use nix::errno::Errno;
+use nix::fcntl::{AtFlags, OFlag, renameat};
+use nix::sys::stat::{Mode, mkdirat};
+use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
+use rustix::fs::{Access, fstat};
+
+use super::links::{Place, is_roots_alone, is_symlink};
+use super::ownership::Ownership;
+use super::user::User;
+
+/// The mode of a file that only its owner may use.
+pub(crate) const PRIVATE: u32 = 0o600;
+/// The mode of a file whose rights the umask decides.
+pub(crate) const SHARED: u32 = 0o666;
+
+/// Opens a file or a directory for reading. It does not wait for the writer of a FIFO.
+pub(crate) fn open(path: &Path) -> io::Result<File> {
+    Place::of(path)?.open(OFlag::O_RDONLY | OFlag::O_NONBLOCK, 0)
+}
+
+/// Opens an existing file for reading and writing.
+pub(crate) fn edit(path: &Path) -> io::Result<File> {
+    Place::of(path)?.open(OFlag::O_RDWR | OFlag::O_NONBLOCK, 0)
+}
+
+/// Opens a file for reading and appending. A new one is private.
+pub(crate) fn append(path: &Path) -> io::Result<File> {
+    Place::of(path)?.open(OFlag::O_RDWR | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
+}
+
+/// Opens a file, a pipe or a terminal only for appending. A new file is private.
+pub(crate) fn append_output(path: &Path) -> io::Result<File> {
+    Place::of(path)?.open(OFlag::O_WRONLY | OFlag::O_APPEND | OFlag::O_CREAT, PRIVATE)
+}
+
+/// Creates a file that must not exist yet.
+pub(crate) fn create_new(path: &Path, mode: u32) -> io::Result<File> {
+    Place::of(path)?.open(OFlag::O_RDWR | OFlag::O_CREAT | OFlag::O_EXCL, mode)
+}
+
+/// Creates or empties a file. A link of that name is replaced, and its target stays as it is.
+pub(crate) fn create(path: &Path, mode: u32) -> io::Result<File> {
+    create_at(&mut Place::of(path)?, mode)
+}
+
+fn create_at(place: &mut Place, mode: u32) -> io::Result<File> {
+    let flags = OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK;
+    match place.open(flags | OFlag::O_EXCL, mode) {
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+        created => return created,
+    }
+    if place
+        .stat()
+        .is_ok_and(|it| is_symlink(&it) || it.st_nlink > 1)
+    {
+        place.call(|dir, name| unlinkat(dir, name, UnlinkatFlags::NoRemoveDir))?;
+    }
+    let file = place.open(flags, mode)?;
+    file.set_len(0)?;
+    Ok(file)
+}
+
+/// Works like [`create`], and applies `owner`.
+pub(super) fn create_for(path: &Path, owner: &Ownership) -> io::Result<File> {
+    let mut place = Place::of(path)?;
+    let file = create_at(&mut place, owner.mode & 0o777)?;
+    check_owned(&mut place, &file)?;
+    owner.apply(&file)?;
+    Ok(file)
+}
+
+/// Opens a file or a directory in order to change its owner, mode or times.
+pub(super) fn open_attributes(path: &Path, flags: OFlag) -> io::Result<File> {
+    let mut place = Place::of(path)?;
+    let file = place.open(flags | OFlag::O_RDONLY | OFlag::O_NONBLOCK, 0)?;
+    check_owned(&mut place, &file)?;
+    Ok(file)
+}
+
+/// Refuses a file that a user's link leads to, unless it is that user's.
+fn check_owned(place: &mut Place, file: &File) -> io::Result<()> {
+    let stat = fstat(file)?;
+    place.find_hard_link(&stat)?;
+    match &place.link {
+        Some(link) if link.user.uid != stat.st_uid => Err(link.refusal()),
+        _ => Ok(()),
+    }
+}
+
+/// Checks, without a change, that no link rules out a new owner for `path`.
+pub(crate) fn check_attributes(path: &Path) -> io::Result<()> {
+    let mut place = Place::of(path)?;
+    let entry = place.follow(true)?.ok_or(Errno::ENOENT)?;
+    check_owned(&mut place, &entry.into())
+}
+
+/// Checks, without a change, that `path` can be used as `wanted`. Only a directory can be searched.
+pub(crate) fn check_access(path: &Path, wanted: Access) -> io::Result<()> {
+    let mut place = Place::of(path)?;
+    let entry = place
+        .follow(!wanted.contains(Access::EXEC_OK))?
+        .ok_or(Errno::ENOENT)?;
+    if wanted.contains(Access::WRITE_OK) {
+        place.find_hard_link(&fstat(entry)?)?;
+    }
+    let mut flags = rustix::fs::AtFlags::empty();
+    flags.set(rustix::fs::AtFlags::EACCESS, place.link.is_some());
+    place.run(|| {
+        Ok(rustix::fs::accessat(
+            place.dir(),
+            &place.name,
+            wanted,
+            flags,
+        )?)
+    })
+}
+
+/// Creates or overwrites a file.
+pub(crate) fn write(path: &Path, bytes: impl AsRef<[u8]>) -> io::Result<()> {
+    create(path, SHARED)?.write_all(bytes.as_ref())
+}
+
+/// Gives `path` all of `bytes` and exactly `mode`, or leaves it as it is. The bytes are durable before the name.
+pub(crate) fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
+    let mut temp = TempFile::beside(path)?;
+    if mode != PRIVATE {
+        temp.file
+            .set_permissions(std::fs::Permissions::from_mode(mode))?;
+    }
+    temp.file.write_all(bytes)?;
+    temp.file.sync_all()?;
+    rename(&temp.path, path)
+}
+
+/// A private file that is deleted when it is dropped, unless it was renamed.
+pub(crate) struct TempFile {
+    pub(crate) file: File,
+    path: PathBuf,
+}
+
+impl TempFile {
+    /// Creates a file in the directory of `path`.
+    pub(crate) fn beside(path: &Path) -> io::Result<Self> {
+        static NEXT: AtomicU64 = AtomicU64::new(0);
+        loop {
+            let number = NEXT.fetch_add(1, Ordering::Relaxed);
+            let path = path.with_file_name(format!(".krescue-{}-{number}.tmp", std::process::id()));
+            match create_new(&path, PRIVATE) {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+                file => return Ok(Self { file: file?, path }),
+            }
+        }
+    }
+
+    /// Gives the file the name `path`, which must be free.
+    pub(crate) fn keep_as(self, path: &Path) -> io::Result<()> {
+        match hard_link(&self.path, path) {
+            // Some file systems have no hard links.
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => rename(&self.path, path),
+            linked => linked,
+        }
+    }
+}
+
+impl Drop for TempFile {
+    fn drop(&mut self) {
+        let _ = remove_file(&self.path);
+    }
+}
+
+/// Renames within a file system, replacing an existing `to`.
+pub(crate) fn rename(from: &Path, to: &Path) -> io::Result<()> {
+    between(from, to, |from, to| {
+        renameat(from.dir(), &from.name, to.dir(), &to.name)
+    })
+}
+
+pub(super) fn hard_link(from: &Path, to: &Path) -> io::Result<()> {
+    between(from, to, |from, to| {
+        linkat(from.dir(), &from.name, to.dir(), &to.name, AtFlags::empty())
+    })
+}
+
+/// Makes a call that changes names in two directories.
+fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) -> io::Result<()> {
+    let (mut from, mut to) = (Place::of(from)?, Place::of(to)?);
+    // A user may change every name in their own directory, so root can link a file from there into its quarantine.
+    for place in [&mut from, &mut to]
+        .into_iter()
+        .filter(|it| it.link.is_some())
+    {
+        let owner = place.dir_stat()?.st_uid;
+        place.link.take_if(|it| it.user.uid == owner);
+    }
+    match (&from.link, &to.link) {
+        (Some(one), Some(other)) if one.user.uid != other.user.uid => Err(other.refusal()),
+        (Some(_), _) => from.call(|_, _| call(&from, &to)),
+        (None, _) => to.call(|_, _| call(&from, &to)),
+    }
+}
+
+/// Creates `to` as a symbolic link with the target and the owner of the link `from`.
+pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
+    super::read_once::before_change(to);
+    let old = Place::of(from)?.open(OFlag::O_PATH | OFlag::O_NOFOLLOW, 0)?;
+    let (owner, target) = (fstat(&old)?, nix::fcntl::readlinkat(&old, "")?);
+    let place = Place::of(to)?;
+    let create = || Ok(symlinkat(target.as_os_str(), place.dir(), &place.name)?);
+    if !rustix::process::geteuid().is_root() || owner.st_uid == 0 || place.link.is_some() {
+        return place.run(create);
+    }
+    // Another user must never get hold of a link of root's whose target that user chose.
+    if !is_roots_alone(&place.dir_stat()?) {
+        return User::owner(owner.st_uid, owner.st_gid).run(create);
+    }
+    create()?;
+    let (uid, gid) = (Some(owner.st_uid.into()), Some(owner.st_gid.into()));
+    place.call(|dir, name| nix::unistd::fchownat(dir, name, uid, gid, AtFlags::AT_SYMLINK_NOFOLLOW))
+}
+
+/// Deletes a file, or only the link of that name.
+pub(crate) fn remove_file(path: &Path) -> io::Result<()> {
+    Place::of(path)?.call(|dir, name| unlinkat(dir, name, UnlinkatFlags::NoRemoveDir))
+}
+
+/// Deletes an empty directory, or only the link of that name.
+pub(crate) fn remove_dir(path: &Path) -> io::Result<()> {
+    let place = Place::of(path)?;
+    let flag = if is_symlink(&place.stat()?) {
+        UnlinkatFlags::NoRemoveDir
+    } else {
+        UnlinkatFlags::RemoveDir
+    };
+    place.call(|dir, name| unlinkat(dir, name, flag))
+}
+
+/// Deletes a directory with its contents. It follows no link of that name, and none inside.
+pub(crate) fn remove_dir_all(path: &Path) -> io::Result<()> {
+    let place = Place::of(path)?;
+    let pinned = match place.dir().as_raw_fd() {
+        nix::libc::AT_FDCWD => place.name.clone(),
+        dir => Path::new(&format!("/proc/self/fd/{dir}")).join(&place.name),
+    };
+    place.run(|| std::fs::remove_dir_all(pinned))
+}
+
+/// Creates a directory that must not exist yet.
+pub(crate) fn create_dir(path: &Path, mode: u32) -> io::Result<()> {
+    Place::of(path)?.call(|dir, name| mkdirat(dir, name, Mode::from_bits_truncate(mode)))
+}
+
+/// Creates a directory and its parents where they are missing.
+pub(crate) fn create_dir_all(path: &Path, mode: u32) -> io::Result<()> {
+    let is_missing = |it: &&Path| !it.as_os_str().is_empty() && !it.is_dir();
+    let missing: Vec<&Path> = path.ancestors().take_while(is_missing).collect();
+    for dir in missing.into_iter().rev() {
+        match create_dir(dir, mode) {
+            // If a parent is not a directory, the next call reports that.
+            Err(error)
+                if error.kind() == io::ErrorKind::AlreadyExists
+                    && (dir != path || dir.is_dir()) => {}
+            created => created?,
+        }
+    }
+    Ok(())
+}
+
+/// Resolves the links in the path of a directory, unless that would hide a link of another user from later calls.
+pub(crate) fn real_dir(path: &Path) -> io::Result<PathBuf> {
+    let real = path.canonicalize()?;
+    let mut place = Place::of(path)?;
+    let reached = fstat(place.follow(false)?.ok_or(Errno::ENOENT)?)?;
+    let named = rustix::fs::stat(&real)?;
+    if place.link.is_none() && (reached.st_dev, reached.st_ino) == (named.st_dev, named.st_ino) {
+        return Ok(real);
+    }
+    std::path::absolute(path)
+}

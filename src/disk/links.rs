@@ -1,0 +1,279 @@
+//! Resolves a path so that root lends its rights to no link of another user.
+//!
+//! Root walks the path by descriptors, and lets the kernel follow no link on its own. From the first link that another
+//! user can have placed, the rest of the walk and the operation itself run with that user's rights. The kernel then
+//! decides at the moment of use, so a link that is swapped in later gains nothing either.
+
+use std::ffi::OsStr;
+use std::fs::File;
+use std::io;
+use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, LazyLock};
+
+use nix::errno::Errno;
+use nix::fcntl::OFlag;
+use rustix::fs::{AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, Stat, fstat, statat};
+use rustix::io::retry_on_intr;
+
+use super::user::{User, is_unprivileged};
+use crate::format::file_name::DirName;
+
+/// The kernel's limit for one path.
+const MAX_LINKS: u32 = 40;
+
+/// A link that a user other than root can have placed.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error(
+    "user {} controls the link {}, and may not do this to its target. Remove the link, or give the target to that user",
+    user.uid,
+    path.display()
+)]
+pub(super) struct UserLink {
+    pub(super) user: Arc<User>,
+    path: PathBuf,
+}
+
+impl UserLink {
+    pub(super) fn refusal(&self) -> io::Error {
+        io::Error::new(io::ErrorKind::PermissionDenied, self.clone())
+    }
+}
+
+/// A name in an open directory, with the rights by which it may be used.
+pub(super) struct Place {
+    /// `None` is the working directory.
+    dir: Option<OwnedFd>,
+    /// The path of `dir`, for messages.
+    dir_path: PathBuf,
+    pub(super) name: PathBuf,
+    /// The link whose user's rights apply.
+    pub(super) link: Option<UserLink>,
+    /// Whether the kernel may follow links from here on.
+    may_follow: bool,
+    followed: u32,
+}
+
+impl Place {
+    /// Resolves all of `path` but its last name.
+    pub(super) fn of(path: &Path) -> io::Result<Self> {
+        let mut place = Self {
+            dir: None,
+            dir_path: PathBuf::new(),
+            name: path.to_owned(),
+            link: None,
+            may_follow: !rustix::process::geteuid().is_root(),
+            followed: 0,
+        };
+        if !place.may_follow {
+            place.walk(path)?;
+        }
+        Ok(place)
+    }
+
+    pub(super) fn dir(&self) -> BorrowedFd<'_> {
+        self.dir.as_ref().map_or(CWD, |it| it.as_fd())
+    }
+
+    /// Runs `call` with the rights that apply here.
+    pub(super) fn run<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+        let Some(link) = &self.link else {
+            return call();
+        };
+        link.user.run(call).map_err(|error| match error.kind() {
+            io::ErrorKind::PermissionDenied => link.refusal(),
+            _ => error,
+        })
+    }
+
+    /// Makes a system call on the name with the rights that apply here.
+    pub(super) fn call<T>(
+        &self,
+        call: impl Fn(BorrowedFd<'_>, &Path) -> nix::Result<T>,
+    ) -> io::Result<T> {
+        self.run(|| {
+            loop {
+                match call(self.dir(), &self.name) {
+                    Err(Errno::EINTR) => {}
+                    done => return Ok(done?),
+                }
+            }
+        })
+    }
+
+    /// Returns the metadata of the name itself.
+    pub(super) fn stat(&self) -> io::Result<Stat> {
+        let stat = || statat(self.dir(), &self.name, AtFlags::SYMLINK_NOFOLLOW);
+        Ok(retry_on_intr(stat)?)
+    }
+
+    pub(super) fn dir_stat(&self) -> io::Result<Stat> {
+        Ok(retry_on_intr(|| {
+            statat(self.dir(), "", AtFlags::EMPTY_PATH)
+        })?)
+    }
+
+    /// Opens the file. `flags` must not truncate it, because a hard link shows only on the open file.
+    pub(super) fn open(&mut self, flags: OFlag, mode: u32) -> io::Result<File> {
+        let mode = nix::sys::stat::Mode::from_bits_truncate(mode);
+        loop {
+            let mut all = flags | OFlag::O_CLOEXEC | OFlag::O_NOCTTY;
+            if !self.may_follow {
+                all |= OFlag::O_NOFOLLOW;
+            }
+            match self.call(|dir, name| nix::fcntl::openat(dir, name, all, mode)) {
+                Err(error)
+                    if error.raw_os_error() == Some(nix::libc::ELOOP)
+                        && !self.may_follow
+                        && !flags.contains(OFlag::O_NOFOLLOW) =>
+                {
+                    self.follow(true)?;
+                }
+                Ok(file) => {
+                    let writes = flags.intersects(OFlag::O_WRONLY | OFlag::O_RDWR);
+                    let is_new = flags.contains(OFlag::O_EXCL);
+                    if is_new
+                        || !writes && *KERNEL_GUARDS_HARD_LINKS
+                        || !self.find_hard_link(&fstat(&file)?)?
+                    {
+                        return Ok(file.into());
+                    }
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Returns a descriptor of what the name leads to, which grants neither reading nor writing.
+    pub(super) fn follow(&mut self, is_last: bool) -> io::Result<Option<OwnedFd>> {
+        loop {
+            let mut flags = OFlags::PATH | OFlags::CLOEXEC;
+            flags.set(OFlags::NOFOLLOW, !self.may_follow);
+            let open = |flags| {
+                retry_on_intr(|| rustix::fs::openat(self.dir(), &self.name, flags, Mode::empty()))
+            };
+            // Only an open as a directory triggers an automount.
+            let entry = self.run(|| match open(flags | OFlags::DIRECTORY) {
+                Err(rustix::io::Errno::NOTDIR) => Ok(open(flags)?),
+                opened => Ok(opened?),
+            });
+            let entry = match entry {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+                entry => entry?,
+            };
+            let stat = fstat(&entry)?;
+            if !is_symlink(&stat) {
+                return Ok(Some(entry));
+            }
+            self.followed += 1;
+            if self.followed > MAX_LINKS {
+                return Err(Errno::ELOOP.into());
+            }
+            // A link such as /proc/PID/root leads to a place that no path names. Only the kernel makes it.
+            if rustix::fs::fstatfs(&entry)?.f_type == rustix::fs::PROC_SUPER_MAGIC {
+                self.may_follow = true;
+                continue;
+            }
+            let is_kafkas =
+                is_last || DirName::parse(&self.name.to_string_lossy()) != DirName::Invalid;
+            if let Some(owner) = controller(stat, self.dir_stat()?, is_kafkas) {
+                self.limit_to(&owner);
+            }
+            let target = rustix::fs::readlinkat(&entry, "", Vec::new())?;
+            self.walk(Path::new(OsStr::from_bytes(target.as_bytes())))?;
+        }
+    }
+
+    /// Limits the rights to those of the directory's owner, if `file` may be that user's hard link to another's file.
+    pub(super) fn find_hard_link(&mut self, file: &Stat) -> io::Result<bool> {
+        if self.may_follow || !FileType::from_raw_mode(file.st_mode).is_file() {
+            return Ok(false);
+        }
+        let dir = self.dir_stat()?;
+        if dir.st_uid == file.st_uid || !is_unprivileged(dir.st_uid) {
+            return Ok(false);
+        }
+        // The link may have been removed since the file was opened.
+        let is_only_name = self
+            .stat()
+            .is_ok_and(|it| it.st_ino == file.st_ino && it.st_nlink == 1);
+        if !is_only_name {
+            self.limit_to(&dir);
+        }
+        Ok(!is_only_name)
+    }
+
+    fn limit_to(&mut self, owner: &Stat) {
+        self.may_follow = true;
+        self.link = Some(UserLink {
+            user: User::owner(owner.st_uid, owner.st_gid),
+            path: self.dir_path.join(&self.name),
+        });
+    }
+
+    /// Moves to the last name of `path`, which starts at the current directory.
+    fn walk(&mut self, path: &Path) -> io::Result<()> {
+        let (parent, name) = match (path.parent(), path.file_name()) {
+            (Some(parent), Some(name)) => (parent, name),
+            _ if path.as_os_str().is_empty() => return Err(Errno::ENOENT.into()),
+            _ => (path, OsStr::new(".")),
+        };
+        if !parent.as_os_str().is_empty() && !self.enter_without_links(parent) {
+            for part in parent {
+                self.name = part.into();
+                self.dir = Some(self.follow(false)?.ok_or(Errno::ENOENT)?);
+                self.dir_path.push(&self.name);
+                self.may_follow = self.link.is_some();
+            }
+        }
+        self.name = name.into();
+        Ok(())
+    }
+
+    /// Enters `dir` with one call. This needs Linux 5.6, and a path without links.
+    fn enter_without_links(&mut self, dir: &Path) -> bool {
+        let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
+        let open = || {
+            Ok(rustix::fs::openat2(
+                self.dir(),
+                dir,
+                flags,
+                Mode::empty(),
+                ResolveFlags::NO_SYMLINKS,
+            )?)
+        };
+        let Ok(opened) = self.run(open) else {
+            return false;
+        };
+        self.dir = Some(opened);
+        self.dir_path.push(dir);
+        true
+    }
+}
+
+/// Whether the kernel lets a user link only the files that the user can read and write anyway.
+static KERNEL_GUARDS_HARD_LINKS: LazyLock<bool> = LazyLock::new(|| {
+    std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|it| it.starts_with(b"1"))
+});
+
+pub(super) fn is_symlink(stat: &Stat) -> bool {
+    FileType::from_raw_mode(stat.st_mode).is_symlink()
+}
+
+/// Checks whether only root can change the names in a directory.
+pub(super) fn is_roots_alone(dir: &Stat) -> bool {
+    !is_unprivileged(dir.st_uid) && dir.st_mode & 0o022 == 0
+}
+
+/// Returns the link or its directory, whichever belongs to the user who can have placed the link.
+///
+/// A link on the way to a log dir is the operator's if root owns it, or alone can replace it. In place of one of Kafka's
+/// files or partition dirs both must hold, because the broker's user can rename root's links there.
+fn controller(link: Stat, dir: Stat, is_kafkas: bool) -> Option<Stat> {
+    if is_unprivileged(link.st_uid) {
+        (is_kafkas || !is_roots_alone(&dir)).then_some(link)
+    } else {
+        (is_kafkas && is_unprivileged(dir.st_uid)).then_some(dir)
+    }
+}

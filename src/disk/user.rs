@@ -1,0 +1,94 @@
+//! Lets one thread of a root process use files with the rights of another user.
+
+use std::collections::BTreeMap;
+use std::ffi::CString;
+use std::io;
+use std::sync::{Arc, LazyLock, Mutex, PoisonError};
+
+use nix::errno::Errno;
+use nix::libc;
+use nix::unistd::{Gid, Uid, getgrouplist, getgroups, setfsgid, setfsuid};
+
+/// The group `nogroup`, which grants nothing.
+const NO_GROUP: u32 = 65534;
+
+/// The ids by which the kernel decides about access to a file.
+#[derive(Debug)]
+pub(super) struct User {
+    pub(super) uid: u32,
+    pub(super) gid: u32,
+    groups: Vec<u32>,
+}
+
+impl User {
+    /// Returns the owner of a file. A user without an account, such as a container's, gets only the file's group.
+    pub(super) fn owner(uid: u32, gid: u32) -> Arc<Self> {
+        static KNOWN: Mutex<BTreeMap<(u32, u32), Arc<User>>> = Mutex::new(BTreeMap::new());
+        let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+        Arc::clone(known.entry((uid, gid)).or_insert_with(|| {
+            Arc::new(Self::account(uid).unwrap_or(Self {
+                uid,
+                // `chown USER` leaves root's group on a file, and does not make the user a member.
+                gid: if gid == 0 { NO_GROUP } else { gid },
+                groups: Vec::new(),
+            }))
+        }))
+    }
+
+    fn account(uid: u32) -> Option<Self> {
+        let account = nix::unistd::User::from_uid(Uid::from_raw(uid)).ok()??;
+        let groups = getgrouplist(&CString::new(account.name).ok()?, account.gid).ok()?;
+        Some(Self {
+            uid,
+            gid: account.gid.as_raw(),
+            groups: groups.into_iter().map(Gid::as_raw).collect(),
+        })
+    }
+
+    /// Runs `call` with this user's rights. It fails if the process cannot give up its own.
+    pub(super) fn run<T>(&self, call: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
+        let (uid, gid) = (Uid::from_raw(self.uid), Gid::from_raw(self.gid));
+        let groups = getgroups()?.into_iter().map(Gid::as_raw).collect();
+        set_thread_groups(&self.groups)?;
+        let _restore = Restore(Self {
+            gid: setfsgid(gid).as_raw(),
+            uid: setfsuid(uid).as_raw(),
+            groups,
+        });
+        // These calls report no error. Each returns the previous id.
+        if setfsuid(uid) != uid || setfsgid(gid) != gid {
+            return Err(Errno::EPERM.into());
+        }
+        call()
+    }
+}
+
+/// Gives the thread these ids back when it is dropped.
+struct Restore(User);
+
+impl Drop for Restore {
+    fn drop(&mut self) {
+        setfsuid(Uid::from_raw(self.0.uid));
+        setfsgid(Gid::from_raw(self.0.gid));
+        // Root's rights do not depend on its groups.
+        let _ = set_thread_groups(&self.0.groups);
+    }
+}
+
+#[expect(unsafe_code, reason = "libc's wrapper changes every thread")]
+fn set_thread_groups(groups: &[u32]) -> nix::Result<()> {
+    // SAFETY: the kernel reads as many group ids as the slice has.
+    Errno::result(unsafe { libc::syscall(libc::SYS_setgroups, groups.len(), groups.as_ptr()) })
+        .map(drop)
+}
+
+/// Checks whether `uid` is a user other than root. In a user namespace, the host's root shows as an id without a user.
+pub(super) fn is_unprivileged(uid: u32) -> bool {
+    static MAP: LazyLock<Option<String>> =
+        LazyLock::new(|| std::fs::read_to_string("/proc/self/uid_map").ok());
+    let maps = |line: &str| {
+        let numbers: Vec<u64> = line.split_whitespace().flat_map(str::parse).collect();
+        matches!(numbers[..], [first, _, count] if (first..first + count).contains(&uid.into()))
+    };
+    uid != 0 && MAP.as_ref().is_none_or(|it| it.lines().any(maps))
+}
