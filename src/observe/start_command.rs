@@ -3,8 +3,21 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use super::open_under;
+use super::unit::read_text;
+
 /// The character that stands for text which only running a command would give.
 pub(super) const UNKNOWN: char = '\u{fffd}';
+/// The character that marks a word as a guess: a command that was not followed may have changed it.
+pub(super) const DOUBT: char = '\u{fffc}';
+
+pub(super) fn is_known(text: &str) -> bool {
+    !text.contains([UNKNOWN, DOUBT])
+}
+
+pub(super) fn best_guess(text: &str) -> String {
+    text.replace(DOUBT, "")
+}
 
 /// The arguments and the environment of `kafka-server-start.sh` or `java kafka.Kafka`. All paths are absolute.
 #[derive(Clone, Default)]
@@ -34,13 +47,21 @@ pub(super) fn is_start(word: &str) -> bool {
 impl StartCommand {
     /// Parses the expanded `words` of a command in `file`. Returns `None` if they start no broker.
     pub(super) fn parse(
+        root: &Path,
         file: &Path,
         words: &[String],
         variables: &BTreeMap<String, String>,
         cwd: Option<&Path>,
     ) -> Option<Self> {
         let absolute = |path: &str| cwd.unwrap_or(Path::new("/")).join(path);
-        let (before, rest) = words.split_at_checked(words.iter().position(|it| is_start(it))?)?;
+        let at = words.iter().position(|it| is_start(it))?;
+        // A guess is good enough to look for the jars and the server log.
+        let guessed: Vec<String> = words.iter().map(|it| best_guess(it)).collect();
+        let variables: BTreeMap<_, _> = variables
+            .iter()
+            .map(|(name, it)| (name.clone(), best_guess(it)))
+            .collect();
+        let (before, rest) = guessed.split_at_checked(at)?;
         let run_class = before.iter().find(|it| it.contains("kafka-run-class"));
         let script = run_class.or(rest.first()).filter(|it| it.contains('/'));
         let home = script.and_then(|it| Some(absolute(it).parent()?.parent()?.to_owned()));
@@ -56,31 +77,70 @@ impl StartCommand {
             .or(variables.get("LOG_DIR").map(String::as_str))
             .map(absolute)
             .or(home.map(|home| home.join("logs")));
-        let (mut named, mut overrides) = (None, Vec::new());
-        let is_redirection =
-            |word: &str| word.trim_start_matches(['1', '2']).starts_with(['>', '<']);
-        let mut arguments = rest.iter().skip(1).take_while(|it| !is_redirection(it));
-        // An unknown argument may override the log dirs.
-        let is_known = !arguments.clone().any(|it| it.contains(UNKNOWN));
-        while let Some(word) = arguments.next() {
-            if word == "--override" {
-                let pair = arguments.next().and_then(|it| it.split_once('='));
-                overrides.extend(pair.map(|(key, value)| (key.to_owned(), value.to_owned())));
-            } else if !word.starts_with('-') {
-                named = named.or(Some(word));
-            }
-        }
+        let arguments = words.get(at + 1..).unwrap_or_default();
+        let is_edited = script
+            .and_then(|it| read_text(&open_under(root, &absolute(it))).ok())
+            .is_some_and(|text| adds_settings(&text));
+        let mut overrides = Vec::new();
+        let config = read_arguments(arguments, &mut overrides).map(absolute);
         Some(Self {
             file: file.to_owned(),
-            config: named.filter(|_| is_known).map(|it| absolute(it)),
+            config: config.filter(|it| !is_edited && is_known(&it.to_string_lossy())),
             overrides,
             cwd: cwd.map(Path::to_owned),
             class_path: class_path.cloned(),
             jar_dirs,
             server_log: logs.map(|dir| dir.join("server.log")),
-            variables: variables.clone(),
+            variables,
         })
     }
+}
+
+/// Returns the configuration that the broker's `arguments` name, if all of them are understood. Any other one may
+/// override the log dirs: Kafka also accepts `-override` and `--over`.
+fn read_arguments<'a>(
+    arguments: &'a [String],
+    overrides: &mut Vec<(String, String)>,
+) -> Option<&'a str> {
+    // `start-stop-daemon` has its own options before `--`.
+    let (own, arguments) = arguments.split_at(
+        arguments
+            .iter()
+            .position(|it| it == "--")
+            .map_or(0, |at| at + 1),
+    );
+    let is_redirection = |word: &&str| word.trim_start_matches(['1', '2']).starts_with(['>', '<']);
+    let mut words = arguments
+        .iter()
+        .map(String::as_str)
+        .take_while(|it| !is_redirection(it));
+    let config = words.find(|it| !it.starts_with('-'))?;
+    while let Some(word) = words.next() {
+        let pair = match word.strip_prefix("--override")? {
+            "" => words.next()?,
+            joined => joined.strip_prefix('=')?,
+        };
+        let (key, value) = pair.split_once('=').filter(|_| is_known(pair))?;
+        overrides.push((key.to_owned(), value.to_owned()));
+    }
+    let may_be_elsewhere = !config.starts_with('/') && !own.is_empty();
+    (!may_be_elsewhere && arguments.iter().all(|it| is_known(it))).then_some(config)
+}
+
+/// Checks whether a start script was edited to pass the broker more than its own arguments.
+fn adds_settings(script: &str) -> bool {
+    let mut lines = script
+        .lines()
+        .map(str::trim)
+        .filter(|it| !it.starts_with('#') && !it.starts_with("echo"));
+    lines.any(|line| {
+        let mut words = line
+            .split_whitespace()
+            .skip_while(|it| !is_start(it))
+            .skip(1)
+            .take_while(|it| !it.starts_with(['#', '>']));
+        line.contains("-override") || words.any(|it| it.trim_matches('"') != "$@")
+    })
 }
 
 /// Returns where an installation may keep its jars: `libs` for Apache Kafka, `share/java/kafka` for packages.

@@ -1,72 +1,67 @@
 //! Reads a wrapper script or an init script, without running it, to find the commands that start a broker.
 //!
-//! Conditions are not evaluated. The script is read once for each value that a branch gives a variable, and the caller
-//! checks each result against the log dirs.
+//! This is not a shell. Whatever it cannot follow makes the variables that it may change uncertain, and a command with an
+//! uncertain argument has no known configuration. If the command depends only on the branches that assign to one
+//! variable, the script is read once for each combination of them.
 
+mod programs;
+mod service_file;
+mod shell;
 mod syntax;
+mod variables;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use self::syntax::{commands, expand, is_name_char};
+pub(super) use self::programs::is_script_option;
+use self::shell::Shell;
+use self::variables::CWD;
 use super::open_under;
-use super::start_command::{StartCommand, UNKNOWN, is_start};
-use super::unit::read_text;
+use super::start_command::StartCommand;
 
-/// The most files and nested command lines that are read for one script.
-const MAX_READS: usize = 32;
-/// The most assignments in branches that are tried apart.
-const MAX_BRANCHES: usize = 64;
-/// The words that may come before a command or an assignment.
-const PREFIXES: [&str; 12] = [
-    "{", "if", "then", "else", "do", "export", "local", "readonly", "declare", "env", "exec",
-    "eval",
-];
-/// The commands whose arguments are never run.
-const INERT: [&str; 9] = [
-    "[", "[[", "test", "echo", "printf", "grep", "pgrep", "pkill", "ls",
-];
+/// The most variables whose branches are tried apart, and the most branches for each.
+const MAX_VARIABLES: usize = 16;
+const MAX_BRANCHES: u32 = 4;
 
-/// The state of a shell that reads a script.
+/// What a script starts.
 #[derive(Default)]
 pub(crate) struct Script {
-    root: PathBuf,
-    variables: BTreeMap<String, String>,
-    cwd: Option<PathBuf>,
-    /// The variable that the last test found not to be empty. Its next assignment only sets a default, and is skipped.
-    tested: Option<String>,
-    reads: usize,
-    /// The number of `if` and `case` around the current line.
-    depth: usize,
-    /// The variable of each assignment in a branch, in order.
-    branches: Vec<String>,
-    /// The index in `branches` from which on the assignments to its variable are left out.
-    left_out: Option<usize>,
-    /// The first file that names Kafka's start script or main class.
-    naming: Option<PathBuf>,
-    /// Whether a file names the start script, which only a broker uses.
-    is_for_broker: bool,
-    /// The commands that start a broker, one for each configuration.
+    /// The commands that may start a broker, one for each configuration. If one is unknown, it is the only one.
     pub(crate) found: Vec<StartCommand>,
     /// The files that exist but cannot be read.
     pub(crate) unreadable: Vec<(PathBuf, io::Error)>,
 }
 
+/// The variables that a unit gives its command.
+#[derive(Clone, Copy)]
+pub(super) struct Environment<'a> {
+    pub(super) variables: &'a BTreeMap<String, String>,
+    /// Whether all files that can set one were read.
+    pub(super) is_complete: bool,
+}
+
 impl Script {
     /// Reads an init script, or another file that has a command line. `root` is `/`, except in tests.
     pub(crate) fn read(root: &Path, file: &Path) -> Self {
-        Self::explore(root, |script| {
-            script.set("0", &file.display().to_string());
-            if let Some(text) = script.text_of(file) {
-                // In a user's unit, `%h` is the home directory.
-                let home = file
-                    .ancestors()
-                    .nth(4)
-                    .unwrap_or(file)
-                    .display()
-                    .to_string();
-                script.run(file, &text.replace("%h/", &format!("{home}/")));
+        Self::explore(root, |shell| {
+            let Some(text) = shell.text_of(file) else {
+                return;
+            };
+            file.clone_into(&mut shell.file);
+            shell.variables.set("0", file.to_string_lossy());
+            if file.parent().is_some_and(|it| it.ends_with("init.d")) {
+                shell.variables.set_arguments(&["start".to_owned()]);
+            }
+            shell.run_file(file, &service_file::commands(file, &text));
+            // OpenRC calls the function `start`, or else runs the command in these variables.
+            for implied in [
+                "start_pre; start",
+                "cd ${directory:-/}; eval $command $command_args",
+            ] {
+                if shell.script.found.is_empty() {
+                    shell.run(implied);
+                }
             }
         })
     }
@@ -75,256 +70,81 @@ impl Script {
     pub(super) fn of_command(
         root: &Path,
         (file, words): (&Path, &[String]),
-        variables: &BTreeMap<String, String>,
+        environment: Environment<'_>,
         cwd: Option<&Path>,
     ) -> Self {
-        Self::explore(root, |script| {
-            script.variables.clone_from(variables);
-            script.cwd = cwd.map(Path::to_owned);
-            script.follow(file, words);
+        Self::explore(root, |shell| {
+            file.clone_into(&mut shell.file);
+            for (name, value) in environment.variables {
+                shell.variables.set(name, value);
+                shell.variables.exported.insert(name.clone());
+            }
+            if !environment.is_complete {
+                shell.variables.doubt_all();
+            }
+            if let Some(cwd) = cwd {
+                shell.variables.set(CWD, cwd.to_string_lossy());
+            }
+            shell.follow(words);
         })
     }
 
     /// Reads the script `text` alone. No path exists below its root, so it reads no file.
     pub(super) fn of_text(text: &str) -> Self {
-        Self::explore(Path::new("/dev/null"), |script| {
-            script.run(Path::new("/script"), text);
-        })
+        Self::explore(Path::new("/dev/null"), |shell| shell.run(text))
     }
 
-    /// Calls `read` with every assignment, and again without each one that is in a branch.
-    fn explore(root: &Path, read: impl Fn(&mut Self)) -> Self {
-        let pass = |left_out| {
-            let mut script = Self {
-                root: root.to_owned(),
-                left_out,
-                ..Self::default()
-            };
-            read(&mut script);
-            script
+    fn explore(root: &Path, read: impl Fn(&mut Shell)) -> Self {
+        let pass = |choice| {
+            let mut shell = Shell::new(root, choice);
+            read(&mut shell);
+            shell
         };
-        let mut all = pass(None);
-        let Some(file) = all.naming.take() else {
-            return all;
-        };
-        let exists = |it: &StartCommand| {
-            it.config
-                .as_ref()
-                .is_some_and(|it| open_under(root, it).is_file())
-        };
-        for branch in 0..all.branches.len().min(MAX_BRANCHES) {
-            for command in pass(Some(branch)).found.into_iter().filter(exists) {
-                all.add(command);
-            }
-        }
-        if all.found.iter().any(exists) {
-            all.found.retain(|it| it.config.is_none() || exists(it));
-        } else if all.found.is_empty() && all.is_for_broker {
-            all.found.push(StartCommand {
+        let is_certain =
+            |it: &Shell| !it.is_exhausted() && it.script.found.iter().all(|it| it.config.is_some());
+        let mut first = pass(None);
+        if first.script.found.is_empty() || first.is_exhausted() {
+            let file = first.naming.or(first.script.found.pop().map(|it| it.file));
+            first.script.found = Vec::from_iter(file.map(|file| StartCommand {
                 file,
                 ..StartCommand::default()
-            });
+            }));
+            return first.script;
         }
-        all
+        if is_certain(&first) {
+            return first.script;
+        }
+        let variables = first.branches.iter().filter(|it| *it.1 <= MAX_BRANCHES);
+        let alternatives = variables.take(MAX_VARIABLES).find_map(|(name, count)| {
+            let mut all = Self::default();
+            for left_out in 0..1 << count {
+                let shell = Some(pass(Some((name.clone(), left_out)))).filter(is_certain)?;
+                shell.script.found.into_iter().for_each(|it| all.add(it));
+            }
+            // Kafka does not start without its configuration.
+            all.found.retain(|it| {
+                it.config
+                    .iter()
+                    .any(|it| open_under(root, it).try_exists().unwrap_or(true))
+            });
+            Some(all.found).filter(|it| !it.is_empty())
+        });
+        match alternatives {
+            Some(found) => first.script.found = found,
+            None => first.script.found.retain(|it| it.config.is_none()),
+        }
+        first.script
     }
 
     fn add(&mut self, command: StartCommand) {
         let is_same = |it: &StartCommand| {
-            (&it.config, &it.overrides) == (&command.config, &command.overrides)
+            it.config == command.config
+                && (it.config.is_none() || it.overrides == command.overrides)
         };
         if !self.found.iter().any(is_same) {
             self.found.push(command);
         }
     }
-
-    /// Checks whether this pass makes an assignment to `name` that is in a branch.
-    fn takes_branch(&mut self, name: &str) -> bool {
-        self.branches.push(name.to_owned());
-        self.left_out
-            .and_then(|it| self.branches.get(it))
-            .is_none_or(|it| it != name)
-    }
-
-    fn set(&mut self, name: &str, value: &str) {
-        self.variables.insert(name.to_owned(), value.to_owned());
-    }
-
-    fn absolute(&self, path: &str) -> PathBuf {
-        self.cwd.as_deref().unwrap_or(Path::new("/")).join(path)
-    }
-
-    fn text_of(&mut self, file: &Path) -> Option<String> {
-        match read_text(&open_under(&self.root, file)) {
-            Ok(text) => return Some(text),
-            Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
-                self.unreadable.push((file.to_owned(), error));
-            }
-            // The word names no file, or a directory or a large program.
-            Err(_) => {}
-        }
-        None
-    }
-
-    fn run(&mut self, file: &Path, text: &str) {
-        self.reads += 1;
-        if self.reads > MAX_READS {
-            return;
-        }
-        // The `if` around a call asks whether the file exists, which reading it has shown.
-        let outer = std::mem::take(&mut self.depth);
-        for line in text.replace("\\\n", " ").lines() {
-            let has_condition = line.contains("&&") || line.contains("||");
-            for (at, words) in commands(line).iter().enumerate() {
-                match words
-                    .iter()
-                    .map(String::as_str)
-                    .find(|it| !matches!(*it, "then" | "else"))
-                {
-                    Some("if" | "case") => self.depth += 1,
-                    Some("fi" | "esac") => self.depth = self.depth.saturating_sub(1),
-                    _ => {}
-                }
-                // Other tools than the broker are started by `kafka-run-class.sh` too.
-                self.is_for_broker |= words.iter().any(|it| it.contains("kafka-server-start"));
-                if self.is_for_broker || words.iter().any(|it| it.contains("kafka.Kafka")) {
-                    self.naming.get_or_insert_with(|| file.to_owned());
-                }
-                self.command(file, words, self.depth > 0 || has_condition && at > 0);
-            }
-        }
-        self.depth = outer;
-    }
-
-    fn command(&mut self, file: &Path, written: &[String], is_in_branch: bool) {
-        let mut written = written.iter().peekable();
-        let mut assigned = Vec::new();
-        while let Some(word) =
-            written.next_if(|it| PREFIXES.contains(&it.as_str()) || assignment(it).is_some())
-        {
-            if let Some((name, value)) = assignment(word)
-                && self.tested.take_if(|it| it == name).is_none()
-                && (!is_in_branch || self.takes_branch(name))
-            {
-                let value = expand(value, &mut self.variables);
-                self.set(name, &value);
-                assigned.push((name, value));
-            }
-        }
-        let written: Vec<&String> = written.collect();
-        let mut words = Vec::new();
-        for word in &written {
-            let value = expand(word, &mut self.variables);
-            if word.contains(['"', '\'', '\\']) && !word.contains('@') {
-                words.push(value);
-            } else {
-                words.extend(value.split_whitespace().map(str::to_owned));
-            }
-        }
-        // supervisord has `command=PROGRAM ARGUMENTS`, and OpenRC has `command=PROGRAM` and `command_args=ARGUMENTS`.
-        match (assigned.pop(), self.variables.get("command")) {
-            (Some(("command" | "ExecStart", program)), _) => words.insert(0, program),
-            (Some(("command_args", arguments)), Some(program)) => {
-                return self.run(file, &format!("{program} {arguments}"));
-            }
-            (Some(("directory" | "WorkingDirectory", dir)), _) => self.cwd = Some(dir.into()),
-            _ => {}
-        }
-        match (words.first().map(String::as_str), words.get(1)) {
-            (Some("cd" | "chdir"), Some(dir)) => self.cwd = Some(self.absolute(dir)),
-            (Some("." | "source"), Some(other)) => {
-                let other = self.absolute(other);
-                // The function libraries of init systems start nothing.
-                if !other.to_string_lossy().ends_with("functions")
-                    && let Some(text) = self.text_of(&other)
-                {
-                    self.run(&other, &text);
-                }
-            }
-            (Some(program), _) if INERT.contains(&program) => self.note_test(&written),
-            _ => self.follow(file, &words),
-        }
-    }
-
-    /// Notices `[ -z "$NAME" ]` and `[ "x$NAME" = "x" ]`.
-    fn note_test(&mut self, written: &[&String]) {
-        let asks_if_empty = written
-            .iter()
-            .any(|it| matches!(it.trim_matches('"'), "-z" | "x"));
-        let name = written.iter().find_map(|it| it.split_once('$'));
-        let name = name.map(|(_, name)| name.trim_matches(|c| !is_name_char(c)));
-        let has_value = |name: &&str| self.variables.get(*name).is_some_and(|it| !it.is_empty());
-        if asks_if_empty {
-            self.tested = name.filter(has_value).map(str::to_owned);
-        }
-    }
-
-    /// Records the command if it starts a broker. Otherwise it reads the scripts and command lines among its words.
-    fn follow(&mut self, file: &Path, words: &[String]) {
-        if let Some(command) =
-            StartCommand::parse(file, words, &self.variables, self.cwd.as_deref())
-        {
-            // Scripts also pass the start script's name to tools that stop a process or check for it.
-            let is_file = |path: &PathBuf| {
-                path.extension().is_some_and(|it| it == "properties")
-                    || open_under(&self.root, path).is_file()
-            };
-            let is_start = match &command.config {
-                Some(config) => is_file(config),
-                None => words.iter().any(|it| it.contains(UNKNOWN)),
-            };
-            if is_start {
-                self.naming.get_or_insert_with(|| file.to_owned());
-                self.add(command);
-            }
-            return;
-        }
-        for (at, word) in words.iter().enumerate() {
-            if word.contains(' ') && word.split_whitespace().any(is_start) {
-                // `su kafka -c "..."`
-                self.run(file, word);
-            } else if word.contains('/') && self.reads < MAX_READS {
-                self.call(word, words.get(at + 1..).unwrap_or_default());
-            }
-        }
-    }
-
-    /// Reads `program` with its `arguments`, if it is a script other than Kafka's own tools.
-    fn call(&mut self, program: &str, arguments: &[String]) {
-        use std::os::unix::fs::PermissionsExt as _;
-        let path = self.absolute(program);
-        let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let here = open_under(&self.root, &path);
-        let is_tool = ["kafka-", "zookeeper-", "connect-"]
-            .iter()
-            .any(|it| name.starts_with(it))
-            && ["kafka-run-class.sh", "kafka-run-class"]
-                .iter()
-                .any(|it| here.with_file_name(it).exists());
-        let is_program = std::fs::metadata(&here)
-            .is_ok_and(|it| it.is_file() && it.permissions().mode() & 0o111 != 0)
-            || path.extension().is_some_and(|it| it == "sh");
-        if is_tool || !is_program {
-            return;
-        }
-        let Some(text) = self.text_of(&path).filter(|it| !it.contains('\0')) else {
-            return;
-        };
-        let outer = (self.variables.clone(), self.cwd.clone());
-        self.variables.retain(|name, _| name.parse::<u8>().is_err());
-        self.set("0", &path.display().to_string());
-        self.set("@", &arguments.join(" "));
-        for (at, argument) in arguments.iter().enumerate() {
-            self.set(&(at + 1).to_string(), argument);
-        }
-        self.run(&path, &text);
-        (self.variables, self.cwd) = outer;
-    }
-}
-
-/// Splits `NAME=VALUE`.
-fn assignment(word: &str) -> Option<(&str, &str)> {
-    let (name, value) = word.split_once('=')?;
-    (!name.is_empty() && name.chars().all(is_name_char)).then_some((name, value))
 }
 
 #[cfg(test)]

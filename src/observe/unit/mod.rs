@@ -9,6 +9,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use super::jar::{JarVersion, version_of_jar_dir};
+use super::script::Environment;
 use super::{Script, StartCommand};
 pub(crate) use files::read_text;
 pub(super) use files::{UNIT_DIRS, assignments, list};
@@ -132,23 +133,32 @@ fn unit(root: &Path, name: String) -> Option<UnitStart> {
     let mut commands = Vec::new();
     let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
     if let Some(exec_start) = &service.exec_start {
-        let (words, cwd) = (service.command(), service.working_directory.clone());
+        let (words, cwd) = (service.words(), service.working_directory.clone());
         let variables: BTreeMap<String, String> = (service.environment.iter())
             .map(|(name, it)| (name.clone(), it.value.clone()))
             .collect();
-        commands.extend(StartCommand::parse(
-            &exec_start.file,
-            &words,
-            &variables,
+        let environment = Environment {
+            variables: &variables,
+            is_complete: service.unreadable.is_empty(),
+        };
+        let script = Script::of_command(
+            root,
+            (&exec_start.file, &words),
+            environment,
             cwd.as_deref(),
-        ));
+        );
+        commands = script.found;
         if commands.is_empty() {
-            let script =
-                Script::of_command(root, (&exec_start.file, &words), &variables, cwd.as_deref());
-            commands = script.found;
-            is_hidden = !script.unreadable.is_empty();
-            service.unreadable.extend(script.unreadable);
+            commands.extend(StartCommand::parse(
+                root,
+                &exec_start.file,
+                &words,
+                &variables,
+                cwd.as_deref(),
+            ));
         }
+        is_hidden = !script.unreadable.is_empty();
+        service.unreadable.extend(script.unreadable);
     }
     if service.is_uncertain() {
         for command in &mut commands {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use super::files::{Assignment, UnitFiles, list, read_text};
 use super::words::{environment_file, split_words};
 use crate::observe::open_under;
+use crate::observe::script::is_script_option;
 
 /// The value of an environment variable, and where it is set.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -92,21 +93,41 @@ impl Service {
 
     /// Returns the words of the command with variables expanded. The script of a `sh -c` is split into words too.
     pub(in crate::observe) fn command(&self) -> Vec<String> {
+        self.split(|script| {
+            let words = split_words(&self.expand(&script.replace("$$", "$"))).into_iter();
+            words
+                .map(|word| word.trim_end_matches(';').to_owned())
+                .collect()
+        })
+    }
+
+    /// Returns the words as the program gets them. In the script of a `sh -c`, systemd replaces only `${NAME}` and `$$`.
+    pub(super) fn words(&self) -> Vec<String> {
+        let expand = |part: &str| match part.rfind("${").map(|at| part.split_at(at)) {
+            Some((before, reference)) => before.to_owned() + &self.expand(reference),
+            None => part.to_owned(),
+        };
+        self.split(|script| {
+            let parts = script
+                .split("$$")
+                .map(|it| it.split_inclusive('}').map(expand).collect());
+            vec![parts.collect::<Vec<String>>().join("$")]
+        })
+    }
+
+    fn split(&self, script: impl Fn(&str) -> Vec<String>) -> Vec<String> {
         let line = self.exec_start.as_ref().map_or("", |it| it.value.as_str());
         let mut words = Vec::new();
         let mut is_script = false;
         for word in split_words(line.trim_start_matches(['-', '@', ':', '+', '!'])) {
             if is_script {
-                // systemd turns `$$` into `$`, and the shell expands the rest.
-                let script = self.expand(&word.replace("$$", "$"));
-                let inner = split_words(&script).into_iter();
-                words.extend(inner.map(|word| word.trim_end_matches(';').to_owned()));
+                words.extend(script(&word));
             } else if word.strip_prefix('$').is_some_and(is_name) {
                 words.extend(split_words(&self.expand(&word)));
             } else {
                 words.push(self.expand(&word));
             }
-            is_script = matches!(word.as_str(), "-c" | "-lc" | "-ec" | "--command");
+            is_script = is_script_option(&word);
         }
         words
     }

@@ -48,6 +48,12 @@ pub(crate) fn skipped_checks(
             "Name server.properties with --config.",
         ));
     }
+    if let Some(service) = &inspection.launch.unclear_service {
+        checks.push(skipped(
+            &format!("It is unknown whether {service} starts the broker with these log dirs."),
+            "Read its start script, and name the log dirs with --config and --log-dirs.",
+        ));
+    }
     checks.extend(version_check(inspection));
     checks
 }

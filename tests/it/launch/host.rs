@@ -27,6 +27,9 @@ pub(super) const SETTINGS: &str = "process.roles=broker,controller\nnode.id=1\n\
     controller.quorum.voters=1@localhost:9093\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
     advertised.listeners=PLAINTEXT://localhost:9092\ncontroller.listener.names=CONTROLLER\n";
 
+/// Like Kafka's start script, it names `--override` in its usage and passes its arguments on.
+const START_SCRIPT: &str = "#!/bin/sh\necho \"usage: $0 FILE [--override K=V]\"\nexec kafka-run-class.sh $MORE kafka.Kafka \"$@\"\n";
+
 /// This process has the host's root directory as its own.
 pub(super) struct Host(());
 
@@ -117,7 +120,7 @@ impl Host {
     /// Unpacks Kafka into `home`, with a sample configuration.
     pub(super) fn tarball(&self, home: &str) -> &Self {
         self.write(&format!("{home}/libs/{JAR}"), "")
-            .write(&format!("{home}/bin/kafka-server-start.sh"), "#!/bin/sh\n")
+            .write(&format!("{home}/bin/kafka-server-start.sh"), START_SCRIPT)
             .write(
                 &format!("{home}/config/producer.properties"),
                 "bootstrap.servers=localhost:9092\n",

@@ -105,8 +105,11 @@ layout!(unit_with_a_wrapper_that_computes_the_path, |host| {
         "/app/run.sh",
         "#!/bin/sh\n/app/k/bin/kafka-server-start.sh /c/$(hostname).properties\n",
     );
-    Layout::new(host, "/app/k/libs", "/c/this-host.properties", "/d")
-        .stopped([Asks("/app/run.sh"); 2])
+    Layout {
+        is_unclear: true,
+        stopped: [Asks("/app/run.sh"); 2],
+        ..Layout::new(host, "/app/k/libs", "/c/this-host.properties", "/d")
+    }
 });
 
 layout!(init_script_with_a_file_of_defaults, |host| {
@@ -216,6 +219,18 @@ layout!(inside_the_bitnami_image, |host| {
     )
 });
 
+layout!(unit_with_the_script_of_bitnami, |host| {
+    let script = "/opt/bitnami/scripts/kafka/run.sh";
+    host.tarball("/opt/bitnami/kafka")
+        .unit(UNIT, &format!("ExecStart={script}"))
+        .write(
+            script,
+            "#!/bin/bash\nexec \"$KAFKA_HOME/bin/kafka-server-start.sh\" \"${args[@]}\"\n",
+        );
+    let config = "/opt/bitnami/kafka/config/server.properties";
+    Layout::new(host, "/opt/bitnami/kafka/libs", config, "/d")
+});
+
 layout!(inside_the_strimzi_image, |host| {
     Layout::new(
         host.tarball("/opt/kafka"),
@@ -278,6 +293,7 @@ layout!(docker_host, |host| {
         stopped: [Config(CONFIG), Asks("no broker found")],
         running: [Config(CONFIG), Inside("/var/lib/kafka/data")],
         log: None,
+        is_unclear: false,
     }
 });
 

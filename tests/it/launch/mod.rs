@@ -16,6 +16,7 @@ mod choices;
 mod host;
 mod layouts;
 mod roles;
+mod scripts;
 mod shipped;
 
 use serde_json::{Value, json};
@@ -51,6 +52,8 @@ struct Layout {
     running: [Finds; 2],
     /// The file that shows a failed startup.
     log: Option<&'static str>,
+    /// Whether only running its start script would show the broker's command.
+    is_unclear: bool,
 }
 
 impl Layout {
@@ -64,6 +67,7 @@ impl Layout {
             stopped: [Finds::Config(config); 2],
             running: [Finds::Config(config); 2],
             log: None,
+            is_unclear: false,
         }
     }
 
@@ -158,7 +162,7 @@ impl Layout {
                 assert!(text.starts_with("The broker is running"), "{text}");
                 assert!(!text.contains("Warning"), "{text}");
             } else {
-                let verdict = if has_version {
+                let verdict = if has_version && !self.is_unclear {
                     "safe_to_start"
                 } else {
                     "start_with_care"

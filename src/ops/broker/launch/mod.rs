@@ -31,6 +31,8 @@ pub(super) enum Standing {
     Intended,
     /// A package may have installed it as a sample. Without a used log dir, it counts only if nothing else is found.
     Packaged,
+    /// A script runs this command or another one. It counts even if its log dirs are missing, unless they are in `/tmp`.
+    Alternative,
     /// It counts only with a used log dir.
     #[default]
     Possible,
@@ -45,6 +47,8 @@ pub(crate) struct Launch {
     pub(super) config: PathBuf,
     /// The `--override` values of the command line.
     pub(crate) overrides: Vec<(String, String)>,
+    /// The service that may start the broker with other log dirs than this launch has.
+    pub(crate) unclear_service: Option<String>,
     cwd: Option<PathBuf>,
     variables: BTreeMap<String, String>,
     pid: Option<u32>,
@@ -102,6 +106,10 @@ impl Launch {
             jar: self.jar.clone(),
             ..Candidate::new(&*self.found_by, broker)
         })
+    }
+
+    fn log_dir_overrides(&self) -> impl Iterator<Item = &(String, String)> {
+        self.overrides.iter().filter(|it| it.0.contains("log.dir"))
     }
 
     fn own_files(&self) -> Option<&ContainerFiles> {

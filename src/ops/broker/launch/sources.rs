@@ -48,6 +48,8 @@ pub(in crate::ops::broker) struct Launches {
     pub(in crate::ops::broker) found: Vec<Launch>,
     /// The broker that krescue last saw running.
     pub(in crate::ops::broker) last: Option<LastBroker>,
+    /// The first service whose command is unknown. Any configuration that no other service names may be a stale one.
+    pub(in crate::ops::broker) unclear_service: Option<String>,
     /// A sentence for each broker or file that could not be inspected.
     pub(in crate::ops::broker) notes: Vec<String>,
 }
@@ -112,7 +114,18 @@ impl Launches {
                 it.unit.is_some() && it.unit != candidate.unit,
             )
         });
-        let launch = launches.of_config(config, None);
+        let mut launch = launches.of_config(config, None);
+        if launch.standing != Standing::Intended && candidate.has_configured_log_dirs() {
+            let differs = |it: &Launch| {
+                it.standing == Standing::Alternative
+                    && it.log_dir_overrides().ne(launch.log_dir_overrides())
+            };
+            let other = launches.with_config(config).into_iter().find(differs);
+            launch.unclear_service = launches
+                .unclear_service
+                .take()
+                .or(other.map(|it| it.found_by));
+        }
         LastBroker::remember(context, &launch, candidate, launches.last.as_ref());
         launch
     }
@@ -205,6 +218,7 @@ impl Launches {
             let standing = match (unit.commands.len(), unit.unreadable.len()) {
                 (1, 0) if unit.is_untouched => Standing::Packaged,
                 (1, 0) => Standing::Intended,
+                (2.., _) if self.found.iter().all(|it| it.pid.is_none()) => Standing::Alternative,
                 _ => Standing::Possible,
             };
             let is_running = self.found.iter().any(|it| it.unit.as_ref() == Some(&name));
@@ -241,6 +255,7 @@ impl Launches {
             self.note_gaps(&name, &script.found, &script.unreadable);
             let standing = match (script.found.len(), script.unreadable.len()) {
                 (1, 0) => Standing::Packaged,
+                (2.., _) if self.found.iter().all(|it| it.pid.is_none()) => Standing::Alternative,
                 _ => Standing::Possible,
             };
             for command in script.found {
@@ -265,13 +280,17 @@ impl Launches {
                 file.display()
             )
         }));
+        if commands.iter().any(|it| it.config.is_none()) {
+            self.unclear_service
+                .get_or_insert_with(|| service.to_owned());
+        }
         let unnamed = commands
             .iter()
             .find(|it| it.config.is_none() && unreadable.is_empty());
         self.notes.extend(unnamed.map(|command| {
             format!(
-                "The command of {service} in {} does not show which configuration it uses. Pass --config, and \
-                 --log-dirs if the command overrides them.",
+                "The configuration and log dirs of {service} are unknown: krescue cannot work out the command in {} \
+                 without running it. Pass --config and --log-dirs.",
                 command.file.display()
             )
         }));

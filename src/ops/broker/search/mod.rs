@@ -157,9 +157,17 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         notes: launches.notes.clone(),
     };
     let mut packaged = Vec::new();
-    for launch in &launches.found {
+    let is_unclear = launches.unclear_service.is_some();
+    for launch in launches
+        .found
+        .iter()
+        .filter(|it| !is_unclear || it.standing == Standing::Intended)
+    {
         match launches.completed(launch.clone()).candidate(read) {
             Ok(it) if launch.standing == Standing::Intended || it.was_used() => found.add(it),
+            Ok(it) if launch.standing == Standing::Alternative && !is_temporary(&it) => {
+                found.add(it)
+            }
             Ok(it) if launch.standing == Standing::Packaged => packaged.push(it),
             Ok(_) => {}
             Err(error) => found.note(sentence(&error)),
@@ -170,6 +178,14 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
     }
     let has_gaps = !found.notes.is_empty();
     let unused = configs::add_configured(&mut found, launches, read);
+    if is_unclear {
+        // Only the broker that was seen running is evidence of what the service starts.
+        let last = launches.last.as_ref().map(|it| &it.config);
+        let others = found
+            .candidates
+            .extract_if(.., |it| it.broker.path.as_ref() != last);
+        found.notes.extend(others.filter_map(|it| offer(&it)));
+    }
     if found.candidates.iter().any(|it| !is_temporary(it)) {
         return found;
     }
@@ -232,7 +248,7 @@ fn is_sample(candidate: &Candidate) -> bool {
 fn offer(candidate: &Candidate) -> Option<String> {
     let path = candidate.broker.path.as_ref()?;
     let doubt = if candidate.was_used() {
-        "which a trial may have left"
+        "which a trial or an earlier setup may have left"
     } else {
         "which is new, not mounted or never used"
     };
