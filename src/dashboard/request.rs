@@ -6,7 +6,7 @@ use crate::app::state::forms::query::{Rescue, RescueSubject};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
 use crate::ops::cleanup::dirs_of_volume;
-use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::metadata::recommended_request;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::request::{Recovery, Request};
@@ -33,10 +33,7 @@ pub(super) fn request_of(
                 tolerance: DEFAULT_TOLERANCE,
             });
         }
-        Scope::Metadata => {
-            let action = recommended_action(context, inspection)?;
-            return Ok(Request::Metadata(action, Sources::default()));
-        }
+        Scope::Metadata => return recommended_request(context, inspection),
         Scope::Cleanup(request) => {
             return Ok(cleanup_request(inspection, request, &[]));
         }

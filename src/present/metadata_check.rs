@@ -1,11 +1,13 @@
 //! The text of `metadata check` and `metadata show`.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::text::{self, plural};
 use crate::cluster::ConfigKey;
 use crate::plan::metadata::{Advice, LocalNode};
 use crate::plan::preflight::{LogRemedy, METADATA_LOG_DIR, MetadataStartup, Role};
+use crate::terms::shell;
 
 /// Returns the answer: what startup would do with the metadata log. `is_quiet` is set if nothing was found.
 pub(crate) fn headline(node: &LocalNode, advice: Advice, is_quiet: bool) -> &'static str {
@@ -97,7 +99,18 @@ pub(crate) fn rows(node: &LocalNode) -> Vec<(&'static str, String)> {
 pub(crate) fn advice_step(
     node: &LocalNode,
     advice: Advice,
-) -> Option<(&'static str, &'static str)> {
+    backup: Option<&Path>,
+) -> Option<(&'static str, String)> {
+    match backup {
+        Some(path) => Some((
+            "Plan to restore the newest backup on this host:",
+            format!("metadata rebuild --backup {}", shell::quote_path(path)),
+        )),
+        None => step_without_backup(node, advice).map(|(text, words)| (text, words.to_owned())),
+    }
+}
+
+fn step_without_backup(node: &LocalNode, advice: Advice) -> Option<(&'static str, &'static str)> {
     let repair = "metadata repair";
     Some(match advice {
         Advice::None => return None,

@@ -59,6 +59,7 @@ mod set_aside;
 mod shelves;
 mod skips;
 mod state_faults;
+mod state_size;
 mod support;
 mod truncation;
 mod undo;

@@ -155,6 +155,9 @@ fn check((before, end): (&Files, &Files), work: &Work, outcome: &JobOutcome, wha
     };
     if let JobOutcome::Refused { .. } = outcome {
         assert!(left == *before, "{what}: refused after a change");
+        if cause.contains("--state-dir") {
+            return true;
+        }
     }
     assert!(cause.contains("No space left on device"), "{what}");
     assert!(cause.contains("/state/"), "{what}: the file is not named");
@@ -231,13 +234,14 @@ fn a_state_dir_with_any_amount_of_free_space_loses_nothing() {
     assert_eq!(work.apply(&plan), JobOutcome::Done);
     let end = work.files();
     let mut told = 0;
-    for pages in 0..24 {
+    for pages in 0..32 {
         let work = Work::of(&tree, &volume);
         let plan = work.plan();
         fill(&volume);
         leave(&volume, pages);
         let outcome = work.apply(&plan);
         let what = format!("{pages} pages: {outcome:?}");
+        assert!(!matches!(outcome, JobOutcome::Failed { .. }), "{what}");
         told += u64::from(check((&before, &end), &work, &outcome, &what));
         work.make_room();
         if outcome != JobOutcome::Done {
@@ -248,7 +252,7 @@ fn a_state_dir_with_any_amount_of_free_space_loses_nothing() {
         assert_eq!(work.apply(&undo), JobOutcome::Done, "{what}, undone");
         assert!(work.files() == before, "{what}: undone to something else");
     }
-    assert!((3..24).contains(&told), "{told}");
+    assert!((3..32).contains(&told), "{told}");
 }
 
 fn recover(tree: &Tree, more: &[&str]) -> RunOutput {

@@ -57,7 +57,10 @@ impl Client {
             }
             let records = answer.records.unwrap_or_default();
             let mut rest: &[u8] = &records;
-            while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
+            // The leader sends its whole log, also the records that no majority has yet.
+            while offset < quorum.high_watermark.0
+                && let Ok((batch, after)) = UncheckedBatch::split_first(rest)
+            {
                 (offset, epoch) = (
                     batch.header().next_offset().0,
                     batch.header().partition_leader_epoch.0,

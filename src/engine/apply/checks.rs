@@ -11,7 +11,7 @@ use super::log_progress::{AppliedSteps, Identity, StepMatcher};
 use super::permission::{check_dir_permissions, check_log_permissions};
 use super::relocation::is_moved_name;
 use super::repair::{check_repairs, is_new_name};
-use super::space::check_space;
+use super::space::{JobPlaces, check_space};
 use super::stamps::{check_log_dir, check_names, check_partition};
 use super::unchanged::is_failed_dir;
 use crate::disk::{
@@ -72,9 +72,15 @@ pub(in crate::engine) fn check_and_lock(
     let mut notes = Vec::new();
     let (all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
     check_not_in_use(&all)?;
+    let places = JobPlaces {
+        state_dir,
+        quarantine: quarantine.as_deref(),
+        is_started: true,
+    };
     if let Some(evacuation) = plan.evacuation() {
         let journal = JournalContents::read(state_dir, &stored.hash).map_err(|it| it.sentence())?;
         let is_resumed = journal.is_some_and(|it| it.is_interrupted());
+        check_space(storage, plan, places, &Devices::new()).map_err(|it| it.text)?;
         check_targets(storage, evacuation).map_err(|it| it.text)?;
         return Ok(CheckedPlan {
             _locks: lock_targets(storage, evacuation, &all, is_resumed)?,
@@ -142,7 +148,7 @@ pub(in crate::engine) fn check_and_lock(
         Ok::<(), String>(())
     })?;
     let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
-    check_space(storage, plan, quarantine.as_deref(), &devices).map_err(|it| it.text)?;
+    check_space(storage, plan, places, &devices).map_err(|it| it.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
     let quarantine = quarantine.map(|root| plan_folder(&root, &stored.hash));
     Ok(CheckedPlan {

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use super::checks::{Devices, check_places, check_volume};
 use super::permission::{check_dir_permissions, check_log_permissions};
-use super::space::check_space;
+use super::space::{JobPlaces, check_space};
 use super::stamps::check_partition;
 use crate::disk::{RealStorage, Storage as _, Volume};
 use crate::plan::{RecoveryPlan, Step, Verdict};
@@ -41,7 +41,13 @@ pub(crate) fn check_obstacles(
     also_locked: &[PathBuf],
 ) -> Result<(), Obstacle> {
     let (_, quarantine) = check_places(state_dir, plan, also_locked)?;
+    let places = JobPlaces {
+        state_dir,
+        quarantine: quarantine.as_deref(),
+        is_started: false,
+    };
     if let Some(evacuation) = plan.evacuation() {
+        check_space(&RealStorage, plan, places, &Devices::new())?;
         return super::evacuation::check_targets(&RealStorage, evacuation);
     }
     let mut devices = Devices::new();
@@ -68,5 +74,5 @@ pub(crate) fn check_obstacles(
             }
         }
     }
-    check_space(&RealStorage, plan, quarantine.as_deref(), &devices)
+    check_space(&RealStorage, plan, places, &devices)
 }

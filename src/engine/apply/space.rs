@@ -10,14 +10,31 @@ use super::dir_files::written_checkpoints;
 use super::obstacles::{Obstacle, Shortage};
 use crate::disk::{Storage, VolumeSpace};
 use crate::engine::backup::quarantine::with_suffix;
+use crate::engine::job::record_sizes::{JOB_BYTES, LOG_DIR_BYTES, partition_bytes};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
-use crate::engine::read::file_bytes::hole_at_end;
+use crate::engine::read::file_bytes::{data_ranges, is_zeros};
 use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::format::quantity::size_text;
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{
-    Content, HandOver, LogDirPlan, PartitionPlan, Quarantine, RecoveryPlan, Repair, Step,
-    StepAction, Verdict,
+    Content, HandOver, LogDirPlan, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, Repair,
+    SavedFile, Step, StepAction, Verdict,
 };
+
+/// The small files and directories that starting a job creates, and those that the job itself creates.
+const NAMES_AT_START: u64 = 12;
+const NAMES_IN_JOB: u64 = 3;
+/// The entries of an index have no gaps, so this many zeros show that none follows.
+const INDEX_PROBE: u64 = 64;
+
+/// The places outside the log dirs where a job writes.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct JobPlaces<'a> {
+    pub(super) state_dir: &'a Path,
+    pub(super) quarantine: Option<&'a Path>,
+    /// Whether the job's folder exists already.
+    pub(super) is_started: bool,
+}
 
 /// The requirements of an apply on one volume.
 #[derive(Debug, Default)]
@@ -28,6 +45,8 @@ struct VolumeNeeds {
     /// The number of links and directories to create. Each takes at most one inode and one block.
     names: u64,
     for_quarantine: u64,
+    /// The bytes of the journal, the audit entries and the events.
+    for_records: u64,
 }
 
 impl VolumeNeeds {
@@ -44,15 +63,45 @@ impl VolumeNeeds {
 }
 
 /// Checks space and inodes on every volume.
-pub(in crate::engine) fn check_space(
+pub(super) fn check_space(
     storage: &dyn Storage,
     plan: &RecoveryPlan,
-    quarantine: Option<&Path>,
+    places: JobPlaces<'_>,
     devices: &Devices<'_>,
 ) -> Result<(), Obstacle> {
-    needs_of(storage, plan, quarantine, devices)?
-        .values()
-        .try_for_each(check)
+    let mut needs = match plan.evacuation() {
+        // An evacuation checks its targets itself.
+        Some(_) => BTreeMap::new(),
+        None => needs_of(storage, plan, places.quarantine, devices)?,
+    };
+    let path = existing_ancestor(&std::path::absolute(places.state_dir).unwrap_or_default());
+    // If the state dir cannot be measured, the first write to it reports why.
+    if let Ok(device) = device_of(&path) {
+        let on_state = needs.entry(device).or_insert_with(|| VolumeNeeds {
+            path,
+            ..VolumeNeeds::default()
+        });
+        on_state.for_records = record_bytes(plan, places.quarantine, device);
+        on_state.files.push(on_state.for_records);
+        on_state.names += NAMES_IN_JOB + if places.is_started { 0 } else { NAMES_AT_START };
+    }
+    needs.values().try_for_each(check)
+}
+
+/// Returns what a job writes to a state dir on `device` before it frees anything there.
+fn record_bytes(plan: &RecoveryPlan, quarantine: Option<&Path>, device: u64) -> u64 {
+    let of_dir = |dir: &LogDirPlan| {
+        // Without a backup, a partition is recorded only after its files are deleted.
+        if quarantine.is_none() && frees_space(dir) && device_of(&dir.path).ok() == Some(device) {
+            return 0;
+        }
+        let logs = dir.partitions.iter();
+        LOG_DIR_BYTES
+            + logs
+                .map(|log| partition_bytes(&dir.path, log, quarantine))
+                .sum::<u64>()
+    };
+    JOB_BYTES + plan.log_dirs.iter().map(of_dir).sum::<u64>()
 }
 
 /// Returns the requirements by device.
@@ -75,7 +124,9 @@ fn needs_of(
         let on_dir = needs.entry(device).or_default();
         on_dir.path.clone_from(&dir.path);
         let own = written_checkpoints(dir);
-        on_dir.files.extend(files_of_dir(dir, device, &own));
+        on_dir
+            .files
+            .extend(files_of_dir(storage, dir, device, &own));
         on_dir.names += names_of_dir(dir);
         if let Some((root, root_device)) = &kept_on {
             let copied = dir_backup_sizes(dir, *root_device == device, &own);
@@ -95,8 +146,14 @@ fn needs_of(
                 ..VolumeNeeds::default()
             });
             if !writes_late(log) {
-                on_log.files.extend(files_of_steps(&log.steps, device));
+                on_log
+                    .files
+                    .extend(files_of_steps(storage, &log.steps, device));
             }
+            let is_metadata =
+                matches!(plan.act, PlanKind::Metadata(_)) && log.dir_name == METADATA_LOG_DIR;
+            // The guard file.
+            on_log.names += u64::from(is_metadata);
             for (dir, len) in copies(log) {
                 let device = device_of(&dir).map_err(|error| error.to_string())?;
                 let on_target = needs.entry(device).or_default();
@@ -105,21 +162,12 @@ fn needs_of(
             }
             if let Some((root, root_device)) = &kept_on {
                 let same = *root_device == device;
-                // Assume that a whole file on the same file system can be hard-linked. Only the attempt shows
-                // otherwise.
-                let copied = backup_sizes(log).map(|(step, len, whole)| match step.quarantine {
-                    _ if whole && same => 0,
-                    // The hole at the end of a preallocated index is not copied.
-                    Quarantine::Regenerable => {
-                        let file = dir.path.join(&log.dir_name).join(&step.file);
-                        len - hole_at_end(storage, &file, len).unwrap_or(0)
-                    }
-                    Quarantine::Keep => len,
-                });
-                needs
-                    .entry(*root_device)
-                    .or_default()
-                    .add_backups(root, copied);
+                let path = dir.path.join(&log.dir_name);
+                let on_root = needs.entry(*root_device).or_default();
+                on_root.add_backups(root, backup_sizes(storage, &path, log, same));
+                if is_metadata {
+                    on_root.add_backups(root, whole_copy_sizes(storage, &path, log, same));
+                }
             }
         }
     }
@@ -139,7 +187,7 @@ fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
         path = ?needs.path, needed_bytes = bytes, quarantine_bytes = needs.for_quarantine, free_bytes = space.free,
         "Checked the free space"
     );
-    let hint = if needs.for_quarantine > 0 {
+    let mut hint = if needs.for_quarantine > 0 {
         format!(
             "; the quarantine takes {} of that: move it with --quarantine DIR, or keep no backup \
              with --quarantine none",
@@ -149,6 +197,13 @@ fn check(needs: &VolumeNeeds) -> Result<(), Obstacle> {
         String::new()
     };
     if bytes > space.free {
+        // Moving the state dir is worth a hint if moving the quarantine is not enough.
+        if needs.for_records > 0 && bytes - needs.for_quarantine > space.free {
+            hint = format!(
+                "{hint}; the journal and the audit log take up to {}: move them with --state-dir DIR",
+                size_text(needs.for_records)
+            );
+        }
         let text = format!(
             "the volume of {} has {} free but needs {}{hint}",
             needs.path.display(),
@@ -182,9 +237,11 @@ fn applied(dir: &LogDirPlan) -> impl Iterator<Item = &PartitionPlan> {
 
 /// Returns the lengths of the files that `steps` write before anything is freed.
 fn files_of_steps<'a>(
+    storage: &dyn Storage,
     steps: impl IntoIterator<Item = &'a Step>,
     device: u64,
 ) -> impl Iterator<Item = u64> {
+    let copied = move |kept: &SavedFile| Some(copy_size(storage, kept.path.as_ref()?, 0, kept.len));
     let steps = steps.into_iter();
     steps.filter_map(move |step| match &step.action {
         StepAction::Write { content, .. } => Some(content.len),
@@ -193,8 +250,8 @@ fn files_of_steps<'a>(
             .path
             .as_ref()
             .filter(|path| device_of(path).ok() != Some(device))
-            .map(|_| kept.len),
-        StepAction::Append { kept, .. } => kept.path.as_ref().map(|_| kept.len),
+            .and_then(|_| copied(kept)),
+        StepAction::Append { kept, .. } => copied(kept),
         StepAction::CopyPart { len, .. } => Some(*len),
         _ => None,
     })
@@ -215,15 +272,13 @@ fn copies(log: &PartitionPlan) -> impl Iterator<Item = (PathBuf, u64)> {
 /// Returns the lengths of the top-level files that are written in a log dir: checkpoints, repairs, the marker and
 /// restored backups. `own` holds its checkpoints.
 fn files_of_dir(
+    storage: &dyn Storage,
     dir: &LogDirPlan,
     device: u64,
     own: &[(String, Content)],
 ) -> impl Iterator<Item = u64> {
     // A cleanup and a move write the checkpoints after they have freed space, so a full volume must not block them.
-    let frees = applied(dir).any(|log| match &log.verdict {
-        Verdict::Move(relocation) => relocation.freed > 0,
-        _ => writes_late(log),
-    });
+    let frees = frees_space(dir);
     let written = own.iter().filter(move |_| !frees);
     let written = written.map(|(_, content)| content.len);
     let marker = (dir.hand_over == HandOver::Clean).then_some(0);
@@ -231,7 +286,16 @@ fn files_of_dir(
         let steps = undo.checkpoints.iter();
         steps.chain(&undo.marker).chain(&undo.late)
     });
-    written.chain(marker).chain(files_of_steps(undo, device))
+    written
+        .chain(marker)
+        .chain(files_of_steps(storage, undo, device))
+}
+
+fn frees_space(dir: &LogDirPlan) -> bool {
+    applied(dir).any(|log| match &log.verdict {
+        Verdict::Move(relocation) => relocation.freed > 0,
+        _ => writes_late(log),
+    })
 }
 
 /// Counts the directories that are created in a log dir.
@@ -257,24 +321,71 @@ fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, Content)]) 
     marker.into_iter().chain(replaced).collect()
 }
 
-/// Returns each step that needs a backup, with its size and whether it covers a whole file.
-fn backup_sizes(plan: &PartitionPlan) -> impl Iterator<Item = (&Step, u64, bool)> {
-    plan.steps.iter().filter_map(|step| match &step.action {
-        StepAction::Remove { .. } if matches!(plan.verdict, Verdict::Move(_)) => None,
-        StepAction::Remove { len } => Some((step, *len, true)),
-        // The end of a preallocated index is zeros, which take no space.
-        StepAction::SetLen { .. } if step.quarantine == Quarantine::Regenerable => None,
-        StepAction::SetLen { from, to } => Some((step, from.saturating_sub(*to), false)),
-        StepAction::Write { replaces, .. }
-        | StepAction::CopyPart { replaces, .. }
-        | StepAction::Allocate { replaces, .. } => replaces.map(|len| (step, len, true)),
-        StepAction::RemoveDir
-        | StepAction::Rename { .. }
-        | StepAction::Restore { .. }
-        | StepAction::Append { .. }
-        | StepAction::CopyOut { .. }
-        | StepAction::MoveDir { .. }
-        | StepAction::SetOwner { .. } => None,
+/// Returns the size of each backup of the partition in `dir`, or 0 for a hard link. `is_same` is set if the quarantine is
+/// on its volume.
+fn backup_sizes(
+    storage: &dyn Storage,
+    dir: &Path,
+    plan: &PartitionPlan,
+    is_same: bool,
+) -> impl Iterator<Item = u64> {
+    // Assume that a whole file on the same file system can be hard-linked. Only the attempt shows otherwise.
+    let whole = move |step: &Step, len| {
+        if is_same {
+            0
+        } else {
+            copy_size(storage, &dir.join(&step.file), 0, len)
+        }
+    };
+    plan.steps
+        .iter()
+        .filter_map(move |step| match &step.action {
+            StepAction::Remove { .. } if matches!(plan.verdict, Verdict::Move(_)) => None,
+            StepAction::Remove { len } => Some(whole(step, *len)),
+            StepAction::SetLen { from, to } => {
+                let (path, probed) = (dir.join(&step.file), (to + INDEX_PROBE).min(*from));
+                let is_unused = step.quarantine == Quarantine::Regenerable
+                    && is_zeros(storage, &path, *to, probed).unwrap_or(true);
+                (!is_unused).then(|| copy_size(storage, &path, *to, *from))
+            }
+            StepAction::Write { replaces, .. }
+            | StepAction::CopyPart { replaces, .. }
+            | StepAction::Allocate { replaces, .. } => replaces.map(|len| whole(step, len)),
+            StepAction::RemoveDir
+            | StepAction::Rename { .. }
+            | StepAction::Restore { .. }
+            | StepAction::Append { .. }
+            | StepAction::CopyOut { .. }
+            | StepAction::MoveDir { .. }
+            | StepAction::SetOwner { .. } => None,
+        })
+}
+
+/// Returns the sizes in the second, complete backup of a metadata log. Only files that the plan removes are linked.
+fn whole_copy_sizes(
+    storage: &dyn Storage,
+    dir: &Path,
+    plan: &PartitionPlan,
+    is_same: bool,
+) -> impl Iterator<Item = u64> {
+    plan.stamps.iter().map(move |file| {
+        let removes = |step: &Step| {
+            step.file == file.name && matches!(step.action, StepAction::Remove { .. })
+        };
+        if is_same && plan.steps.iter().any(removes) {
+            return 0;
+        }
+        copy_size(storage, &dir.join(&file.name), 0, file.len)
+    })
+}
+
+/// Returns the space that a copy of the range `from..until` takes. A copy keeps holes.
+fn copy_size(storage: &dyn Storage, path: &Path, from: u64, until: u64) -> u64 {
+    data_ranges(storage, path, from, until).map_or(until.saturating_sub(from), |ranges| {
+        ranges
+            .iter()
+            .map(|it| it.end.saturating_sub(it.start))
+            .sum()
     })
 }
 

@@ -365,7 +365,7 @@ fn journals(state_dir: &Path) -> PathBuf {
     state_dir.join("journals")
 }
 
-fn journal_path(state_dir: &Path, hash: &str) -> PathBuf {
+pub(in crate::engine) fn journal_path(state_dir: &Path, hash: &str) -> PathBuf {
     journals(state_dir).join(format!("{hash}.jsonl"))
 }
 

@@ -36,6 +36,10 @@ impl RemovedRange<'_> {
     fn is_whole(&self) -> bool {
         self.from == 0 && self.until >= self.stamp.len
     }
+
+    fn can_be_linked(&self) -> bool {
+        !self.in_place && self.is_whole()
+    }
 }
 
 /// The result of backing up one range.
@@ -67,29 +71,30 @@ impl QuarantineDir<'_> {
         if !cut.in_place && cut.path.is_symlink() {
             return self.back_up_link(cut);
         }
-        // The active segment's indexes are preallocated with 10 MiB each and hold only a few entries.
-        let hole = match cut.quarantine {
-            Quarantine::Regenerable if cut.is_whole() => {
-                hole_at_end(self.storage, cut.path, cut.until)?
-            }
-            _ => 0,
-        };
-        let hash = || hash_range(self.storage, cut.path, cut.from, cut.until - hole);
+        let hash_until = |until| hash_range(self.storage, cut.path, cut.from, until);
         let Some(root) = self.root else {
             return Ok(RangeBackup {
                 file: None,
                 path: None,
-                sha256: Some(hash()?),
+                sha256: Some(hash_until(cut.until)?),
             });
         };
         let target = backup_path(root, cut);
         let len = cut.until.saturating_sub(cut.from);
+        let zeros = !cut.can_be_linked() && is_zeros(self.storage, cut.path, cut.from, cut.until)?;
+        // The active segment's indexes are preallocated with 10 MiB each, and so is its log with `log.preallocate`.
+        let hole = if !zeros && (cut.in_place || cut.quarantine == Quarantine::Regenerable) {
+            hole_at_end(self.storage, cut.path, cut.until)?.min(len)
+        } else {
+            0
+        };
+        let hash = || hash_until(cut.until - hole);
         let there = self.storage.stat(&target);
         let taken = match there {
-            Ok(stat) if stat.len != len => self.link_or_copy(cut, len, hole, &target)?,
+            Ok(stat) if stat.len != len => self.link_or_copy(cut, zeros, hole, &target)?,
             Ok(stat) if stat.inode == cut.stamp.inode && !cut.in_place => BackupMethod::Linked,
             Ok(_) => BackupMethod::Copied,
-            Err(_) => self.link_or_copy(cut, len, hole, &target)?,
+            Err(_) => self.link_or_copy(cut, zeros, hole, &target)?,
         };
         let sha256 = match taken {
             BackupMethod::Nothing => None,
@@ -118,7 +123,11 @@ impl QuarantineDir<'_> {
                 owner: file_owner(&owner),
             }),
             path: (taken != BackupMethod::Nothing).then_some(target),
-            sha256: sha256.filter(|_| hole == 0),
+            sha256: match cut.quarantine {
+                _ if hole == 0 => sha256,
+                Quarantine::Keep => Some(hash_until(cut.until)?),
+                Quarantine::Regenerable => None,
+            },
         })
     }
 
@@ -151,12 +160,11 @@ impl QuarantineDir<'_> {
     fn link_or_copy(
         &self,
         cut: RemovedRange<'_>,
-        len: u64,
+        zeros: bool,
         hole: u64,
         target: &Path,
     ) -> Result<BackupMethod, DiskError> {
-        let links = !cut.in_place && cut.is_whole();
-        let zeros = !links && is_zeros(self.storage, cut.path, cut.from, cut.until)?;
+        let len = cut.until.saturating_sub(cut.from);
         if zeros && cut.quarantine == Quarantine::Regenerable {
             return Ok(BackupMethod::Nothing);
         }
@@ -164,7 +172,7 @@ impl QuarantineDir<'_> {
             self.storage.create_dir(parent)?;
         }
         // If the link fails (another file system, or no link support), copy instead.
-        if links && self.storage.link(cut.path, target).is_ok() {
+        if cut.can_be_linked() && self.storage.link(cut.path, target).is_ok() {
             return Ok(BackupMethod::Linked);
         }
         let temp = with_suffix(target, TEMP_SUFFIX);

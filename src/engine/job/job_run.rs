@@ -18,7 +18,7 @@ use super::progress_file::ProgressFile;
 use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
 use crate::engine::apply::run::apply;
 use crate::engine::store::plan_store::PlanStore;
-use crate::engine::{EngineError, JobEvent, JobOutcome, Phase};
+use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history};
 use crate::plan::Policy;
 
 /// The interval for writing the counters and checking for the stop file.
@@ -48,6 +48,7 @@ fn run_in(state_dir: &Path, dir: &JobDir, policy: &Policy) -> Result<JobOutcome,
     let spec = dir.spec()?;
     // The process exits after the job. Freeing a large plan would only delay that.
     let stored = ManuallyDrop::new(PlanStore::new(state_dir).find(&spec.plan)?);
+    prune_history(state_dir);
     let log_dirs: Vec<_> = stored
         .plan
         .log_dirs

@@ -1,6 +1,6 @@
 //! Hashes and compares byte ranges of files, and detects zeros and holes.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::path::Path;
 
 use ring::digest::{Context, SHA256};
@@ -70,19 +70,35 @@ pub(in crate::engine) fn hole_at_end(
     path: &Path,
     len: u64,
 ) -> Result<u64, DiskError> {
-    if len <= BLOCK as u64 {
-        return Ok(0);
+    let data = data_ranges(storage, path, 0, len)?;
+    Ok(len - data.last().map_or(0, |it| it.end))
+}
+
+/// Returns the parts of the range `from..until` that are not holes. A range of one block counts as data.
+pub(in crate::engine) fn data_ranges(
+    storage: &dyn Storage,
+    path: &Path,
+    from: u64,
+    until: u64,
+) -> Result<Vec<Range<u64>>, DiskError> {
+    if until.saturating_sub(from) <= BLOCK as u64 {
+        return Ok(std::iter::once(from..until).collect());
     }
     let file = storage.open(path)?;
-    let mut end = 0;
-    while end < len {
+    let (mut ranges, mut end) = (Vec::new(), from);
+    while end < until {
         let failed = |error| DiskError::new(DiskAction::Read, path, error).at(end);
-        let Some(data) = file.next_data(end).map_err(failed)? else {
+        let Some(data) = file
+            .next_data(end)
+            .map_err(failed)?
+            .filter(|it| *it < until)
+        else {
             break;
         };
-        end = file.data_end(data).map_err(failed)?.max(data + 1);
+        end = file.data_end(data).map_err(failed)?.clamp(data + 1, until);
+        ranges.push(data..end);
     }
-    Ok(len.saturating_sub(end))
+    Ok(ranges)
 }
 
 /// Checks whether two files both have `len` equal bytes, each from its own start position.

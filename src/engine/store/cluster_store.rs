@@ -42,6 +42,7 @@ impl ClusterStore {
     }
 
     pub(crate) fn keep(&self, plan: &ClusterPlan, loss: &LossAccount) -> Result<(), EngineError> {
+        super::prune::prune_admin_plans(&self.dir.join(PLANS));
         write(&self.dir.join(PLANS), &plan.hash(), &(plan, loss))
     }
 

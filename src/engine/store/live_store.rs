@@ -2,7 +2,7 @@
 //!
 //! | File | Lifetime |
 //! |---|---|
-//! | `STATE/live/plans/HASH.json` | from when the plan is shown until it is applied |
+//! | `STATE/live/plans/HASH.json` | from when the plan is shown until it is applied or pruned |
 //! | `STATE/live/losses/HASH.json` | the same; it holds the loss account that was shown with the plan |
 //! | `STATE/live/in-force/HASH.json` | from just before it is sent until it is rejected or its old values are restored |
 
@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::plan_store::{create_dirs, sync_dir};
+use super::prune::prune_admin_plans;
 use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, audit_line};
 use crate::engine::{Confirmed, EngineError, Who};
@@ -58,6 +59,8 @@ impl LiveStore {
     /// The state dir cannot be written.
     pub fn keep(&self, plan: &LivePlan) -> Result<String, EngineError> {
         let hash = plan.hash();
+        prune_admin_plans(&self.plans());
+        prune_admin_plans(&self.losses());
         write(&self.plans(), &hash, plan)?;
         Ok(hash)
     }

@@ -1,6 +1,7 @@
 //! The data in the state dir: plans and their file contents, old values of cluster changes, known damage, and verify
 //! results.
 
+pub(in crate::engine) mod backup_dirs;
 pub(in crate::engine) mod cluster_store;
 pub(in crate::engine) mod content_pack;
 pub(in crate::engine) mod contents;
@@ -11,5 +12,6 @@ pub(in crate::engine) mod parallel;
 mod plan_file;
 pub(in crate::engine) mod plan_hash;
 pub(in crate::engine) mod plan_store;
+pub(in crate::engine) mod prune;
 pub(in crate::engine) mod throttle_store;
 pub(in crate::engine) mod verify_store;

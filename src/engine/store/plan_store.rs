@@ -20,7 +20,7 @@ use crate::plan::{Content, PlanKind, RecoveryPlan, StepAction};
 const PLAN: &str = "plan.jsonl.lz4";
 const CONTENTS: &str = "contents";
 const LOSS: &str = "loss";
-const STAGING: &str = ".staging-";
+pub(super) const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
 
 /// A plan that is not stored yet, with the file contents that its steps write.
@@ -67,6 +67,7 @@ pub struct StoredPlan {
     /// The plan. Its file contents are not in memory; read them with [`Self::content`].
     pub plan: RecoveryPlan,
     pack: ContentPack,
+    _in_use: Option<File>,
 }
 
 impl StoredPlan {
@@ -166,6 +167,7 @@ impl PlanStore {
             hash,
             plan,
             pack: pack.renamed(folder.join(CONTENTS)),
+            _in_use: mark_in_use(&folder),
         })
     }
 
@@ -258,7 +260,7 @@ impl PlanStore {
         };
         let mut hashes: Vec<String> = entries
             .filter_map(|entry| entry.ok()?.file_name().into_string().ok())
-            .filter(|name| name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit()))
+            .filter(|name| is_plan_hash(name))
             .collect();
         hashes.sort();
         Ok(hashes)
@@ -292,6 +294,7 @@ impl PlanStore {
     fn open(&self, hash: &str) -> Result<StoredPlan, EngineError> {
         let folder = self.plans.join(hash);
         let path = folder.join(PLAN);
+        let in_use = mark_in_use(&folder);
         let plan = read_plan(&path)?;
         if plan_hash(&plan) != hash {
             return Err(EngineError::damaged(&path, &"it does not match its hash"));
@@ -301,6 +304,7 @@ impl PlanStore {
             hash: hash.to_owned(),
             plan,
             pack,
+            _in_use: in_use,
         })
     }
 
@@ -318,6 +322,17 @@ impl PlanStore {
             }
         }
     }
+}
+
+pub(super) fn is_plan_hash(name: &str) -> bool {
+    name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
+}
+
+/// Takes the shared lock that keeps a plan's folder from being pruned, if the file system has locks.
+fn mark_in_use(folder: &Path) -> Option<File> {
+    File::open(folder)
+        .ok()
+        .filter(|it| it.lock_shared().is_ok())
 }
 
 fn write_plan(path: &Path, plan: &mut RecoveryPlan) -> Result<(), EngineError> {

@@ -1,6 +1,6 @@
 //! Estimates what a change of a topic's config deletes, from the leaders' offsets and sizes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::facts::sizes;
 use crate::client::{Client, ClientError, ClusterMetadata, ConfigEntry, OffsetResult, OffsetSpec};
@@ -10,12 +10,20 @@ use crate::terms::{Offset, Timestamp, TopicPartition};
 
 const POLICY: &str = "cleanup.policy";
 const TIERED: &str = "remote.storage.enable";
-/// Configs that cause no data loss. The `local.*` limits have no effect without tiered storage, and with it Kafka
-/// deletes a local segment only after it is uploaded.
-const HARMLESS: [&str; 3] = [
+/// The prefixes of the configs that delete no existing record. The `local.*` limits have no effect without tiered storage,
+/// and with it Kafka deletes a local segment only after it is uploaded.
+const HARMLESS: [&str; 11] = [
+    "compression.",
     "file.delete.delay.ms",
-    "local.retention.ms",
-    "local.retention.bytes",
+    "flush.",
+    "follower.replication.",
+    "index.interval.bytes",
+    "leader.replication.",
+    "local.retention.",
+    "max.message.bytes",
+    "message.",
+    "min.insync.replicas",
+    "preallocate",
 ];
 
 /// The current and the new log start offset of each partition.
@@ -32,24 +40,21 @@ pub(crate) struct Loss {
     pub(crate) heads: Vec<DeletedHead>,
     /// Whether offsets were derived from a size.
     pub(crate) is_estimated: bool,
+    /// Whether the change can also delete records that are not counted.
+    pub(crate) is_partial: bool,
     /// Warnings about configs that have no effect or an unexpected one.
     pub(crate) notes: Vec<String>,
 }
 
-/// The effect of a change on the retention limits.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Limits {
-    /// Kafka deletes nothing that it would have kept before.
-    Same,
-    /// The effect cannot be predicted.
-    Unknown,
-    /// Kafka retains less than before.
-    Tighter {
-        /// The new `retention.ms`, if it is tighter.
-        time: Option<i64>,
-        /// The new `retention.bytes`, if it is tighter.
-        size: Option<i64>,
-    },
+/// The limits by which a change makes Kafka delete records that it would have kept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+struct Limits {
+    /// The value of `retention.ms`.
+    time: Option<i64>,
+    /// The value of `retention.bytes`.
+    size: Option<i64>,
+    /// Whether the change has another effect, which cannot be predicted.
+    is_partial: bool,
 }
 
 /// A topic's settings before a change and after it.
@@ -80,46 +85,60 @@ impl Settings<'_> {
     }
 
     fn limits(&self) -> Limits {
-        let known = ["retention.ms", "retention.bytes", POLICY];
-        let is_known = |key: &str| known.contains(&key) || HARMLESS.contains(&key);
-        if self.changes.iter().any(|change| !is_known(&change.key)) {
-            return Limits::Unknown;
-        }
-        let policy = |text: &str| -> BTreeSet<String> {
-            let words = text.split(',').map(str::trim);
-            words.map(str::to_owned).collect()
-        };
+        let mut limits = Limits::default();
         // If the broker reports no policy, Kafka's default applies.
-        let before = policy(self.before(POLICY).unwrap_or("delete"));
+        let before = self.before(POLICY).unwrap_or("delete");
         let after = match self.after(POLICY) {
-            Some(text) => policy(text),
-            None if self.before(POLICY).is_none() => before.clone(),
-            None => return Limits::Unknown,
+            Some(text) => text,
+            None if self.before(POLICY).is_none() => before,
+            // The inherited policy is unknown, so assume the worst.
+            None => "compact,delete",
         };
-        if after.contains("compact") && !before.contains("compact") {
-            return Limits::Unknown;
-        }
-        if !after.contains("delete") {
-            return Limits::Same;
-        }
-        let number = |text: &str| text.trim().parse::<i64>().ok();
-        // Returns the limit if it is new or tighter. -1 means unlimited.
-        let tighter = |key: &str| -> Result<Option<i64>, ()> {
-            let is_changed = self.changes.iter().any(|change| change.key == key);
-            let deleted = before.contains("delete");
-            if !is_changed && deleted {
-                return Ok(None);
+        let has = |policy: &str, word: &str| policy.split(',').any(|it| it.trim() == word);
+        let number = |text: Option<&str>| text?.trim().parse::<i64>().ok();
+        let mut rolls_sooner = false;
+        let mut compacts_sooner = !has(before, "compact");
+        for key in self.changes.iter().map(|change| change.key.as_str()) {
+            match key {
+                "retention.ms" | "retention.bytes" | POLICY => {}
+                "segment.ms"
+                | "segment.bytes"
+                | "segment.index.bytes"
+                | "internal.segment.bytes" => {
+                    let values = number(self.before(key)).zip(number(self.after(key)));
+                    rolls_sooner |= values.is_none_or(|(old, new)| new < old);
+                }
+                "segment.jitter.ms" => rolls_sooner = true,
+                "delete.retention.ms"
+                | "min.cleanable.dirty.ratio"
+                | "min.compaction.lag.ms"
+                | "max.compaction.lag.ms" => compacts_sooner = true,
+                _ => limits.is_partial |= !HARMLESS.iter().any(|it| key.starts_with(it)),
             }
-            let new = self.after(key).and_then(number).ok_or(())?;
-            let old = self.before(key).and_then(number);
-            let old = old.filter(|old| *old >= 0 && deleted);
-            Ok(Some(new).filter(|new| *new >= 0 && old.is_none_or(|old| *new < old)))
-        };
-        match (tighter("retention.ms"), tighter("retention.bytes")) {
-            (Ok(None), Ok(None)) => Limits::Same,
-            (Ok(time), Ok(size)) => Limits::Tighter { time, size },
-            _ => Limits::Unknown,
         }
+        limits.is_partial |= has(after, "compact") && (compacts_sooner || rolls_sooner);
+        if !has(after, "delete") {
+            return limits;
+        }
+        // A roll releases the records that are past an unchanged limit, and that only the active segment has kept.
+        let counts_unchanged = rolls_sooner || !has(before, "delete");
+        for (key, limit) in [
+            ("retention.ms", &mut limits.time),
+            ("retention.bytes", &mut limits.size),
+        ] {
+            if counts_unchanged || self.changes.iter().any(|change| change.key == key) {
+                // -1 means unlimited.
+                let old = number(self.before(key)).filter(|old| *old >= 0 && !counts_unchanged);
+                let new = number(self.after(key));
+                limits.is_partial |= new.is_none();
+                *limit = new.filter(|new| *new >= 0 && old.is_none_or(|old| *new < old));
+            }
+        }
+        // Brokers do not report the size of the data in remote storage.
+        if self.is_tiered() {
+            limits.is_partial |= limits.size.take().is_some();
+        }
+        limits
     }
 
     fn notes(&self) -> Vec<String> {
@@ -169,37 +188,40 @@ pub(crate) async fn loss_of(
     // A partition without a leader loses an unknown amount once it has a leader again.
     let mut deletions: BTreeMap<_, Option<Deletion>> =
         metadata.partitions.keys().map(|it| (it, None)).collect();
+    let Limits {
+        time,
+        size,
+        is_partial,
+    } = settings.limits();
     let mut found = Loss {
         notes: settings.notes(),
+        is_estimated: size.is_some(),
+        is_partial,
         ..Loss::default()
     };
-    let is_predicted = match settings.limits() {
-        // Brokers do not report the size of the data in remote storage.
-        Limits::Tighter { size: Some(_), .. } if settings.is_tiered() => false,
-        Limits::Unknown => false,
-        Limits::Same => {
-            deletions.clear();
-            true
-        }
-        Limits::Tighter { time, size } => {
-            let since = time.map(|ms| now.0 - ms);
-            for (leader, partitions) in by_leader(metadata) {
-                let answers =
-                    LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
-                let answers = answers.await?;
-                for partition in &partitions {
-                    if let Some(deletion) = deletions.get_mut(partition) {
-                        *deletion = answers.deletion(partition, since, size);
-                    }
+    if time.is_some() || size.is_some() {
+        // A negative timestamp has another meaning in a request.
+        let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
+        for (leader, partitions) in by_leader(metadata) {
+            let answers =
+                LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
+            let answers = answers.await?;
+            for partition in &partitions {
+                if let Some(deletion) = deletions.get_mut(partition) {
+                    *deletion = answers.deletion(partition, since, size);
                 }
             }
-            found.is_estimated = size.is_some();
-            true
         }
-    };
+    } else if !is_partial {
+        deletions.clear();
+    }
+    // If a part of the effect is unknown, a count of zero is no all-clear.
+    let is_predicted = !is_partial || deletions.values().flatten().any(|it| it.records > 0);
     let heads = deletions.iter().map(|(partition, deletion)| DeletedHead {
         partition: (*partition).clone(),
-        range: deletion.map(Deletion::range_with_part),
+        range: deletion
+            .map(Deletion::range_with_part)
+            .filter(|(first, end)| !is_partial || first < end),
         bytes: deletion.and_then(|it| it.bytes),
     });
     found.heads = heads.collect();
@@ -362,9 +384,18 @@ mod tests {
         settings.limits()
     }
 
-    const TIME: Limits = Limits::Tighter {
-        time: Some(5),
+    const SAME: Limits = Limits {
+        time: None,
         size: None,
+        is_partial: false,
+    };
+    const UNKNOWN: Limits = Limits {
+        is_partial: true,
+        ..SAME
+    };
+    const TIME: Limits = Limits {
+        time: Some(5),
+        ..SAME
     };
 
     #[test]
@@ -376,22 +407,26 @@ mod tests {
         ]);
         assert_eq!(limits(&topic, &[("retention.ms", Some("5"))]), TIME);
         for same in ["9", "10", "-1"] {
-            assert_eq!(
-                limits(&topic, &[("retention.ms", Some(same))]),
-                Limits::Same
-            );
+            assert_eq!(limits(&topic, &[("retention.ms", Some(same))]), SAME);
         }
         // Without the topic's own value, the broker's default of a week applies.
-        assert_eq!(limits(&topic, &[("retention.ms", None)]), Limits::Same);
+        assert_eq!(limits(&topic, &[("retention.ms", None)]), SAME);
         // The broker reports no default for this key.
-        assert_eq!(
-            limits(&topic, &[("retention.bytes", None)]),
-            Limits::Unknown
-        );
-        assert_eq!(
-            limits(&topic, &[("segment.ms", Some("5"))]),
-            Limits::Unknown
-        );
+        assert_eq!(limits(&topic, &[("retention.bytes", None)]), UNKNOWN);
+    }
+
+    #[test]
+    fn an_earlier_roll_counts_the_limits_in_effect() {
+        for (policy, want) in [("delete", TIME), ("compact", UNKNOWN)] {
+            let topic = values(&[
+                ("cleanup.policy", policy),
+                ("retention.ms", "5"),
+                ("retention.bytes", "-1"),
+                ("segment.ms", "9"),
+            ]);
+            assert_eq!(limits(&topic, &[("segment.ms", Some("8"))]), want);
+            assert_eq!(limits(&topic, &[("segment.ms", Some("10"))]), SAME);
+        }
     }
 
     #[test]
@@ -402,7 +437,7 @@ mod tests {
             ("retention.bytes", "-1"),
         ]);
         let both = [("retention.ms", Some("1")), ("retention.bytes", Some("0"))];
-        assert_eq!(limits(&topic, &both), Limits::Same);
+        assert_eq!(limits(&topic, &both), SAME);
         // Adding delete to the policy activates the existing time limit.
         for policy in ["compact,delete", "delete"] {
             let found = limits(&topic, &[("cleanup.policy", Some(policy))]);
@@ -415,16 +450,16 @@ mod tests {
                 ("retention.ms", Some("-1")),
             ],
         );
-        assert_eq!(kept, Limits::Same);
+        assert_eq!(kept, SAME);
     }
 
     #[test]
     fn the_effect_of_enabling_compaction_is_unknown() {
         let topic = values(&[("cleanup.policy", "delete"), ("retention.ms", "9")]);
         for (policy, want) in [
-            ("compact", Limits::Unknown),
-            ("compact,delete", Limits::Unknown),
-            ("delete", Limits::Same),
+            ("compact", UNKNOWN),
+            ("compact,delete", UNKNOWN),
+            ("delete", SAME),
         ] {
             assert_eq!(limits(&topic, &[("cleanup.policy", Some(policy))]), want);
         }
@@ -437,7 +472,7 @@ mod tests {
             ("remote.storage.enable", "true"),
         ]);
         let local = [("local.retention.ms", Some("1"))];
-        assert_eq!(limits(&topic, &local), Limits::Same);
+        assert_eq!(limits(&topic, &local), SAME);
         let changes = [key_change(&topic, "retention.ms", Some("1".to_owned()))];
         let settings = Settings {
             values: &topic,

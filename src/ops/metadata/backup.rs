@@ -5,17 +5,19 @@ use std::io::{self};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-use super::leader::fetch_committed;
+use super::leader::{fetch_committed, high_watermark};
 use super::node::{inspect, read_node, unreadable};
 use crate::cluster::inspection::LogEnd;
 use crate::disk::{RealStorage, files};
-use crate::engine::read_current_files;
+use crate::engine::{read_current_files, remember_backup_dir};
 use crate::format::quantity::duration_text;
+use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
+use crate::ops::offline::writable_state_dir;
 use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Backup, BackupOrigin, BackupSource, GUARD_FILE, LocalNode};
-use crate::plan::preflight::METADATA_LOG_DIR;
+use crate::plan::preflight::{METADATA_LOG_DIR, Role};
 use crate::settings::input::read_input;
 use crate::terms::{limits, shell};
 
@@ -34,7 +36,8 @@ pub(crate) struct Saved {
     pub(crate) warnings: Vec<String>,
 }
 
-/// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there.
+/// Saves the metadata in `dir`, and deletes all but the newest `keep` backups of this cluster there. The last
+/// one from before each rebuild stays too.
 pub(crate) fn save_backup(
     context: &Context,
     dir: &Path,
@@ -43,7 +46,7 @@ pub(crate) fn save_backup(
     let inspection = inspect(context)?;
     let node = read_node(context, &inspection, Ports::Leave)?;
     check_outside_log_dirs(dir, &node)?;
-    let (backup, quorum_errors) = take(context, &node, inspection.presence.is_down())?;
+    let (backup, quorum_errors) = take(context, &inspection, &node)?;
     let unwritable = |error: io::Error| {
         OpError::failed(format!("cannot write a backup into {}", dir.display()))
             .code(ErrorCode::FileUnwritable)
@@ -57,7 +60,7 @@ pub(crate) fn save_backup(
         .map_err(|it| unwritable(it.into()))?;
 
     let mut warnings = Vec::new();
-    let mut older = siblings(dir, &backup).map_err(unwritable)?;
+    let mut older = backups_in(dir, &backup.origin.cluster_id).map_err(unwritable)?;
     let mut same = None;
     // A file that cannot be read is left alone, and does not count as one of the newest.
     while let Some((_, path)) = older.last() {
@@ -81,8 +84,11 @@ pub(crate) fn save_backup(
             .map_err(unwritable)?;
         read_backup(&path)?;
     }
-    older.truncate(older.len().saturating_sub(keep.get() - 1));
-    let deleted: Vec<PathBuf> = older.into_iter().map(|(_, path)| path).collect();
+    if let Some(state_dir) = writable_state_dir(context) {
+        // The backup is complete without this, and the timer's directory is searched anyway.
+        let _ = remember_backup_dir(&state_dir, real_path(dir));
+    }
+    let deleted = expired(older, &backup, keep);
     deleted
         .iter()
         .try_for_each(|it| files::remove_file(it))
@@ -105,12 +111,39 @@ pub(crate) fn save_backup(
     })
 }
 
+/// Returns the files that the rotation deletes, of those that are `older` than `newest`. Both lists start with the oldest.
+fn expired(mut older: Vec<(LogEnd, PathBuf)>, newest: &Backup, keep: NonZeroUsize) -> Vec<PathBuf> {
+    let kept = older.split_off(older.len().saturating_sub(keep.get() - 1));
+    let mut expired = Vec::new();
+    if older.is_empty() {
+        return expired;
+    }
+    let mut later = kept.iter().find_map(|(_, path)| read_backup(path).ok());
+    for (_, path) in older.into_iter().rev() {
+        match read_backup(&path) {
+            Ok(backup) => {
+                // It has the settings, ACLs and credentials that the rebuild may have lost.
+                if !backup.precedes_rebuild(later.as_ref().unwrap_or(newest)) {
+                    expired.push(path);
+                }
+                later = Some(backup);
+            }
+            Err(error) if error.code == ErrorCode::FileInvalid => expired.push(path),
+            // A read error does not show what the file holds.
+            Err(_) => {}
+        }
+    }
+    expired.reverse();
+    expired
+}
+
 /// Reads the metadata from the quorum if the node is running, and else from the node's files.
 fn take(
     context: &Context,
+    inspection: &Inspection,
     node: &LocalNode,
-    is_stopped: bool,
 ) -> Result<(Backup, Vec<String>), OpError> {
+    let is_stopped = inspection.presence.is_down();
     let damaged = || {
         OpError::refused(
             "the metadata log is missing, damaged or being repaired, so no backup was written",
@@ -130,7 +163,7 @@ fn take(
         node_id: node.id(),
         source,
     };
-    let (source, errors) = if is_stopped {
+    let (source, mut errors) = if is_stopped {
         (BackupSource::StoppedNode, Vec::new())
     } else {
         match fetch_committed(context, node)?
@@ -152,10 +185,18 @@ fn take(
         return Err(damaged());
     }
     let files = read_current_files(&RealStorage, &dir, log).map_err(|error| unreadable(&error))?;
-    Ok((
-        Backup::new(origin(source), files).ok_or_else(damaged)?,
-        errors,
-    ))
+    let mut backup = Backup::new(origin(source), files).ok_or_else(damaged)?;
+    // The only voter commits whatever it writes.
+    if !is_stopped && node.diagnosis.role != Role::OnlyVoter {
+        match high_watermark(context, inspection) {
+            Ok(end) => backup = backup.committed(end).ok_or_else(damaged)?,
+            Err(error) => errors.push(format!(
+                "the high watermark is unknown, so the last records may be uncommitted: {}",
+                error.in_one_line()
+            )),
+        }
+    }
+    Ok((backup, errors))
 }
 
 fn check_outside_log_dirs(dir: &Path, node: &LocalNode) -> Result<(), OpError> {
@@ -179,15 +220,16 @@ fn check_outside_log_dirs(dir: &Path, node: &LocalNode) -> Result<(), OpError> {
     Ok(())
 }
 
-/// Returns the backups of the same cluster in `dir`, oldest first.
-fn siblings(dir: &Path, backup: &Backup) -> io::Result<Vec<(LogEnd, PathBuf)>> {
+/// Returns the backups of a cluster in `dir`, oldest first.
+pub(super) fn backups_in(dir: &Path, cluster_id: &str) -> io::Result<Vec<(LogEnd, PathBuf)>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let end = entry
             .file_name()
             .to_str()
-            .and_then(|name| backup.end_of_sibling(name));
+            .and_then(|name| Backup::end_in_name(cluster_id, name))
+            .filter(|_| entry.path().is_file());
         found.extend(end.map(|end| (end, entry.path())));
     }
     found.sort();

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use super::restore::with_backup_hint;
 use super::silence::{other_controllers, own_addresses};
 use crate::client::{Address, Client, Quorum};
 use crate::cluster::inspection::{LogEnd, read_from};
@@ -12,7 +13,7 @@ use crate::ops::cluster::connection::{client_of, live_client, runtime};
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{Assignment, LeaderMetadata, LocalNode, LogFiles, check_leader};
 use crate::settings::read_client_properties;
-use crate::terms::LeaderEpoch;
+use crate::terms::{LeaderEpoch, Offset};
 
 /// How long the other voters get to fetch from the leader. An idle follower fetches twice a second.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(6);
@@ -61,7 +62,8 @@ pub(super) fn require_leader(
             .join()
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     });
-    let leader = asked?.map_err(|errors| no_leader(node, &errors))?;
+    let leader =
+        asked?.map_err(|errors| with_backup_hint(no_leader(node, &errors), context, node))?;
     let is_voter = leader
         .quorum
         .voters
@@ -111,6 +113,18 @@ pub(super) fn fetch_committed(
         }
     }
     Ok(Err(errors))
+}
+
+/// Asks a broker for the quorum's high watermark.
+pub(super) fn high_watermark(
+    context: &Context,
+    inspection: &Inspection,
+) -> Result<Offset, OpError> {
+    runtime()?.block_on(async {
+        let client = live_client(context, Ok(inspection.candidate.clone()))?.client;
+        let offset = Some(client.quorum().await?.high_watermark).filter(|it| it.0 > 0);
+        offset.ok_or_else(|| OpError::failed("the quorum's leader has committed no record yet"))
+    })
 }
 
 fn unsafe_change(message: String) -> OpError {

@@ -7,15 +7,16 @@ use super::backup::read_backup;
 use super::inputs::{check_topic_configs, read_copy, read_other_facts};
 use super::leader::require_leader;
 use super::node::{read_facts, read_node, read_stopped_node};
+use super::restore::{better_backup, restore_command, with_backup_hint};
 use super::silence::Controllers;
 use crate::engine::DraftPlan;
 use crate::format::file_name::QUORUM_STATE;
-use crate::log::{Finding, FindingCode};
+use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::offline::repeated_options;
-use crate::ops::offline::request::MetadataAction;
+use crate::ops::offline::request::{MetadataAction, Request};
 use crate::ops::preflight::Ports;
-use crate::ops::{Context, OpError};
+use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::metadata::{
     Advice, Draft, LocalNode, LogCopy, MergeInputs, MetadataMethod, NodeFacts, advise,
     check_knows_others, newest_first, plan_copy, plan_in_place, plan_merge, plan_refetch,
@@ -124,10 +125,11 @@ impl<'a> MetadataRequest<'a> {
                 }
                 Advice::Copy => {
                     self.node.check_understood()?;
-                    return Err(OpError::refused("the only voter has lost records, and a broker may still have them")
+                    let error = OpError::refused("the only voter has lost records, and a broker may still have them")
                         .hint("Stop all brokers. Copy __cluster_metadata-0 and the meta.properties beside it from the one with the longest log into a folder DIR.")
                         .hint(self.command("Then run:", "repair --from DIR"))
-                        .hint(self.command("If no broker has an intact log, export their facts and run:", "rebuild --facts FILE...")));
+                        .hint(self.command("If no broker has an intact log, export their facts and run:", "rebuild --facts FILE..."));
+                    return Err(with_backup_hint(error, self.context, &self.node));
                 }
                 Advice::Rebuild => {
                     self.node.check_understood()?;
@@ -145,7 +147,18 @@ impl<'a> MetadataRequest<'a> {
     /// Plans a new log from the partition dirs.
     pub(crate) fn rebuild(mut self) -> Result<DraftPlan, OpError> {
         self.check_quorum(MetadataMethod::Rebuild, true)?;
-        let draft = self.merge(MetadataMethod::Rebuild)?;
+        let draft =
+            self.merge(MetadataMethod::Rebuild)
+                .map_err(|error| match &self.sources.backup {
+                    // A next step shows only this refusal, and must not lead away from the backup.
+                    Some(path) if error.code == ErrorCode::MetadataIncomplete => {
+                        error.hint(format!(
+                            "Then continue with: {}",
+                            restore_command(self.context, path)
+                        ))
+                    }
+                    _ => error,
+                })?;
         self.finish(draft)
     }
 
@@ -165,6 +178,22 @@ impl<'a> MetadataRequest<'a> {
     }
 
     fn merge(&mut self, method: MetadataMethod) -> Result<Draft, OpError> {
+        let advice = if method == MetadataMethod::Rebuild {
+            Advice::Rebuild
+        } else {
+            Advice::Merge
+        };
+        if let (None, None) = (&self.sources.backup, &self.sources.from)
+            && let Ok(Some(path)) = better_backup(self.context, &self.node, advice)
+        {
+            let text = "This plan does not use the metadata backup on this host, which also has settings, ACLs and credentials.";
+            let next = format!(
+                "Restore it instead: {}",
+                restore_command(self.context, &path)
+            );
+            self.notes
+                .push(Finding::new(FindingCode::ManualStep, Severity::Warning, text).next(next));
+        }
         self.with_inputs(|node, inputs| Ok(plan_merge(node, inputs, method)?))
     }
 
@@ -222,14 +251,25 @@ impl<'a> MetadataRequest<'a> {
 }
 
 /// Returns what `metadata check` recommends, as far as it needs nothing from other nodes.
-pub(crate) fn recommended_action(
+pub(crate) fn recommended_request(
     context: &Context,
     inspection: &Inspection,
-) -> Result<MetadataAction, OpError> {
-    Ok(match advise(&read_stopped_node(context, inspection)?) {
-        Advice::Rebuild => MetadataAction::Rebuild,
-        _ => MetadataAction::Repair { refetch: false },
-    })
+) -> Result<Request, OpError> {
+    let node = read_stopped_node(context, inspection)?;
+    let advice = advise(&node);
+    let backup = better_backup(context, &node, advice)?;
+    let action = if advice == Advice::Rebuild || backup.is_some() {
+        MetadataAction::Rebuild
+    } else {
+        MetadataAction::Repair { refetch: false }
+    };
+    Ok(Request::Metadata(
+        action,
+        Sources {
+            backup,
+            ..Sources::default()
+        },
+    ))
 }
 
 /// Asks the quorum again just before `plan` is applied, because a voter may have stopped since it was made.

@@ -14,7 +14,7 @@ use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
 use crate::ops::leaders::startup::{FIRST_LEADER, LAST_COPY, LEADER_UNKNOWN, propose_election};
-use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::metadata::recommended_request;
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
@@ -232,9 +232,9 @@ impl Advisor<'_> {
 
     fn metadata(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let problem = found.blocking().find(|it| remedy(it) == Remedy::Metadata)?;
-        Some(match recommended_action(&self.context, self.inspection) {
-            Ok(action) => {
-                let step = self.step(Request::Metadata(action, Sources::default()));
+        Some(match recommended_request(&self.context, self.inspection) {
+            Ok(request) => {
+                let step = self.step(request);
                 let action = "repair the metadata log".to_owned();
                 Candidate::Try(Box::new(step), action, problem.finding.code)
             }

@@ -2,7 +2,7 @@
 
 use super::{Advisor, Proposal, Step};
 use crate::ops::ErrorCode;
-use crate::ops::metadata::{Sources, recommended_action};
+use crate::ops::metadata::{Sources, recommended_request};
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::cleanup::{Also, RowName};
@@ -32,10 +32,9 @@ impl Advisor<'_> {
                 self.repair(recovery)
                     .filter(|it| it.step.as_ref().is_some_and(decides))
             }
-            Request::Metadata(action, sources) if *sources == Sources::default() => {
-                let better = recommended_action(&self.context, self.inspection).ok();
-                let better = better.filter(|it| it != action);
-                let request = better.map(|it| Request::Metadata(it, Sources::default()));
+            Request::Metadata(_, sources) if *sources == Sources::default() => {
+                let better = recommended_request(&self.context, self.inspection).ok();
+                let request = better.filter(|it| it != request);
                 let found =
                     request.and_then(|it| self.propose(it, "repair the metadata log", None));
                 found.filter(|it| it.step.is_some())

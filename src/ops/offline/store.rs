@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::state_space::has_free_space;
-use crate::engine::{DraftPlan, PlanStore, StoredPlan};
+use crate::engine::{DraftPlan, PlanStore, StoredPlan, prune_history};
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
 use crate::settings::is_writable;
@@ -51,6 +51,10 @@ pub(crate) fn writable_state_dir(context: &Context) -> Option<PathBuf> {
 
 /// Stores a plan. Without a [`writable_state_dir`], returns it as [`PreparedPlan::Shown`].
 pub(crate) fn store_plan(context: &Context, made: DraftPlan) -> Result<PreparedPlan, OpError> {
+    // This comes first, because old plans may be what fills the volume.
+    if let (Some(dir), None) = (&context.settings.state_dir, context.forbidden()) {
+        prune_history(&dir.value);
+    }
     Ok(match writable_state_dir(context) {
         Some(dir) => PreparedPlan::Stored(Box::new(PlanStore::new(&dir).save(made)?)),
         None => PreparedPlan::shown(made),

@@ -10,8 +10,12 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::node::LocalNode;
+use super::partitions::EPOCH_MARGIN;
 use super::refusal::{Refusal, RefusalKind};
+use super::repair::Advice;
 use crate::cluster::inspection::{LogEnd, ReadableRecords};
+use crate::cluster::release_support::METADATA_VERSION;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::record_batch::UncheckedBatch;
 use crate::plan::sha256;
@@ -88,13 +92,18 @@ impl Backup {
         if !all.is_whole() || all.has_torn_tail && origin.source == BackupSource::StoppedNode {
             return None;
         }
-        let files = without_covered_batches(files);
+        let files = joined(files, Offset(i64::MAX));
         let records = ReadableRecords::of_files(&files);
         (records.is_whole() && records.applied == all.applied).then_some(Self {
             origin,
             records,
             files,
         })
+    }
+
+    /// Returns the backup without the records from `high_watermark` on, or `None` if too few remain.
+    pub(crate) fn committed(self, high_watermark: Offset) -> Option<Self> {
+        Self::new(self.origin, joined(self.files, high_watermark))
     }
 
     /// Returns the time of the last record, or else of the backup.
@@ -177,22 +186,22 @@ impl Backup {
             .unwrap_or_default()
             .replace(['-', ':'], "");
         let LogEnd { epoch, offset } = self.records.end;
-        format!("{}{time}Z-{epoch}-{offset}{SUFFIX}", self.name_prefix())
-    }
-
-    fn name_prefix(&self) -> String {
-        let is_other = |it: char| !it.is_ascii_alphanumeric() && it != '-';
         format!(
-            "metadata-{}-",
-            self.origin.cluster_id.replace(is_other, "_")
+            "{}{time}Z-{epoch}-{offset}{SUFFIX}",
+            Self::name_prefix(&self.origin.cluster_id)
         )
     }
 
-    /// Returns the end of the records in the file `name`, if that is a backup of the same cluster. Unlike the time in the
+    fn name_prefix(cluster_id: &str) -> String {
+        let is_other = |it: char| !it.is_ascii_alphanumeric() && it != '-';
+        format!("metadata-{}-", cluster_id.replace(is_other, "_"))
+    }
+
+    /// Returns the end of the records in the file `name`, if that is a backup of this cluster. Unlike the time in the
     /// name, it orders the backups also after the clock was wrong.
-    pub(crate) fn end_of_sibling(&self, name: &str) -> Option<LogEnd> {
+    pub(crate) fn end_in_name(cluster_id: &str, name: &str) -> Option<LogEnd> {
         let rest = name
-            .strip_prefix(&self.name_prefix())?
+            .strip_prefix(&Self::name_prefix(cluster_id))?
             .strip_suffix(SUFFIX)?;
         let [_, epoch, offset] = rest.split('-').collect::<Vec<_>>()[..] else {
             return None;
@@ -207,16 +216,12 @@ impl Backup {
     /// the good backups with those of a cluster that has lost its log.
     pub(crate) fn check_continues(&self, newest: &Self, name: &str) -> Result<(), Refusal> {
         let (end, before) = (self.records.end, newest.records.end);
-        let mut topics = newest.records.image.topics().peekable();
-        let is_known = |id| {
-            self.records.image.topic_name(id).is_some() || self.records.deleted_topics.contains(&id)
-        };
         let cause = if end < before {
             format!(
                 "the metadata ends at offset {} in epoch {}, but the backup {name} reaches offset {} in epoch {}",
                 end.offset, end.epoch, before.offset, before.epoch
             )
-        } else if topics.peek().is_some() && !topics.any(|(_, topic)| is_known(topic.topic_id)) {
+        } else if newest.is_forgotten_by(&self.records) {
             format!("the metadata has none of the topics in the backup {name}")
         } else {
             return Ok(());
@@ -226,14 +231,62 @@ impl Backup {
             .hint("This node lags, or the cluster has lost its metadata. No backup was written or deleted. Run: krescue metadata check")
             .hint("If the metadata is right, move the old backups away, or name another directory with --to."))
     }
+
+    /// Checks whether the backup has topics, and `records` know none of them.
+    fn is_forgotten_by(&self, records: &ReadableRecords) -> bool {
+        let mut topics = self.records.image.topics().peekable();
+        let is_known =
+            |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);
+        topics.peek().is_some() && !topics.any(|(_, topic)| is_known(topic.topic_id))
+    }
+
+    /// Checks whether the log may have been rebuilt between this backup and the `later` one, on any host.
+    ///
+    /// A rebuild adds its margin to the highest epochs that it finds. For the log's own epoch that is 0 if the log is lost,
+    /// so a second rebuild shows only in the leader epochs.
+    pub(crate) fn precedes_rebuild(&self, later: &Self) -> bool {
+        let (old, new) = (&self.records, &later.records);
+        let mut rises = old.image.topics().filter_map(|(name, topic)| {
+            let after = new.image.topic(name)?.partitions.get(0)?.leader_epoch.0;
+            Some(after.saturating_sub(topic.partitions.get(0)?.leader_epoch.0))
+        });
+        old.end.epoch / EPOCH_MARGIN != new.end.epoch / EPOCH_MARGIN
+            || rises.any(|it| it > EPOCH_MARGIN / 2)
+    }
+
+    /// Checks whether a rebuild on `node` can use the backup. An earlier cluster may have had the same id.
+    pub(crate) fn fits(&self, node: &LocalNode) -> bool {
+        let image = &self.records.image;
+        let mut ids = node.replicas.iter().map(|it| it.facts.topic_id);
+        self.origin.cluster_id == node.cluster_id()
+            && self.records.unknown_record.is_none()
+            && (node.replicas.is_empty()
+                || image.topics().next().is_none()
+                || ids.any(|id| image.topic_name(id).is_some()))
+    }
+
+    /// Checks whether restoring the backup loses less than `advice`, which uses only the node's own records.
+    pub(crate) fn improves_on(&self, node: &LocalNode, advice: Advice) -> bool {
+        let (own, end) = (node.records.fullest(), self.records.end);
+        let drops_nothing = own.last_change <= end;
+        match advice {
+            Advice::Rebuild => {
+                drops_nothing
+                    || own.image.feature(METADATA_VERSION).is_none()
+                    || self.is_forgotten_by(own)
+            }
+            Advice::Merge => drops_nothing && own.losses.iter().any(|it| *it < end.offset),
+            _ => false,
+        }
+    }
 }
 
 fn checksum(bytes: &[u8]) -> String {
     format!("sha256:{}\n", sha256(bytes))
 }
 
-/// Joins the segments into one that has only the whole batches after the snapshot.
-fn without_covered_batches(files: LogFiles) -> LogFiles {
+/// Joins the segments into one that has only the whole batches between the snapshot and `end`.
+fn joined(files: LogFiles, end: Offset) -> LogFiles {
     let (segments, mut kept): (LogFiles, LogFiles) = files
         .into_iter()
         .partition(|(name, _)| PartitionFile::parse(name).is_log());
@@ -248,7 +301,7 @@ fn without_covered_batches(files: LogFiles) -> LogFiles {
     for (_, bytes) in &segments {
         let mut rest = bytes.as_slice();
         while let Ok((batch, after)) = UncheckedBatch::split_first(rest) {
-            if batch.header().next_offset() > covered {
+            if batch.header().next_offset() > covered && batch.header().next_offset() <= end {
                 start.get_or_insert(batch.header().base_offset);
                 log.extend(rest.get(..rest.len() - after.len()).unwrap_or_default());
             }

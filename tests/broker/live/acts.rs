@@ -15,6 +15,7 @@ use crate::support::trio::{RunOutput, SECURITY_MODES, Trio};
 
 on_each_release!(
     retention_is_shortened_and_restored,
+    a_segment_limit_keeps_the_loss_count,
     records_are_deleted,
     records_are_deleted_by_size_and_by_time,
     a_log_dir_is_cordoned,
@@ -132,6 +133,26 @@ fn retention_is_shortened_and_restored(trio: &mut Trio) {
         "{plan}"
     );
     assert_audited(trio, 2);
+}
+
+fn a_segment_limit_keeps_the_loss_count(trio: &mut Trio) {
+    super::create_clicks(trio);
+    let set = [
+        "retention",
+        "clicks",
+        "--json",
+        "--set",
+        "segment.ms=1h",
+        "segment.bytes=1MiB",
+    ];
+    let alone = trio.krescue(&set).exits(3);
+    assert_eq!(alone.lines[0]["lost_bytes"], 0, "{}", alone.out);
+    let apply = [&set[..], &["retention.ms=1", "--apply", "--yes-to-all"]].concat();
+    let applied = trio.krescue(&apply).exits(0);
+    let account = &applied.lines.last().unwrap()["loss_account"];
+    assert_eq!(account["entries"][0]["records"], 5000, "{account}");
+    assert_eq!(account["unchecked"], serde_json::json!([]));
+    becomes(trio, "offset clicks 0 earliest", "5000");
 }
 
 /// Waits until every broker has freed space, and compares the result with the plan and with Kafka's log start offset.

@@ -6,6 +6,7 @@ mod cluster;
 #[path = "../../it/metadata_repair/damage.rs"]
 mod damage;
 mod kept;
+mod live_backup;
 mod one_voter;
 mod three_voters;
 
@@ -29,6 +30,7 @@ for_each_version!(
     kept::tiering_and_defaults,
     kept::restored_backup,
     kept::random_histories,
+    live_backup::ends_at_the_high_watermark,
     one_voter::only_voter,
     one_voter::standalone,
     one_voter::separate_controller,

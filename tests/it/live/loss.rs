@@ -102,6 +102,41 @@ fn an_unknown_loss_is_not_an_empty_account() {
 }
 
 #[test]
+fn no_other_config_hides_the_loss_of_a_shorter_retention() {
+    let cluster = Scripted::start();
+    cluster.script().commits = vec![("slow", 99)];
+    let unlimited = format!("{SHORTEN} retention.bytes=-1");
+    for (other, unchecked) in [
+        ("segment.ms=1h", json!([])),
+        ("segment.bytes=2MiB", json!([])),
+        ("min.insync.replicas=1", json!([])),
+        ("cleanup.policy=[compact,delete]", json!(["config"])),
+        ("unclean.leader.election.enable=true", json!(["config"])),
+    ] {
+        let planned = summary(&cluster, &format!("{unlimited} {other}"), 3);
+        let entry = only_entry(&planned);
+        assert_eq!(entry["records"], 5000, "{other}");
+        assert_eq!(entry["groups"][0]["group"], "slow", "{other}");
+        assert_eq!(planned["loss_account"]["unchecked"], unchecked, "{other}");
+    }
+}
+
+#[test]
+fn the_oldest_unapplied_plans_are_pruned_and_saved_values_stay() {
+    let cluster = Scripted::start();
+    summary(&cluster, &format!("{SHORTEN} --apply --yes-to-all"), 0);
+    for number in 0..2100 {
+        cluster
+            .tree
+            .write(&format!("kept/live/plans/{number:064}.json"), "");
+    }
+    summary(&cluster, DELETE, 3);
+    let plans = std::fs::read_dir(cluster.tree.path("kept/live/plans"));
+    assert_eq!(plans.unwrap().count(), 2001);
+    summary(&cluster, "--state-dir kept retention t --restore", 3);
+}
+
+#[test]
 fn offsets_that_come_from_a_size_are_marked_as_estimated() {
     let line = "retention t --set retention.bytes=400000";
     let planned = summary(&Scripted::start(), line, 3);

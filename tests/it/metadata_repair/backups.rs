@@ -10,6 +10,7 @@ use super::damage::{damage, names};
 use super::node::{Node, config};
 use crate::support::apply::copy_tree;
 use crate::support::lock::hold_lock;
+use crate::support::namespace::{inside, mount};
 
 fn save(node: &Node, more: &[&str]) -> Value {
     let ran = node.metadata(&[&["backup", "--to", "backups"], more].concat());
@@ -282,4 +283,90 @@ fn a_backup_of_format_1_is_restored() {
     );
     node.apply(&["rebuild", "--backup", backup, "--trust-settings"]);
     assert_eq!(node.metadata(&["show"]).kind("metadata_topic"), topics);
+}
+
+fn next_command(node: &Node, words: &[&str]) -> String {
+    node.run(words).summary()["next_command"].to_string()
+}
+
+#[test]
+fn the_next_step_restores_the_newest_intact_backup() {
+    let node = Node::new();
+    let [_, intact, damaged] = ["1", "2", "3"].map(|retention| {
+        change(&node, retention);
+        backup_of(&node)
+    });
+    fs::write(damaged, "").unwrap();
+    assert_eq!(node.check()["command"], Value::Null);
+    node.log.lose();
+    for words in [&["preflight"][..], &["metadata", "repair"]] {
+        let next = next_command(&node, words);
+        assert!(next.contains("rebuild") && next.contains(&intact), "{next}");
+    }
+    assert_eq!(
+        node.check()["command"],
+        format!("krescue metadata rebuild --backup {intact}")
+    );
+    assert!(node.metadata(&["rebuild"]).out.contains(&intact));
+}
+
+#[test]
+fn the_backup_of_the_timer_is_found_without_its_state_dir() {
+    if !inside() {
+        return;
+    }
+    let unit = include_str!("../../../packaging/krescue-metadata-backup.service");
+    let dir = unit
+        .split(' ')
+        .skip_while(|it| *it != "--to")
+        .nth(1)
+        .unwrap();
+    assert!(dir.starts_with("/var/"));
+    mount(&["-t", "tmpfs", "tmpfs"], "/var".as_ref());
+    let node = Node::new();
+    node.metadata(&["backup", "--to", dir]).exits(0);
+    fs::remove_dir_all(node.state()).unwrap();
+    node.log.lose();
+    assert!(next_command(&node, &["preflight"]).contains(dir));
+}
+
+#[test]
+fn a_backup_replaces_a_merge_only_if_it_drops_no_change() {
+    for (is_outdated, repair) in [(false, "rebuild"), (true, "merge")] {
+        let node = Node::new();
+        let backup = backup_of(&node);
+        if is_outdated {
+            change(&node, "5000");
+        }
+        damage("flipped bit above")(&node.log);
+        assert_eq!(node.check()["repair"], repair);
+        assert_eq!(
+            next_command(&node, &["preflight"]).contains(&backup),
+            !is_outdated
+        );
+    }
+}
+
+#[test]
+fn the_last_backup_before_each_rebuild_outlives_the_rotation() {
+    let node = Node::small();
+    let rotate = |changes: u32| {
+        (0..changes).for_each(|it| change(&node, &it.to_string()));
+        node.path(save(&node, &["--keep", "2"])["file"].as_str().unwrap())
+    };
+    let mut files = vec![rotate(0), rotate(1)];
+    node.log.lose();
+    node.apply(&["rebuild"]);
+    files.extend([rotate(0), rotate(1)]);
+    // The broker has led the partition in its new epoch. The second rebuild gives the log the same epoch as the first.
+    fs::write(
+        node.path("data1/orders-0/leader-epoch-checkpoint"),
+        "0\n1\n1005 0\n",
+    )
+    .unwrap();
+    node.log.lose();
+    node.apply(&["rebuild"]);
+    files.extend([rotate(2), rotate(1), rotate(1)]);
+    let kept: Vec<bool> = files.iter().map(|it| it.exists()).collect();
+    assert_eq!(kept, [false, true, false, true, false, true, true]);
 }

@@ -1,6 +1,7 @@
 //! `metadata check`: the state of the metadata log, what startup would do, and the recommended repair.
 
 use std::io::Write;
+use std::path::Path;
 
 use serde_json::json;
 
@@ -11,7 +12,7 @@ use crate::cli::command::findings::{
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::Reading;
-use crate::ops::metadata::{inspect, interrupted_repair, read_node};
+use crate::ops::metadata::{better_backup, inspect, interrupted_repair, read_node};
 use crate::ops::preflight::Ports;
 use crate::ops::preflight::start::exit_of;
 use crate::ops::{Context, Exit, OpError};
@@ -19,6 +20,7 @@ use crate::plan::metadata::{Advice, LocalNode, advise};
 use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStartup, metadata_log_problems};
 use crate::present::findings::Occasion;
 use crate::present::metadata_check::{advice_step, headline, rows};
+use crate::present::text::sentence;
 
 pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Result<Exit, OpError> {
     let inspection = inspect(context)?;
@@ -31,6 +33,9 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     } else {
         Advice::None
     };
+    let found = better_backup(context, &node, advice);
+    let backup = found.as_ref().ok().and_then(Option::as_deref);
+    let advice = backup.map_or(advice, |_| Advice::Rebuild);
     let is_fine = advice == Advice::None && node.diagnosis.startup == MetadataStartup::Starts;
     let exit = if is_fine {
         exit_of(&problems)
@@ -41,7 +46,7 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
     let run = inspection.run_line(context, "metadata check", Reading::Everything);
     if json {
         JsonReport::new(out).run(&run)?;
-        write_json(out, &log_line(&node, advice, interrupted.is_some()))?;
+        write_json(out, &log_line(&node, advice, backup, interrupted.is_some()))?;
         let mut report = JsonReport::new(out);
         problems
             .iter()
@@ -66,13 +71,21 @@ pub(super) fn check(context: &Context, json: bool, out: &mut dyn Write) -> Resul
         writeln!(out)?;
         output::next_command(out, text, command)?;
     }
-    if let Some((text, words)) = advice_step(&node, advice) {
-        write_next(out, context, text, words)?;
+    if let Err(error) = &found {
+        output::paragraph(out, 0, output::warning(sentence(&error.message)))?;
+    }
+    if let Some((text, words)) = advice_step(&node, advice, backup) {
+        write_next(out, context, text, &words)?;
     }
     Ok(exit)
 }
 
-fn log_line(node: &LocalNode, advice: Advice, is_interrupted: bool) -> serde_json::Value {
+fn log_line(
+    node: &LocalNode,
+    advice: Advice,
+    backup: Option<&Path>,
+    is_interrupted: bool,
+) -> serde_json::Value {
     let log = node.inspection();
     let segments = log.iter().flat_map(|log| &log.segments);
     let segments = segments
@@ -93,6 +106,6 @@ fn log_line(node: &LocalNode, advice: Advice, is_interrupted: bool) -> serde_jso
         "startup": node.diagnosis.startup,
         "interrupted": is_interrupted,
         "repair": advice,
-        "command": advice_step(node, advice).map(|(_, words)| format!("krescue {words}")),
+        "command": advice_step(node, advice, backup).map(|(_, words)| format!("krescue {words}")),
     })
 }

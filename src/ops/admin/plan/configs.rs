@@ -67,8 +67,13 @@ async fn plan(
     let metadata = client.metadata(Some(&[topic.to_owned()])).await?;
     reject_duplicates(&changes)?;
     let deleted = loss_of(client, &metadata, values, &changes, clock::now()).await?;
-    let mirrors = mirrors_below(client, topic, deleted.ranges.as_ref()).await?;
-    let groups = groups_below(client, deleted.ranges.as_ref()).await?;
+    let complete = deleted.ranges.as_ref().filter(|_| !deleted.is_partial);
+    let mirrors = mirrors_below(client, topic, complete).await?;
+    let mut groups = groups_below(client, deleted.ranges.as_ref()).await?;
+    if deleted.is_partial && deleted.ranges.is_some() {
+        let text = "the config can delete further records, which other groups may not have read";
+        groups.unchecked.push(text.to_owned());
+    }
     let plan = LivePlan {
         schema: 1,
         topic_id: None,
@@ -93,6 +98,8 @@ async fn plan(
     if deleted.ranges.is_none() && loss.is_empty() {
         loss = LossAccount::of_admin_plan(&plan);
     }
+    loss.unchecked
+        .extend(deleted.is_partial.then_some(Unchecked::Config));
     name_offline_replicas(client, &metadata, &mut loss).await;
     Ok(AdminPlan { plan, loss })
 }

@@ -1,0 +1,26 @@
+//! Stores where `metadata backup` has written, in `STATE/metadata-backup-dirs.json`, so that a repair finds the backups.
+
+use std::path::{Path, PathBuf};
+
+use super::live_store::{read, write};
+use crate::engine::EngineError;
+
+const NAME: &str = "metadata-backup-dirs";
+const MAX_DIRS: usize = 8;
+
+/// Returns the directories, the last used one first.
+pub(crate) fn backup_dirs(state_dir: &Path) -> Vec<PathBuf> {
+    read(&state_dir.join(format!("{NAME}.json"))).unwrap_or_default()
+}
+
+/// Records `dir`, which must be absolute.
+pub(crate) fn remember_backup_dir(state_dir: &Path, dir: PathBuf) -> Result<(), EngineError> {
+    let mut dirs = backup_dirs(state_dir);
+    if dirs.first() == Some(&dir) {
+        return Ok(());
+    }
+    dirs.retain(|it| *it != dir);
+    dirs.insert(0, dir);
+    dirs.truncate(MAX_DIRS);
+    write(state_dir, NAME, &dirs)
+}

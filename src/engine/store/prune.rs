@@ -1,0 +1,155 @@
+//! Deletes old plans, journals and jobs, so that the state dir stays bounded.
+//!
+//! Whatever an undo, a backup or a resumable job needs stays, and so does anything that cannot be read. The audit log and
+//! the saved settings of a cluster refer to no other file. A deletion that fails is tried again by the next run.
+
+use std::collections::BTreeSet;
+use std::fs::{File, TryLockError};
+use std::path::Path;
+
+use super::plan_store::{STAGING, is_plan_hash};
+use crate::disk::{DiskAction, DiskError, Listed, RealStorage, Storage as _, files};
+use crate::engine::backup::journal::{JournalContents, journal_path};
+use crate::engine::{JobOutcome, JobState, JobSummary, jobs_dir, list_jobs};
+use crate::terms::Order;
+
+/// This many plans stay, and as many jobs.
+const MAX_FOLDERS: usize = 100;
+/// Fewer stay once the newer ones take this much.
+const MAX_BYTES: u64 = 256 << 20;
+/// This many stay whatever their size, so that an operator can compare large plans.
+const MIN_FOLDERS: usize = 8;
+/// Plans for a running cluster are small, and a script may make one for each topic before it applies any.
+const MAX_ADMIN_PLANS: usize = 2000;
+
+/// Deletes the old jobs, and the old offline plans with their journals.
+pub(crate) fn prune_history(state_dir: &Path) {
+    let (plans, jobs) = (state_dir.join("plans"), jobs_dir(state_dir));
+    let (old_plans, old_jobs) = (old_folders(&plans), old_folders(&jobs));
+    if old_plans.is_empty() && old_jobs.is_empty() {
+        return;
+    }
+    let Ok(all) = list_jobs(state_dir) else {
+        return;
+    };
+    let needed = needed_jobs(state_dir, &all);
+    let readable: BTreeSet<&String> = all.iter().map(|job| &job.id.0).collect();
+    for id in old_jobs {
+        let (dir, is_needed) = (jobs.join(&id), needed.iter().any(|job| job.id.0 == id));
+        let spec = dir.join("spec.json");
+        // Without its spec, the rest of a job is not taken for one that was killed.
+        if !is_needed && (readable.contains(&id) || is_missing(&spec) && dir.join("pid").exists()) {
+            log_failure(remove_file(&spec).and_then(|()| remove_folder(&dir)));
+        }
+    }
+    for hash in old_plans {
+        if is_plan_hash(&hash) && !needed.iter().any(|job| job.spec.plan == hash) {
+            log_failure(remove_unused_plan(state_dir, &plans, &hash));
+        }
+    }
+}
+
+/// Deletes the oldest files in a directory of unapplied plans for a running cluster, or of their loss accounts.
+pub(super) fn prune_admin_plans(dir: &Path) {
+    for file in newest_first(dir).iter().skip(MAX_ADMIN_PLANS) {
+        log_failure(remove_file(&dir.join(&file.name)));
+    }
+}
+
+/// Returns the jobs that are running or can be resumed, and the last one that changed each set of log dirs. That one
+/// shows whether an earlier interruption still matters.
+fn needed_jobs<'a>(state_dir: &Path, jobs: &'a [JobSummary]) -> Vec<&'a JobSummary> {
+    let (mut log_dirs, mut plans) = (BTreeSet::new(), BTreeSet::new());
+    let is_needed = |job: &&'a JobSummary| {
+        let is_finished = match job.state {
+            JobState::Running => return true,
+            JobState::Ended(JobOutcome::Refused { .. }) => return false,
+            JobState::Ended(JobOutcome::Done | JobOutcome::DoneButLeft { .. }) => true,
+            JobState::Ended(_) | JobState::Killed => false,
+        };
+        let is_last_run = plans.insert(&job.spec.plan);
+        log_dirs.insert(&job.spec.also_locked)
+            || is_last_run
+                && !is_finished
+                && journal_may(state_dir, &job.spec.plan, JournalContents::is_interrupted)
+    };
+    jobs.iter().rev().filter(is_needed).collect()
+}
+
+fn remove_unused_plan(state_dir: &Path, plans: &Path, hash: &str) -> Result<(), DiskError> {
+    let folder = plans.join(hash);
+    // A process that has opened the plan shares this lock, so none can start to apply it after the journal is read.
+    let Ok(lock) = File::open(&folder) else {
+        return Ok(());
+    };
+    let is_needed = |journal: &JournalContents| {
+        let backup = journal.begin.quarantine.as_ref();
+        journal.is_interrupted()
+            || backup.is_some_and(|it| journal.purged.is_none() || !is_missing(it))
+    };
+    if matches!(lock.try_lock(), Err(TryLockError::WouldBlock))
+        || journal_may(state_dir, hash, is_needed)
+    {
+        return Ok(());
+    }
+    remove_file(&journal_path(state_dir, hash))?;
+    // The plan disappears whole. After a kill, the next save removes the rest.
+    let renamed = plans.join(format!("{STAGING}{}-{hash}", std::process::id()));
+    RealStorage.rename(&folder, &renamed)?;
+    remove_folder(&renamed)
+}
+
+/// Checks whether a plan has a journal that passes `test` or cannot be read.
+fn journal_may(state_dir: &Path, hash: &str, test: impl Fn(&JournalContents) -> bool) -> bool {
+    JournalContents::read(state_dir, hash).map_or(true, |it| it.as_ref().is_some_and(test))
+}
+
+/// Returns the names of the folders in `dir` that exceed the limits.
+fn old_folders(dir: &Path) -> Vec<String> {
+    let (mut old, mut bytes) = (Vec::new(), 0);
+    let folders = newest_first(dir);
+    if folders.len() <= MIN_FOLDERS {
+        return old;
+    }
+    for (index, folder) in folders.into_iter().enumerate() {
+        let path = dir.join(&folder.name);
+        if index < MIN_FOLDERS || index < MAX_FOLDERS && bytes <= MAX_BYTES {
+            bytes += newest_first(&path)
+                .iter()
+                .map(|it| it.stat.len)
+                .sum::<u64>();
+        } else if !path.is_symlink() {
+            old.push(folder.name);
+        }
+    }
+    old
+}
+
+fn newest_first(dir: &Path) -> Vec<Listed> {
+    // `list` may return a listing that this command has cached.
+    let (mut entries, _) = RealStorage.list_sparing(dir, |_| false).unwrap_or_default();
+    entries.order_by_key(|it| it.stat.mtime_ns);
+    entries.reverse();
+    entries
+}
+
+fn remove_folder(dir: &Path) -> Result<(), DiskError> {
+    files::remove_dir_all(dir).map_err(DiskError::of(DiskAction::Remove, dir))
+}
+
+fn remove_file(path: &Path) -> Result<(), DiskError> {
+    match RealStorage.remove(path) {
+        Err(error) if error.is_not_found() => Ok(()),
+        removed => removed,
+    }
+}
+
+fn is_missing(path: &Path) -> bool {
+    RealStorage.stat(path).is_err_and(|it| it.is_not_found())
+}
+
+fn log_failure(result: Result<(), DiskError>) {
+    if let Err(error) = result {
+        tracing::debug!(target: "engine", error = %error.message(), "Cannot delete an old record");
+    }
+}

@@ -1,0 +1,90 @@
+//! Finds the backup to restore after a loss of metadata.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use super::backup::{backups_in, read_backup};
+use crate::engine::backup_dirs;
+use crate::ops::offline::repeated_options;
+use crate::ops::{Context, ErrorCode, OpError};
+use crate::plan::metadata::{Advice, Backup, LocalNode};
+use crate::terms::shell;
+
+/// The directory in `packaging/krescue-metadata-backup.service`.
+const TIMER_DIR: &str = "/var/backups/krescue";
+
+/// Returns the backup whose restore loses less than `advice`, if this host has one.
+///
+/// # Errors
+///
+/// The log needs a rebuild, and this user may not list the backups.
+pub(crate) fn better_backup(
+    context: &Context,
+    node: &LocalNode,
+    advice: Advice,
+) -> Result<Option<PathBuf>, OpError> {
+    let found = match advice {
+        _ if node.check_understood().is_err() => None,
+        Advice::Rebuild => newest_backup(context, node)?,
+        Advice::Merge => newest_backup(context, node).unwrap_or_default(),
+        _ => None,
+    };
+    Ok(found.and_then(|(path, backup)| backup.improves_on(node, advice).then_some(path)))
+}
+
+/// Names the backup in a refusal that asks for another node's log, which is more current if it still exists.
+pub(super) fn with_backup_hint(error: OpError, context: &Context, node: &LocalNode) -> OpError {
+    match better_backup(context, node, Advice::Rebuild) {
+        Ok(Some(path)) => error.hint(format!(
+            "If no node has an intact log, restore this host's backup on a controller: {} --facts FILE...",
+            restore_command(context, &path)
+        )),
+        _ => error,
+    }
+}
+
+pub(super) fn restore_command(context: &Context, backup: &Path) -> String {
+    let (options, path) = (repeated_options(context), shell::quote_path(backup));
+    format!("krescue{options} metadata rebuild --backup {path}")
+}
+
+/// Returns the newest intact backup of the node's cluster.
+fn newest_backup(
+    context: &Context,
+    node: &LocalNode,
+) -> Result<Option<(PathBuf, Backup)>, OpError> {
+    let used = context
+        .settings
+        .state_dir
+        .iter()
+        .flat_map(|it| backup_dirs(&it.value));
+    let (mut files, mut denied) = (Vec::new(), None);
+    for dir in used.chain([PathBuf::from(TIMER_DIR)]) {
+        match backups_in(&dir, &node.cluster_id()) {
+            Ok(found) => files.extend(found),
+            Err(error) if error.kind() == ErrorKind::PermissionDenied && dir.exists() => {
+                denied = Some(dir)
+            }
+            Err(_) => {}
+        }
+    }
+    files.sort();
+    files.dedup();
+    let newest = files.into_iter().rev().find_map(|(_, path)| {
+        let backup = read_backup(&path).ok().filter(|it| it.fits(node))?;
+        Some((path, backup))
+    });
+    match denied.filter(|_| newest.is_none()) {
+        Some(dir) => Err(OpError::refused(format!(
+            "this user may not list the metadata backups in {}",
+            dir.display()
+        ))
+        .code(ErrorCode::FileUnreadable)
+        .hint("Run krescue as root.")
+        .hint(format!(
+            "To give up the settings and ACLs instead: krescue{} metadata rebuild",
+            repeated_options(context)
+        ))),
+        None => Ok(newest),
+    }
+}
