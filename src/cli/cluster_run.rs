@@ -10,6 +10,7 @@ use crate::engine::Confirmed;
 use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::workflow::{client_options, other_command};
 use crate::ops::cluster::connection::BlockingClient;
+use crate::ops::leaders::next_step::after_apply;
 use crate::ops::leaders::route::{find_plan, store_plan};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::{ClusterPlan, ClusterRequest};
@@ -147,7 +148,7 @@ impl Reviewed for ClusterPlan {
             Ok(applied) => applied,
             Err(error) => return run.fail(hash, made, error),
         };
-        let next = account::reset_step(&loss);
+        let next = after_apply(run.context, &loss);
         if !run.json {
             run.write_result(&loss, &done)?;
             if let Some(text) = next.text() {

@@ -282,7 +282,7 @@ fn dispatch_added(
             command::evacuate(&context(args.quarantine.clone())?, &args, out)
         }
         AddedCommand::Elect(args) => {
-            let request = ClusterRequest::Elect(args.partitions);
+            let request = ClusterRequest::elect(args.partitions, args.broker);
             run_cluster_request(&context(None)?, &request, (&args.answers, args.json), out)
         }
         AddedCommand::Groups(args) => command::groups(&context(None)?, &args, out),

@@ -17,6 +17,7 @@ use super::node::Node;
 use super::repeat::Effect;
 use super::security::Security;
 use super::versions::Versions;
+use crate::terms::Order;
 
 /// The initial and the maximum retry delay: the defaults of `retry.backoff.ms` and `retry.backoff.max.ms`.
 const BACK_OFF: Duration = Duration::from_millis(100);
@@ -38,7 +39,7 @@ pub struct BrokerNode {
 pub enum Recipient {
     /// The first broker that responds.
     Any,
-    /// The controller named in the metadata. In `KRaft`, any broker forwards the request.
+    /// The controller named in the metadata, or another broker if it does not respond. In `KRaft`, any broker forwards the request.
     Controller,
     /// The broker with this id.
     Broker(i32),
@@ -168,12 +169,9 @@ impl Client {
             }
             Recipient::Controller => {
                 let controller = self.known().controller;
-                match controller.and_then(|id| Some((id, self.address(id)?))) {
-                    Some((id, address)) => self.ask_at(Key::Broker(id), &address, &build).await,
-                    None => self.ask_any(&build).await,
-                }
+                self.ask_any(controller, &build).await
             }
-            Recipient::Any => self.ask_any(&build).await,
+            Recipient::Any => self.ask_any(None, &build).await,
         }
     }
 
@@ -228,10 +226,20 @@ impl Client {
     /// Fails as [`Client::ask`] does.
     pub async fn versions(&self, id: i32) -> Result<Versions, ClientError> {
         let address = self.address(id).ok_or(ClientError::UnknownBroker(id))?;
-        let node = self.node(Key::Broker(id));
+        self.connect(Key::Broker(id), &address, Effect::Reads).await
+    }
+
+    /// Prepares a connection for a request with this `effect`, and returns the broker's API versions.
+    async fn connect(
+        &self,
+        key: Key,
+        address: &Address,
+        effect: Effect,
+    ) -> Result<Versions, ClientError> {
+        let node = self.node(key);
         let mut node = node.lock().await;
-        node.drop_if_stale(&address, Effect::Reads);
-        let connection = self.connected(&mut node, &address).await?;
+        node.drop_if_stale(address, effect);
+        let connection = self.connected(&mut node, address).await?;
         Ok(connection.versions().clone())
     }
 
@@ -248,9 +256,9 @@ impl Client {
         Arc::clone(nodes.entry(key).or_default())
     }
 
-    /// Returns the known brokers, then the bootstrap addresses. The broker that responded last comes first, so that a
-    /// frozen broker does not cost a timeout on every request.
-    fn candidates(&self) -> Vec<(Key, Address)> {
+    /// Returns the known brokers, then the bootstrap addresses. The `preferred` broker and the one that responded last
+    /// come first, and those that have failed last, so that a frozen broker does not cost a timeout on every request.
+    fn candidates(&self, preferred: Option<i32>) -> Vec<(Key, Address)> {
         let known = self.known();
         let brokers = known.brokers.iter();
         let brokers = brokers.map(|(id, address)| (Key::Broker(*id), address.clone()));
@@ -263,16 +271,36 @@ impl Client {
         {
             all.swap(0, at);
         }
+        drop(known);
+        let has_failed = |key: &Key| {
+            self.node(key.clone())
+                .try_lock()
+                .is_ok_and(|it| it.has_failed())
+        };
+        let failed = all.iter().filter(|(key, _)| has_failed(key));
+        let failed: Vec<_> = failed.map(|(_, address)| address.clone()).collect();
+        let preferred = preferred.map(Key::Broker);
+        all.order_by_key(|(key, address)| {
+            (failed.contains(address), Some(key) != preferred.as_ref())
+        });
         all
     }
 
     /// Tries the brokers in turn until one responds.
     async fn ask_any<A: Api>(
         &self,
+        preferred: Option<i32>,
         build: &impl Fn(i16) -> A,
     ) -> Result<(A::Response, i16), ClientError> {
-        let mut tried = Vec::new();
-        for (key, address) in self.candidates() {
+        let (mut tried, effect) = (Vec::new(), Effect::of::<A>());
+        for (key, address) in self.candidates(preferred) {
+            // A broker that fails before the request is sent cannot have applied it.
+            if effect == Effect::Acts
+                && let Err(error) = self.connect(key.clone(), &address, effect).await
+            {
+                tried.push(error);
+                continue;
+            }
             match self.ask_at(key, &address, build).await {
                 Ok(answer) => {
                     self.known().last_responder = Some(address);
@@ -287,12 +315,14 @@ impl Client {
                 ) => {
                     return Err(error);
                 }
-                Err(error) if Effect::of::<A>().forbids_repeat(&error) => return Err(error),
+                Err(error) if effect.forbids_repeat(&error) => return Err(error),
                 Err(error) => tried.push(error),
             }
         }
         let is_other_cluster = |error: &_| matches!(error, ClientError::OtherCluster { .. });
-        if tried.len() == 1 || !tried.is_empty() && tried.iter().all(is_other_cluster) {
+        // A single error tells the caller whether a retry can help.
+        let is_one_enough = preferred.is_some() || tried.iter().all(is_other_cluster);
+        if tried.len() == 1 || !tried.is_empty() && is_one_enough {
             return Err(tried.remove(0));
         }
         let mut messages: Vec<_> = tried.iter().map(ClientError::in_one_line).collect();

@@ -178,6 +178,7 @@ impl KafkaError {
     pub const SECURITY_DISABLED: Self = Self(54);
     /// Kafka error code 69, `GROUP_ID_NOT_FOUND`.
     pub const GROUP_ID_NOT_FOUND: Self = Self(69);
+    pub(crate) const ELECTION_NOT_NEEDED: Self = Self(84);
 
     /// Returns the error of `code`; `None` for 0.
     pub fn of(code: i16) -> Option<Self> {

@@ -51,6 +51,11 @@ impl Node {
         (failure.address == *address && ago < failure.wait).then(|| (ago, failure.cause.clone()))
     }
 
+    /// Checks whether the last attempt to reach the broker has failed.
+    pub(super) fn has_failed(&self) -> bool {
+        self.failure.is_some()
+    }
+
     /// Records a failure and doubles the backoff.
     pub(super) fn failed(&mut self, address: &Address, now: Instant, cause: String) {
         self.connection = None;

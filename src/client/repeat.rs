@@ -32,6 +32,7 @@ impl Effect {
             Ok(
                 ApiKey::IncrementalAlterConfigs
                 | ApiKey::AlterClientQuotas
+                | ApiKey::AlterPartitionReassignments
                 | ApiKey::DeleteRecords
                 | ApiKey::OffsetCommit,
             ) => Self::Sets,

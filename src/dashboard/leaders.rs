@@ -12,10 +12,11 @@ use crate::engine::Confirmed;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::broker::Candidate;
 use crate::ops::cluster::LiveClient;
+use crate::ops::leaders::next_step::reports_after;
 use crate::ops::leaders::route::{Route, find_plan, store_plan};
 use crate::ops::{Context, OpError};
 use crate::plan::ClusterRequest;
-use crate::present::{account, leaders};
+use crate::present::leaders;
 use crate::terms::shell;
 
 fn route<'a>(context: &'a Context, live: &'a LiveClient) -> Route<'a> {
@@ -39,7 +40,8 @@ pub(super) fn plan_cluster(
             let route = route(&context, live);
             let made = route.plan(&request).await?;
             if made.plan.changes_nothing() {
-                return Err(OpError::refused(leaders::nothing_text(&made.plan)));
+                let error = OpError::refused(leaders::nothing_text(&made.plan));
+                return Err(made.plan.notes.into_iter().fold(error, OpError::hint));
             }
             let hash = store_plan(&context, &made)?;
             let refusal = route.gate(&made.plan, None).check(Confirmed::Typed).await;
@@ -78,7 +80,9 @@ pub(super) fn apply_cluster(
                     done.left.join("; ")
                 )));
             }
-            let next = account::reset_step(&loss).text();
+            let next = reports_after(&loss)
+                .into_iter()
+                .map(|it| format!("check :{}", it.command()));
             Ok(done.lines.into_iter().chain(next).collect())
         });
         let result = result.map_err(|error| one_line(&error));

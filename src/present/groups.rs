@@ -11,13 +11,16 @@ use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 pub(crate) const LOG_END_NOTE: &str = "Where no plan and no leader epoch shows the cut, the reset goes to the log end. \
     The group then skips any records that were written since the loss.";
 
+pub(crate) const EPOCH_NOTE: &str = "Where no plan shows the cut, the reset goes to the end of the commit's leader epoch. \
+    A client that commits an old epoch, such as Sarama, then reads records again.";
+
 /// What shows where a log was cut.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum CutSource {
     /// The audit log of this host.
     Plan,
-    /// The end of the commit's epoch in the leader's log.
+    /// The end of the commit's epoch in the leader's log, for a commit after the log end.
     LeaderEpoch,
     /// The log end offset. The cut may be lower, if the log has grown since.
     LogEnd,
@@ -45,6 +48,8 @@ pub(crate) struct GroupRow {
     pub(crate) cut: Option<Cut>,
     /// Whether the commit may be beyond a cut.
     pub(crate) is_unproved: bool,
+    /// The cut that only the commit's leader epoch points to.
+    pub(crate) suspected_cut: Option<Offset>,
 }
 
 /// The state of a commit, worst first. The JSON names are stable.
@@ -78,6 +83,7 @@ impl GroupRow {
             log: None,
             cut: None,
             is_unproved: false,
+            suspected_cut: None,
         }
     }
 
@@ -85,7 +91,7 @@ impl GroupRow {
         match self.log {
             _ if self.cut.is_some() => CommitState::BeyondCut,
             None => CommitState::Unknown,
-            Some(_) if self.is_unproved => CommitState::Unknown,
+            Some(_) if self.is_unproved || self.suspected_cut.is_some() => CommitState::Unknown,
             Some((start, _)) if self.commit.offset < start => CommitState::BeforeStart,
             Some(_) => CommitState::Ok,
         }
@@ -110,6 +116,11 @@ impl GroupRow {
             (None, CommitState::Unknown) if self.log.is_none() => {
                 "The partition's log is not available.".to_owned()
             }
+            (None, _) if let Some(at) = self.suspected_cut => format!(
+                "The commit's leader epoch points to a cut at offset {}, but some clients commit an old epoch. If the \
+                 log was cut there, reset the group with kafka-consumer-groups.sh --reset-offsets --to-offset {at}.",
+                offset(at)
+            ),
             (None, CommitState::Unknown) => {
                 "The log may have been cut below this commit, but nothing proves it.".to_owned()
             }

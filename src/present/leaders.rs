@@ -63,7 +63,10 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
                 "restore the replica order of {object}, which an interrupted election has changed"
             )
         }
-        ClusterAction::Elect { .. } => format!("elect the best running replica of {object}"),
+        ClusterAction::Elect { .. } => match plan.request.chosen_broker() {
+            Some(id) => format!("elect broker {id} as the leader of {object}"),
+            None => format!("elect the best running replica of {object}"),
+        },
         ClusterAction::CancelReassignments { .. } => format!("cancel the reassignment of {object}"),
         ClusterAction::ResetGroups { .. } => {
             format!("reset {object} of consumer groups that would skip new records")
@@ -152,18 +155,29 @@ fn election_text(election: &Election) -> String {
         let (end, epoch) = (offset(it.log_end_offset), epoch.unwrap_or_default());
         format!("{} (log end {end}{epoch})", it.broker)
     };
+    let is_unknown = election.leader_log().is_none();
+    let unknown = is_unknown.then(|| {
+        format!(
+            "{}: broker {} (log unknown).",
+            election.partition, election.leader
+        )
+    });
     let replicas = election.ranking.iter().map(|it| match it.truncates_to {
         _ if it.broker == election.leader => format!("{}: broker {}.", election.partition, log(it)),
         Some(cut) => format!("Broker {} truncates to {}.", log(it), offset(cut)),
+        None if is_unknown => format!("Broker {} may truncate.", log(it)),
         None => format!("Broker {} truncates nothing.", log(it)),
     });
-    let away = (!election.unavailable.is_empty()).then(|| {
-        format!(
-            "Not available: {}.",
-            brokers(election.unavailable.iter().copied())
-        )
-    });
-    replicas.chain(away).collect::<Vec<_>>().join(" ")
+    let mut down = election.unavailable.clone();
+    down.retain(|id| !election.unanswered.contains(id));
+    let away = [
+        ("Not available", &down),
+        ("No answer", &election.unanswered),
+    ];
+    let away = away.into_iter().filter(|(_, all)| !all.is_empty());
+    let away = away.map(|(label, all)| format!("{label}: {}.", brokers(all.iter().copied())));
+    let sentences = unknown.into_iter().chain(replicas).chain(away);
+    sentences.collect::<Vec<_>>().join(" ")
 }
 
 /// Describes a running reassignment, as a phrase.
@@ -214,17 +228,77 @@ pub(crate) fn no_replica_text(replicas: &[i32]) -> String {
     )
 }
 
-pub(crate) fn awaited_text(worse: i32, best: i32) -> String {
+/// Explains why running replicas that do not answer prevent an election. `best` is the best of the others.
+pub(crate) fn unanswered_text(unanswered: &[i32], best: Option<i32>) -> String {
+    let who = brokers(unanswered.iter().copied());
+    let id = best.map_or_else(|| "ID".to_owned(), |id| id.to_string());
     format!(
-        "Kafka would elect broker {worse}, which it waits for, although broker {best} has a better replica. Stop broker {worse} first"
+        "the cluster lists {who} as running, but krescue got no log end from there. A running replica truncates to \
+         the new leader at once. Restore the connection, or stop {who}, and try again. To elect without comparing, \
+         use elect --broker {id}"
     )
 }
 
-pub(crate) fn reassigning_text(worse: i32, best: i32) -> String {
+pub(crate) fn not_running_text(chosen: i32) -> String {
+    format!("broker {chosen} has no running replica. List the replicas with krescue replicas")
+}
+
+pub(crate) fn not_best_text(chosen: i32, best: i32) -> String {
     format!(
-        "a reassignment is running, so the order cannot change and Kafka would elect broker {worse}, although broker {best} \
-         has a better replica. Stop broker {worse} first"
+        "broker {best} ranks above broker {chosen}. Use --broker {best}, or stop broker {best} first"
     )
+}
+
+pub(crate) fn awaited_text(other: i32, planned: i32) -> String {
+    format!(
+        "Kafka would elect broker {other}, which it waits for, instead of broker {planned}. Stop broker {other} first"
+    )
+}
+
+pub(crate) fn reassigning_text(other: i32, planned: i32) -> String {
+    format!(
+        "a reassignment is running, so the order cannot change and Kafka would elect broker {other} instead of broker \
+         {planned}. Stop broker {other} first"
+    )
+}
+
+/// Returns the warning about running replicas that `elections` have not compared, if there are any.
+pub(crate) fn uncompared_note(elections: &[Election]) -> Option<String> {
+    let unanswered: BTreeSet<i32> = elections
+        .iter()
+        .flat_map(|it| &it.unanswered)
+        .copied()
+        .collect();
+    (!unanswered.is_empty()).then(|| {
+        format!(
+            "Running, but not compared: {}. Every follower at once truncates the records that the new leader lacks, \
+             even below the leader's log end. Save them first with krescue export on its host.",
+            brokers(unanswered)
+        )
+    })
+}
+
+/// A report that shows what an election has done to clients.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ClientReport {
+    Transactions,
+    Groups,
+}
+
+impl ClientReport {
+    pub(crate) fn command(self) -> &'static str {
+        match self {
+            Self::Transactions => "transactions",
+            Self::Groups => "groups",
+        }
+    }
+
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Self::Transactions => "A transaction may hang, and block read_committed consumers.",
+            Self::Groups => "Consumer groups may have committed beyond the new log ends.",
+        }
+    }
 }
 
 pub(crate) fn no_epochs_text(error: &str) -> String {
@@ -295,6 +369,11 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
                 "Stop the consumers of {} first. A member that keeps running skips new records and commits, which hides the gap.",
                 names(&Vec::from_iter(beyond))
             )
+        }),
+        loss.entries.iter().any(|it| it.open_transaction.is_some()).then(|| {
+            "Stop the producers of open transactions first. A producer's next commit or abort also decides the records \
+             whose marker is lost."
+                .to_owned()
         }),
         affects("__consumer_offsets").then(|| {
             "A group whose newest commit is lost goes back to an older one, or to its auto.offset.reset.".to_owned()

@@ -166,7 +166,7 @@ const MORE_COMMANDS: [CommandHelp; 12] = [
     ),
     help(
         "elect",
-        "[PARTITION..]",
+        "[PARTITION..] [--broker ID]",
         "Elect a leader for each partition that has none",
     ),
     help(

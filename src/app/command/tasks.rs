@@ -27,7 +27,8 @@ pub(crate) enum Task {
 /// Returns the options of a command, as [`Arguments::parse`] takes them; `None` if the command is never a task.
 fn options_of(command: &str) -> Option<&'static str> {
     Some(match command {
-        "records" | "jobs" | "quarantine" | "explain" | "elect" | "mouse" => "",
+        "records" | "jobs" | "quarantine" | "explain" | "mouse" => "",
+        "elect" => "broker=",
         "export" => "from-offset=",
         "audit" => "plan=",
         "preflight" => "stop grace= failed= fix",
@@ -103,9 +104,10 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
             }
             _ => return Ok(None),
         },
-        ("elect", [_, ..]) => {
+        ("elect", _) if has_options || !names.is_empty() => {
             let partitions: Result<_, _> = names.iter().map(|it| parse_partition(it)).collect();
-            Task::Cluster(ClusterRequest::Elect(partitions?))
+            let broker = given.value("broker").map(broker_id).transpose()?;
+            Task::Cluster(ClusterRequest::elect(partitions?, broker))
         }
         ("salvage", _) if has_options => {
             rescue(RescueSubject::Partition(partition(names)?), &given)?
@@ -122,6 +124,11 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
         ("mouse", []) => Task::Mouse,
         _ => return Ok(None),
     }))
+}
+
+fn broker_id(text: &str) -> Result<i32, &'static str> {
+    let id = text.parse().ok().filter(|it| *it >= 0);
+    id.ok_or("The broker id must be a whole number, 0 or more.")
 }
 
 fn offset(text: &str) -> Result<Offset, String> {

@@ -12,6 +12,9 @@ pub(in crate::cli) struct ElectArgs {
     /// The partitions, such as orders-7 [default: all that have no leader]
     #[arg(value_name = "PARTITION", value_delimiter = ',', value_parser = parse_partition)]
     pub(in crate::cli) partitions: Vec<TopicPartition>,
+    /// Elect this broker, even if a running replica does not answer
+    #[arg(long, value_name = "ID", value_parser = clap::value_parser!(i32).range(0..))]
+    pub(in crate::cli) broker: Option<i32>,
     /// Print JSON lines
     #[arg(long)]
     pub(in crate::cli) json: bool,

@@ -20,6 +20,8 @@ use crate::client::error::{ClientError, KafkaError};
 use crate::terms::TopicPartition;
 
 const UNCLEAN: i8 = 1;
+/// Each changed partition takes one metadata record, and the controller rejects a request that needs over 10,000.
+const PARTITIONS_PER_REQUEST: usize = 1000;
 
 /// The partitions that the controller refused, each with its error.
 type Refusals = BTreeMap<TopicPartition, KafkaError>;
@@ -56,9 +58,17 @@ impl Client {
         &self,
         targets: &BTreeMap<TopicPartition, Option<Vec<i32>>>,
     ) -> Result<Refusals, ClientError> {
-        if targets.is_empty() {
-            return Ok(Refusals::new());
+        let mut refusals = Refusals::new();
+        for some in Vec::from_iter(targets).chunks(PARTITIONS_PER_REQUEST) {
+            refusals.extend(self.send_reassignments(some).await?);
         }
+        Ok(refusals)
+    }
+
+    async fn send_reassignments(
+        &self,
+        targets: &[(&TopicPartition, &Option<Vec<i32>>)],
+    ) -> Result<Refusals, ClientError> {
         let mut topics: BTreeMap<&str, Vec<ReassignablePartition>> = BTreeMap::new();
         for (partition, brokers) in targets {
             let replicas = (brokers.as_ref()).map(|it| it.iter().copied().map(BrokerId).collect());
@@ -92,9 +102,14 @@ impl Client {
         &self,
         partitions: &[TopicPartition],
     ) -> Result<Refusals, ClientError> {
-        if partitions.is_empty() {
-            return Ok(Refusals::new());
+        let mut refusals = Refusals::new();
+        for some in partitions.chunks(PARTITIONS_PER_REQUEST) {
+            refusals.extend(self.send_elections(some).await?);
         }
+        Ok(refusals)
+    }
+
+    async fn send_elections(&self, partitions: &[TopicPartition]) -> Result<Refusals, ClientError> {
         let build = |_| {
             let topics = by_topic(partitions).into_iter().map(|(name, numbers)| {
                 TopicPartitions::default()

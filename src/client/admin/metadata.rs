@@ -90,8 +90,15 @@ impl Client {
     }
 
     /// Returns whether ACLs may keep topics out of the answer to a request for all topics.
+    ///
+    /// Topics that match the same ACLs get the same answer. So one name for each ACL, and one that matches none, cover
+    /// all. A client that cannot list the ACLs tries only the latter.
     pub(crate) async fn topics_may_be_hidden(&self) -> Result<bool, ClientError> {
-        let denied = self.denied_topics(&[PROBE_TOPIC.to_owned()]).await?;
+        let acls = self.topic_acls().await.ok().flatten().unwrap_or_default();
+        let named = acls.into_iter().filter(|it| it.topic != "*");
+        let named = named.map(|it| it.topic + if it.prefixed { PROBE_TOPIC } else { "" });
+        let names: BTreeSet<_> = named.chain([PROBE_TOPIC.to_owned()]).collect();
+        let denied = self.denied_topics(&Vec::from_iter(names)).await?;
         Ok(!denied.is_empty())
     }
 

@@ -13,7 +13,7 @@ pub(crate) async fn first_difference(
     client: &Client,
     positions: &[GroupPosition],
 ) -> Result<Option<String>, ClientError> {
-    let active = active_groups(client).await?;
+    let active = active_groups(client, positions).await?;
     for (group, changes) in by_group(positions) {
         if active.contains(group) {
             return Ok(Some(format!("group {group} (it has members now)")));
@@ -28,11 +28,17 @@ pub(crate) async fn first_difference(
     Ok(None)
 }
 
-/// Returns the groups that have members.
-async fn active_groups(client: &Client) -> Result<BTreeSet<String>, ClientError> {
+/// Returns the groups that have members, on the coordinators of `positions`. No other broker needs to answer.
+async fn active_groups(
+    client: &Client,
+    positions: &[GroupPosition],
+) -> Result<BTreeSet<String>, ClientError> {
     client.metadata(Some(&[])).await?;
-    let mut active = BTreeSet::new();
-    for broker in client.brokers() {
+    let (mut coordinators, mut active) = (BTreeSet::new(), BTreeSet::new());
+    for group in by_group(positions).into_keys() {
+        coordinators.insert(client.coordinator(group).await?);
+    }
+    for broker in coordinators {
         let groups = client.groups(broker).await?.into_iter();
         let busy = groups.filter(|group| {
             let state = group.state.as_deref();

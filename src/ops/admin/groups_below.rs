@@ -112,6 +112,11 @@ pub(crate) async fn all_commits(
             .map(|(of, _)| format!("{of} has no leader: groups that commit to it are unknown")),
     );
     found.unread.extend(client.groups_may_be_hidden().await);
+    // A request for all commits of a group silently leaves out the topics that the client may not describe.
+    if partitions.is_none() && client.topics_may_be_hidden().await? {
+        let text = "ACLs may hide topics and the commits in them: this client needs Describe on all topics";
+        found.unread.push(text.to_owned());
+    }
     for broker in client.brokers() {
         let mut groups = match client.groups(broker).await {
             Ok(groups) => groups,

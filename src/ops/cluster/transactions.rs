@@ -14,9 +14,9 @@ use crate::terms::{LeaderEpoch, Order, ProducerId, TopicPartition};
 
 const HIDDEN_IDS: &str =
     "ACLs may hide it. The check needs Describe on the cluster and on all transactional ids";
-const STATE_TOPIC: &str = "__transaction_state";
+pub(crate) const STATE_TOPIC: &str = "__transaction_state";
 /// The number of partitions in one request. A busy partition can have thousands of producers.
-const PARTITIONS_PER_REQUEST: usize = 500;
+pub(crate) const PARTITIONS_PER_REQUEST: usize = 500;
 
 /// Returns the open transactions of `topics`, or of all topics if the list is empty.
 pub(crate) async fn inspect_transactions(

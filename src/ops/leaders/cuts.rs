@@ -1,6 +1,6 @@
 //! Reads from this host's audit log where applied plans have cut logs, and which commits were beyond those cuts.
 //!
-//! Once a log has grown again, nothing in the cluster shows that a commit without a leader epoch is from before its cut.
+//! Once a log has grown again, nothing in the cluster proves that a commit is from before its cut.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -71,6 +71,12 @@ impl SavedCuts {
         self.losses.contains_key(partition)
     }
 
+    /// Returns the last reset of a commit from this host.
+    pub(super) fn reset_of(&self, group: &str, partition: &TopicPartition) -> Option<&CommitReset> {
+        let mut resets = self.resets.iter();
+        resets.find(|it| it.group == group && it.partition == *partition)
+    }
+
     /// Judges the commit of `group` in a log that now ends at `end`.
     ///
     /// One replica's loss cuts nothing if another replica had the records, so it counts only if the cluster's log
@@ -81,8 +87,7 @@ impl SavedCuts {
         (committed, end): (Offset, Offset),
         was_cut_at: impl Fn(Offset) -> bool,
     ) -> Option<SavedCut> {
-        let mut resets = self.resets.iter();
-        let reset = resets.find(|it| it.group == group && it.partition == *partition);
+        let reset = self.reset_of(group, partition);
         // A group may have read a replica that diverged before the leader's end, but not past that replica's own.
         let answers = self
             .losses

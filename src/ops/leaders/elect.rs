@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::logs::{Replicas, replica_logs};
+use super::losses::{Losses, beats, name_groups};
 use super::route::{Planned, Route};
 use super::startup::StoppedReplicas;
 use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata};
@@ -14,25 +15,27 @@ use crate::engine::ClusterStore;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::admin::apply::ApplyResult;
 use crate::ops::admin::facts::unknown_partition;
-use crate::ops::admin::groups_below::group_commits;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::{Context, OpError};
 use crate::plan::election::rank;
-use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState};
-use crate::plan::{Class, ClusterAction, Election, FollowerLog, ReplicaOrder};
+use crate::plan::loss::LossAccount;
+use crate::plan::{Class, ClusterAction, Election, ReplicaOrder};
 use crate::present::leaders;
 use crate::present::loss::partitions;
-use crate::terms::{Offset, Order, TopicPartition};
+use crate::terms::{Order, TopicPartition};
 
 /// How long a change may take to reach the brokers.
 const TIMEOUT: Duration = Duration::from_secs(15);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+/// How many brokers an election is sent to, if they do not answer.
+const MAX_ATTEMPTS: usize = 3;
 
-/// Plans the election for `named`, or for every partition without a leader.
+/// Plans the election for `named`, or for every partition without a leader. `chosen` is the operator's choice of leader.
 pub(super) async fn plan(
     route: Route<'_>,
     metadata: &ClusterMetadata,
     named: &[TopicPartition],
+    chosen: Option<i32>,
 ) -> Result<Planned, OpError> {
     let client = route.client;
     let mut partitions = named.iter();
@@ -59,18 +62,24 @@ pub(super) async fn plan(
     let host = route.stopped_host(metadata).filter(|_| !offline.is_empty());
     let stopped = host.map(|it| StoppedReplicas::read(it.node_id, &it.log_dirs));
     let mut orders = changed_orders(route.context, metadata)?;
+    let interrupted = orders.len();
     let (mut elections, mut skipped, mut losses) = (Vec::new(), Vec::new(), Losses::default());
     for (partition, known) in leaderless {
         let mut replicas = answers.remove(partition).unwrap_or_default();
         let awaited = awaited(metadata, known, lists.get(partition));
-        // Among equal logs, the one that Kafka takes anyway comes first.
-        replicas.logs.order_by_key(|(id, _)| Some(*id) != awaited);
+        // Among equal logs, the one that Kafka takes anyway comes first, and then the chosen one.
+        replicas
+            .logs
+            .order_by_key(|(id, _)| (Some(*id) != awaited, Some(*id) != chosen));
         let local = stopped.as_ref().and_then(|it| {
             let log = it.log_of(metadata, partition)?;
             Some((it.broker, log)).filter(|_| known.replicas.contains(&it.broker))
         });
-        let made = election(metadata, (partition, known), (&replicas, awaited));
+        let made = election(metadata, (partition, known), &replicas, chosen);
         let made = made.and_then(|election| match running(metadata, known).next() {
+            _ if let Some(other) = awaited.filter(|id| *id != election.leader) => {
+                Err(leaders::awaited_text(other, election.leader))
+            }
             Some(first) if first != election.leader && moving.contains_key(partition) => {
                 Err(leaders::reassigning_text(first, election.leader))
             }
@@ -81,7 +90,13 @@ pub(super) async fn plan(
         });
         match made {
             Ok(election) => {
-                reorder(metadata, known, &election, &mut orders);
+                if let Some(order) = order_for(metadata, known, &election) {
+                    let mut earlier = orders.iter_mut().take(interrupted);
+                    match earlier.find(|it| it.partition == *partition) {
+                        Some(earlier) => earlier.temporary = order.temporary,
+                        None => orders.push(order),
+                    }
+                }
                 losses.add(&election, &replicas, local);
                 elections.push(election);
             }
@@ -96,19 +111,16 @@ pub(super) async fn plan(
     if named.is_empty() && client.topics_may_be_hidden().await? {
         notes.push("ACLs may hide more partitions without a leader.".to_owned());
     }
-    let mut loss = losses.account;
-    name_groups(client, &elections, &mut loss).await;
+    let waiting = leaders::waiting_notes(&losses.better, &losses.unseen);
+    let uncompared = Vec::from_iter(leaders::uncompared_note(&elections));
+    let loss = losses.into_account(client, &elections).await;
     let is_lossy = loss.deleted_by_plan().next().is_some();
     notes.extend(leaders::loss_notes(&elections, &loss));
     Ok(Planned {
         action: ClusterAction::Elect { elections, orders },
         class: if is_lossy { Class::C } else { Class::A },
         loss,
-        notes: [
-            leaders::waiting_notes(&losses.better, &losses.unseen),
-            notes,
-        ]
-        .concat(),
+        notes: [uncompared, waiting, notes].concat(),
     })
 }
 
@@ -126,27 +138,41 @@ async fn require_kraft(client: &Client) -> Result<(), OpError> {
 fn election(
     metadata: &ClusterMetadata,
     (partition, known): (&TopicPartition, &PartitionMetadata),
-    (replicas, awaited): (&Replicas, Option<i32>),
+    replicas: &Replicas,
+    chosen: Option<i32>,
 ) -> Result<Election, String> {
-    let ranking = rank(&replicas.logs);
-    let best = ranking.first();
-    let leader = best
-        .ok_or_else(|| leaders::no_replica_text(&known.replicas))?
-        .broker;
+    let mut ranking = rank(&replicas.logs);
+    let has_answered = |id: &i32| replicas.logs.iter().any(|(of, _)| of == id);
+    let unanswered: Vec<_> = running(metadata, known)
+        .filter(|id| !has_answered(id))
+        .collect();
     if let Some(error) = replicas.epoch_error.as_ref().filter(|_| ranking.len() > 1) {
         return Err(leaders::no_epochs_text(error));
     }
-    if let Some(worse) = awaited.filter(|id| *id != leader) {
-        return Err(leaders::awaited_text(worse, leader));
-    }
+    let leader = match (chosen, ranking.first().map(|it| it.broker)) {
+        (Some(id), _) if unanswered.contains(&id) => {
+            for replica in &mut ranking {
+                replica.truncates_to = None;
+            }
+            id
+        }
+        (Some(id), _) if !has_answered(&id) => return Err(leaders::not_running_text(id)),
+        (Some(id), Some(best)) if id != best => return Err(leaders::not_best_text(id, best)),
+        (None, best) if !unanswered.is_empty() => {
+            return Err(leaders::unanswered_text(&unanswered, best));
+        }
+        (_, Some(best)) => best,
+        (_, None) => return Err(leaders::no_replica_text(&known.replicas)),
+    };
     let mut unavailable = known.replicas.clone();
-    unavailable.retain(|id| ranking.iter().all(|it| it.broker != *id));
+    unavailable.retain(|id| !has_answered(id));
     Ok(Election {
         partition: partition.clone(),
         topic_id: (metadata.topic_ids.get(&partition.topic)).map(ToString::to_string),
         leader,
         ranking,
         unavailable,
+        unanswered,
     })
 }
 
@@ -167,7 +193,7 @@ fn awaited(
 }
 
 /// Returns the running replicas in their order. Without an [`awaited`] one, an unclean election takes the first.
-fn running<'a>(
+pub(super) fn running<'a>(
     metadata: &'a ClusterMetadata,
     known: &'a PartitionMetadata,
 ) -> impl Iterator<Item = i32> + 'a {
@@ -176,29 +202,23 @@ fn running<'a>(
         .filter(|id| metadata.brokers.iter().any(|it| it.id == *id) && !known.offline.contains(id))
 }
 
-/// Adds the order that makes Kafka take the best replica, unless it does so already.
-fn reorder(
+/// Returns the order that makes Kafka take the planned leader, unless it does so already.
+fn order_for(
     metadata: &ClusterMetadata,
     known: &PartitionMetadata,
     election: &Election,
-    orders: &mut Vec<ReplicaOrder>,
-) {
+) -> Option<ReplicaOrder> {
     if running(metadata, known).next() == Some(election.leader) {
-        return;
+        return None;
     }
     let ranked = election.ranking.iter().map(|it| it.broker);
-    let temporary = ranked.chain(election.unavailable.iter().copied()).collect();
-    match orders
-        .iter_mut()
-        .find(|it| it.partition == election.partition)
-    {
-        Some(earlier) => earlier.temporary = temporary,
-        None => orders.push(ReplicaOrder {
-            partition: election.partition.clone(),
-            original: known.replicas.clone(),
-            temporary,
-        }),
-    }
+    let mut temporary: Vec<_> = ranked.chain(election.unavailable.iter().copied()).collect();
+    temporary.order_by_key(|id| *id != election.leader);
+    Some(ReplicaOrder {
+        partition: election.partition.clone(),
+        original: known.replicas.clone(),
+        temporary,
+    })
 }
 
 /// Returns the saved orders that are still changed. One that an operator has changed since is left alone.
@@ -217,80 +237,6 @@ pub(super) fn changed_orders(
 fn has_order(metadata: &ClusterMetadata, order: &ReplicaOrder, replicas: &[i32]) -> bool {
     let known = metadata.partitions.get(&order.partition);
     known.is_some_and(|it| it.replicas == replicas)
-}
-
-/// Checks whether a stopped broker's replica is better than all running ones.
-fn beats(local: &(i32, FollowerLog), replicas: &Replicas) -> bool {
-    let ranking = rank(&[&replicas.logs, std::slice::from_ref(local)].concat());
-    ranking.first().is_some_and(|it| it.broker == local.0)
-}
-
-/// What the elections give up.
-#[derive(Default)]
-struct Losses {
-    account: LossAccount,
-    /// This host's stopped broker, with the partitions in which it beats the elected replica.
-    better: BTreeMap<i32, Vec<String>>,
-    /// The brokers whose logs are unknown.
-    unseen: BTreeSet<i32>,
-}
-
-impl Losses {
-    /// `local` is the replica of this host's stopped broker, if its files show it.
-    fn add(&mut self, election: &Election, replicas: &Replicas, local: Option<(i32, FollowerLog)>) {
-        let mut logs = replicas.logs.iter();
-        let Some(best) = logs.find(|(id, _)| *id == election.leader) else {
-            return;
-        };
-        let name = election.partition.to_string();
-        let entry = |range, cause, state| LossEntry {
-            other_copies: Copies::None,
-            ..LossEntry::new(&name, range, cause, state)
-        };
-        let cuts = (replicas.logs.iter().chain(&local))
-            .filter_map(|(_, log)| Some((log.truncation_under(&best.1)?, log.log_end)));
-        let mut cuts: Vec<(Offset, Offset)> = cuts.collect();
-        cuts.order_by_key(|(first, end)| (*first, std::cmp::Reverse(*end)));
-        for (first, end) in cuts {
-            let range = (Some(first), Some(end));
-            (self.account).merge([entry(range, Cause::Plan, RecordState::Valid)]);
-        }
-        let mut unseen = election.unavailable.clone();
-        let mut is_local_worse = false;
-        if let Some(local) = local {
-            let (id, end) = (local.0, local.1.log_end);
-            unseen.retain(|it| *it != id);
-            if beats(&local, replicas) {
-                self.better.entry(id).or_default().push(name.clone());
-            } else {
-                is_local_worse = end < best.1.log_end;
-            }
-        }
-        let tail = (Some(best.1.log_end), None);
-        if !unseen.is_empty() {
-            (self.account).merge([entry(tail, Cause::Plan, RecordState::Valid)]);
-        } else if is_local_worse {
-            // The last leader has lost records, and nothing shows where its log had ended.
-            (self.account).merge([entry(tail, Cause::AlreadyLost, RecordState::Missing)]);
-        }
-        self.unseen.extend(unseen);
-    }
-}
-
-/// Names the groups that notice the losses. Returns whether all groups are known.
-async fn name_groups(client: &Client, elections: &[Election], loss: &mut LossAccount) -> bool {
-    if loss.entries.is_empty() {
-        return true;
-    }
-    let partitions: Vec<_> = elections.iter().map(|it| it.partition.clone()).collect();
-    let Ok(commits) = group_commits(client, &partitions).await else {
-        return false;
-    };
-    let ends = (elections.iter())
-        .filter_map(|it| Some((it.partition.to_string(), it.ranking.first()?.log_end_offset)));
-    let ends: BTreeMap<String, Offset> = ends.collect();
-    loss.name_groups_after_election(&commits, |name| ends.get(name).copied());
-    commits.unread.is_empty()
 }
 
 /// Elects the leaders, and restores the orders even if that fails.
@@ -330,40 +276,70 @@ pub(super) async fn apply(
     Ok(done)
 }
 
-/// Removes from `loss` the partitions whose election Kafka has refused.
+/// Returns a replica that has started since the plan was made, and so was not compared.
+fn returned(metadata: &ClusterMetadata, election: &Election) -> Option<i32> {
+    running(metadata, metadata.partitions.get(&election.partition)?)
+        .find(|id| election.unavailable.contains(id) && !election.unanswered.contains(id))
+}
+
+/// Sends the elections whose planned leader Kafka would take now. Returns each one sent, with the controller's error.
+///
+/// The replicas are checked before each attempt, because a broker that stops answering may be the planned leader.
+async fn send(
+    client: &Client,
+    elections: &[&Election],
+) -> Result<BTreeMap<TopicPartition, Option<KafkaError>>, OpError> {
+    let is_first = |metadata: &ClusterMetadata, it: &Election| {
+        let known = metadata.partitions.get(&it.partition);
+        known.and_then(|known| running(metadata, known).next()) == Some(it.leader)
+    };
+    let mut attempt = 1;
+    loop {
+        let now = wait_until(client, |now| elections.iter().all(|it| is_first(now, it))).await?;
+        let ready =
+            (elections.iter()).filter(|it| is_first(&now, it) && returned(&now, it).is_none());
+        let ready: Vec<_> = ready.map(|it| it.partition.clone()).collect();
+        match client.elect_unclean(&ready).await {
+            Ok(mut refused) => {
+                // A lost request may have worked. The metadata shows who leads.
+                refused.retain(|_, code| *code != KafkaError::ELECTION_NOT_NEEDED);
+                return Ok(ready
+                    .iter()
+                    .map(|it| (it.clone(), refused.remove(it)))
+                    .collect());
+            }
+            Err(error) if error.is_retriable() && attempt < MAX_ATTEMPTS => attempt += 1,
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+/// Removes from `loss` the partitions whose election was refused or not sent.
 async fn elect(
     client: &Client,
     (elections, orders): (&[Election], &[ReplicaOrder]),
     loss: &mut LossAccount,
 ) -> Result<ApplyResult, OpError> {
-    let is_elected = |it: &&ReplicaOrder| elections.iter().any(|of| of.partition == it.partition);
-    let targets = orders.iter().filter(is_elected);
+    let elected: BTreeSet<_> = elections.iter().map(|it| &it.partition).collect();
+    let targets = orders.iter().filter(|it| elected.contains(&it.partition));
     let targets = targets.map(|it| (it.partition.clone(), Some(it.temporary.clone())));
     let unordered = client.reassign(&targets.collect()).await?;
-    let is_ready = |metadata: &ClusterMetadata, it: &Election| {
-        let known = metadata.partitions.get(&it.partition);
-        known.and_then(|known| running(metadata, known).next()) == Some(it.leader)
-    };
     let open = (elections.iter()).filter(|it| !unordered.contains_key(&it.partition));
-    let metadata = wait_until(client, |now| open.clone().all(|it| is_ready(now, it))).await?;
-    let ready = open.filter(|it| is_ready(&metadata, it));
-    let ready: Vec<_> = ready.map(|it| it.partition.clone()).collect();
-    let refused = client.elect_unclean(&ready).await?;
+    let sent = send(client, &open.collect::<Vec<_>>()).await?;
     let leader_of = |metadata: &ClusterMetadata, partition: &TopicPartition| {
         metadata.partitions.get(partition).and_then(|it| it.leader)
     };
-    let sent = ready.iter().filter(|it| !refused.contains_key(*it));
-    let all_lead = |now: &ClusterMetadata| sent.clone().all(|it| leader_of(now, it).is_some());
+    let all_lead = |now: &ClusterMetadata| {
+        (sent.iter()).all(|(it, error)| error.is_some() || leader_of(now, it).is_some())
+    };
     let metadata = wait_until(client, all_lead).await?;
-    let (mut count, mut left) = (0, Vec::new());
-    for Election {
-        partition, leader, ..
-    } in elections
-    {
-        let error = unordered.get(partition).or(refused.get(partition));
-        if error.is_some() && leader_of(&metadata, partition).is_none() {
-            let name = partition.to_string();
-            loss.entries.retain(|it| it.partition != name);
+    let (mut count, mut left, mut unchanged) = (0, Vec::new(), BTreeSet::new());
+    for election in elections {
+        let (partition, leader) = (&election.partition, &election.leader);
+        let answer = sent.get(partition);
+        let error = unordered.get(partition).or(answer.and_then(Option::as_ref));
+        if (answer.is_none() || error.is_some()) && leader_of(&metadata, partition).is_none() {
+            unchanged.insert(partition.to_string());
         }
         let why = match (leader_of(&metadata, partition), error) {
             (Some(id), _) if id == *leader => {
@@ -375,11 +351,17 @@ async fn elect(
                 leaders::UNREGISTERED.to_owned()
             }
             (None, Some(code)) => format!("the controller answers with {code}"),
+            (None, None) if let Some(id) = returned(&metadata, election) => {
+                format!("broker {id} has started meanwhile. Plan again to compare its replica")
+            }
             (None, None) => "the brokers do not report the change".to_owned(),
         };
         left.push(format!("broker {leader} does not lead {partition}: {why}"));
     }
-    let line = (count > 0).then(|| format!("the best replica now leads {}", partitions(count)));
+    loss.entries.retain(|it| !unchanged.contains(&it.partition));
+    let is_compared = elections.iter().all(|it| it.unanswered.is_empty());
+    let which = if is_compared { "best" } else { "chosen" };
+    let line = (count > 0).then(|| format!("the {which} replica now leads {}", partitions(count)));
     Ok(ApplyResult::new(Vec::from_iter(line), left))
 }
 

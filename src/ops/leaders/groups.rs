@@ -79,15 +79,8 @@ async fn ask_leader(
     };
     // Finding all epochs of a log takes many requests, so only logs that may be cut get them.
     let suspects = rows.iter().filter(|row| {
-        let ends = [
-            logs.get(&row.partition).map(|it| it.log_end),
-            epoch_end(row),
-        ];
-        saved.has(&row.partition)
-            || ends
-                .into_iter()
-                .flatten()
-                .any(|end| end < row.commit.offset)
+        let log = logs.get(&row.partition);
+        saved.has(&row.partition) || log.is_some_and(|it| it.log_end < row.commit.offset)
     });
     let suspects: BTreeSet<_> = suspects.map(|it| it.partition.clone()).collect();
     for (partition, log, _) in
@@ -133,6 +126,9 @@ async fn epoch_ends(
 }
 
 /// Compares a commit with its partition's log. `epoch_end` is where the commit's epoch ends in that log.
+///
+/// Only a plan or the log end proves a cut. Some clients, such as Sarama, commit every offset with the epoch that they
+/// found in the stored commit, so a healthy group can be far beyond the end of its epoch.
 fn judge(
     row: &mut GroupRow,
     (log, is_sole): (&FollowerLog, bool),
@@ -145,25 +141,23 @@ fn judge(
         |cut| is_sole || cut == log.log_end || epochs.iter().any(|it| it.start_offset == cut);
     let key = (row.group.as_str(), &row.partition);
     let of_plan = saved.judge(key, (committed, log.log_end), was_cut_at);
-    let planned = match of_plan {
-        Some(SavedCut::Before(cut)) => Some(cut),
-        _ => None,
+    let suspected = epoch_end.filter(|it| *it < committed.min(log.log_end));
+    // The epoch locates a proved cut if no other leader has written since, unless it may be from an earlier reset.
+    let is_located = |at| {
+        epochs.last().is_some_and(|it| it.start_offset == at)
+            && saved.reset_of(key.0, key.1).is_none()
     };
-    let cuts = [
-        (planned, CutSource::Plan),
-        (
-            epoch_end.filter(|it| *it < log.log_end),
-            CutSource::LeaderEpoch,
-        ),
-        (Some(log.log_end), CutSource::LogEnd),
-    ];
-    let cuts = cuts
-        .into_iter()
-        .filter_map(|(at, source)| Some((at?, source)));
-    let lowest = cuts.filter(|(at, _)| *at < committed).min_by_key(|it| it.0);
+    let proved = match (of_plan, suspected) {
+        (Some(SavedCut::Before(cut)), _) => Some((cut, CutSource::Plan)),
+        _ if committed <= log.log_end => None,
+        (_, None) => Some((log.log_end, CutSource::LogEnd)),
+        (_, Some(at)) => is_located(at).then_some((at, CutSource::LeaderEpoch)),
+    };
     row.log = Some((log.log_start, log.log_end));
-    row.is_unproved = of_plan == Some(SavedCut::Unknown) && row.commit.leader_epoch.is_none();
-    row.cut = lowest.map(|(at, source)| {
+    row.is_unproved = of_plan == Some(SavedCut::Unknown) && epoch_end.is_none();
+    row.suspected_cut = (suspected.map(|at| at.max(log.log_start)))
+        .filter(|at| proved.is_none() && *at < committed);
+    row.cut = proved.map(|(at, source)| {
         let offset = at.max(log.log_start);
         let before = epochs.iter().rfind(|it| it.start_offset < offset);
         Cut {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `logs` | Asks replicas for their offsets and epochs |
 //! | `elect`, `reassignments`, `reset` | Plan and apply one change each |
+//! | `losses` | Makes the loss account of an election |
 //! | `route` | Stores, checks and audits those plans, for both front ends |
 //! | `groups`, `cuts` | Find the commits that are beyond a cut |
 //! | `startup` | Finds out whether a stopped broker would become leader |
@@ -12,6 +13,7 @@ mod cuts;
 mod elect;
 pub(crate) mod groups;
 mod logs;
+mod losses;
 pub(crate) mod next_step;
 pub(crate) mod reassignments;
 mod reset;

@@ -1,23 +1,73 @@
-//! The steps after a sample of replicas that concern leaders, reassignments and consumer groups.
+//! The next steps that concern leaders, reassignments, and the groups and transactions in logs that were cut.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::elect::changed_orders;
+use super::cuts::SavedCuts;
+use super::elect::{changed_orders, running};
 use super::groups::on_cluster;
 use super::route::Route;
+use crate::client::ClusterMetadata;
+use crate::format::file_name::DirName;
+use crate::ops::Context;
+use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
-use crate::plan::ClusterRequest;
+use crate::ops::cluster::transactions::{STATE_TOPIC, transactions_of};
+use crate::plan::loss::{GroupEffect, LossAccount, LossEntry, Unchecked};
+use crate::plan::{AdminRequest, ClusterRequest};
 use crate::present::groups::{GroupReport, members_text};
-use crate::present::leaders::brokers;
+use crate::present::leaders::{ClientReport, brokers, unanswered_text};
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
+use crate::present::transactions::TransactionState;
 use crate::terms::shell;
 
-/// Reading the commits of all groups must not hold up a report on replicas for longer than this.
-const GROUPS_TIMEOUT: Duration = Duration::from_secs(5);
+/// Reading the commits or the transactions must not hold up a report on replicas for longer than this.
+const CLIENTS_TIMEOUT: Duration = Duration::from_secs(5);
 const NO_LEADER: &str = "no_leader";
 const BEYOND_CUT: &str = "commit_beyond_cut";
+const HANGING: &str = "hanging_transaction";
+
+/// Returns the reports that the operator needs after a plan with this `loss` was applied, most urgent first.
+pub(crate) fn reports_after(loss: &LossAccount) -> Vec<ClientReport> {
+    let may_hang = |it: &LossEntry| {
+        it.open_transaction.is_some()
+            || loss.unchecked.contains(&Unchecked::Transactions)
+            || (DirName::parse(&it.partition).partition()).is_some_and(|it| it.topic == STATE_TOPIC)
+    };
+    let may_skip = |it: &LossEntry| {
+        let mut effects = it.groups.iter().map(|it| it.effect);
+        !it.groups_complete
+            || it.first_offset.is_none()
+            || effects.any(|it| it == GroupEffect::BeyondEnd)
+    };
+    let reports = [
+        (loss.entries.iter().any(may_hang)).then_some(ClientReport::Transactions),
+        (loss.entries.iter().any(may_skip)).then_some(ClientReport::Groups),
+    ];
+    reports.into_iter().flatten().collect()
+}
+
+/// Returns the step that runs those reports.
+pub(crate) fn after_apply(context: &Context, loss: &LossAccount) -> NextStep {
+    let reports = reports_after(loss);
+    let code = match reports.first() {
+        Some(ClientReport::Transactions) => HANGING,
+        Some(ClientReport::Groups) => BEYOND_CUT,
+        None => return NextStep::NOTHING,
+    };
+    let reasons: Vec<_> = reports.iter().map(|it| it.reason()).collect();
+    let commands: Vec<_> = reports
+        .iter()
+        .map(|it| krescue_command(context, it.command()))
+        .collect();
+    let text = format!(
+        "{} Check on this host: {}",
+        reasons.join(" "),
+        commands.join("; ")
+    );
+    NextStep::outside(Some(code), text)
+}
 
 /// Returns the most urgent step, if there is one. `is_whole` says whether the sample covers the whole cluster.
 pub(crate) async fn after_sample(
@@ -45,9 +95,44 @@ pub(crate) async fn after_sample(
     if !is_whole || brokers.any(|it| it.failure.is_some()) {
         return None;
     }
+    let hanging = for_cut_transaction(route, &report.sample.metadata);
+    if let Ok(Some(step)) = tokio::time::timeout(CLIENTS_TIMEOUT, hanging).await {
+        return Some(step);
+    }
     let groups = on_cluster(route.context, route.client, &[]);
-    let groups = tokio::time::timeout(GROUPS_TIMEOUT, groups).await;
+    let groups = tokio::time::timeout(CLIENTS_TIMEOUT, groups).await;
     after_groups(route, &groups.ok()?.ok()?, &[]).await
+}
+
+/// Returns the abort of a transaction that hangs in a log which a plan of this host has cut.
+async fn for_cut_transaction(route: Route<'_>, metadata: &ClusterMetadata) -> Option<NextStep> {
+    let saved = SavedCuts::read(route.context, metadata.cluster_id.as_deref()).ok()?;
+    let all = metadata.partitions.keys();
+    // A coordinator that has lost its state can leave a transaction open in any partition.
+    let is_state_cut = all
+        .clone()
+        .any(|it| it.topic == STATE_TOPIC && saved.has(it));
+    let cut: Vec<_> = all
+        .filter(|it| is_state_cut || saved.has(it))
+        .cloned()
+        .collect();
+    let mut rows = transactions_of(route.client, metadata, &cut)
+        .await
+        .rows
+        .into_iter();
+    let row = rows.find(|it| it.state == TransactionState::Hanging)?;
+    let action = format!("abort the hanging transaction in {}", row.partition);
+    let request = AdminRequest::AbortTransaction {
+        partition: row.partition,
+        start_offset: row.start_offset,
+    };
+    trial(route.context, route.client, &request).await?;
+    Some(step(
+        route.context,
+        &action,
+        &request.arguments(),
+        Some(HANGING),
+    ))
 }
 
 /// An election is offered as a plan only if it compares every replica. Otherwise, waiting may lose less.
@@ -57,6 +142,7 @@ async fn for_leaderless(
     is_whole: bool,
 ) -> Option<NextStep> {
     let (mut partitions, mut away) = (Vec::new(), BTreeSet::new());
+    let (metadata, mut unanswered) = (&report.sample.metadata, BTreeSet::new());
     for rows in report.rows.chunk_by(|a, b| a.partition == b.partition) {
         let mut answered = rows.iter().filter(|it| it.log_end.is_some());
         let Some(row) = answered.find(|it| it.leader.is_none()) else {
@@ -66,10 +152,26 @@ async fn for_leaderless(
             let sampled = report.sample.replicas.get(&(row.partition.clone(), *id));
             sampled.is_some_and(|it| it.log_end.is_some())
         };
+        let known = metadata.partitions.get(&row.partition).into_iter();
+        let silent: Vec<_> = known
+            .flat_map(|it| running(metadata, it))
+            .filter(|id| !has_answered(id))
+            .collect();
+        if !silent.is_empty() {
+            unanswered.extend(silent);
+            continue;
+        }
         away.extend(row.replicas.iter().copied().filter(|id| !has_answered(id)));
         partitions.push(row.partition.clone());
     }
-    partitions.first()?;
+    if partitions.is_empty() {
+        unanswered.first()?;
+        let why = unanswered_text(&Vec::from_iter(unanswered), None);
+        return Some(NextStep::outside(
+            Some(NO_LEADER),
+            format!("Do not elect a leader yet: {why}."),
+        ));
+    }
     // Without names, an election leaves out the partitions in which this host's stopped broker is best.
     let needs_names = !is_whole || report.node_id.is_some_and(|id| away.contains(&id));
     let request = ClusterRequest::Elect(if needs_names { partitions } else { Vec::new() });

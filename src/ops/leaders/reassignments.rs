@@ -75,6 +75,8 @@ pub(super) async fn cancel(
     let metadata = wait_until(client, |now| sent.clone().all(|it| has_ended(now, it))).await?;
     let left = reassignments.iter().filter_map(|it| {
         let why = match refused.get(&it.partition) {
+            // A repeated request is refused if its first copy has worked.
+            Some(_) if !it.adding.is_empty() && has_ended(&metadata, it) => return None,
             Some(code) => format!("the controller answers with {code}"),
             None if has_ended(&metadata, it) => return None,
             None => "the brokers do not report the change".to_owned(),

@@ -11,8 +11,8 @@ use crate::ops::admin::groups::set_each;
 use crate::ops::{OpError, clock};
 use crate::plan::loss::LossAccount;
 use crate::plan::{Class, ClusterAction, GroupPosition, SavedCommit};
-use crate::present::groups::{CutSource, LOG_END_NOTE, members_text};
-use crate::present::text::sentence;
+use crate::present::groups::{CommitState, CutSource, EPOCH_NOTE, LOG_END_NOTE, members_text};
+use crate::present::text::{plural, sentence};
 
 /// Plans the reset for the `named` groups, or for all.
 pub(super) async fn plan(route: Route<'_>, named: &[String]) -> Result<Planned, OpError> {
@@ -26,16 +26,28 @@ pub(super) async fn plan(route: Route<'_>, named: &[String]) -> Result<Planned, 
             continue;
         }
         notes.extend((cut.source == CutSource::LogEnd).then(|| LOG_END_NOTE.to_owned()));
+        notes.extend((cut.source == CutSource::LeaderEpoch).then(|| EPOCH_NOTE.to_owned()));
         changes.push(GroupPosition {
             group: row.group.clone(),
             partition: row.partition.clone(),
             to: SavedCommit {
                 offset: cut.offset,
-                leader_epoch: cut.leader_epoch,
+                // A client that tracks no epochs may repeat this one in all of its later commits.
+                leader_epoch: row.commit.leader_epoch.and(cut.leader_epoch),
                 metadata: row.commit.metadata.clone(),
             },
             before: Some(row.commit.clone()),
         });
+    }
+    let unproved = report
+        .rows
+        .iter()
+        .filter(|it| it.state() == CommitState::Unknown);
+    if let count @ 1.. = unproved.count() {
+        let commits = plural(count as u64, "commit", "commits");
+        notes.insert(format!(
+            "Not reset: {commits} whose state is unknown. krescue groups shows why."
+        ));
     }
     let busy = members_text(&busy);
     if let Some(text) = busy.as_ref().filter(|_| changes.is_empty()) {

@@ -42,7 +42,9 @@ impl Route<'_> {
     ) -> Result<AdminPlan<ClusterPlan>, OpError> {
         let metadata = self.client.metadata(None).await?;
         let planned = match request {
-            ClusterRequest::Elect(named) => elect::plan(self, &metadata, named).await?,
+            ClusterRequest::Elect(named) | ClusterRequest::ElectBroker(_, named) => {
+                elect::plan(self, &metadata, named, request.chosen_broker()).await?
+            }
             ClusterRequest::ResetGroups(named) => reset::plan(self, named).await?,
             ClusterRequest::CancelReassignments(named) => {
                 reassignments::plan(self.client, &metadata, named).await?
@@ -188,7 +190,7 @@ impl Change for ClusterPlan {
             ClusterAction::Elect { elections, orders } => {
                 let elected = elections.iter().map(|it| &it.partition);
                 let all = elected.chain(orders.iter().map(|it| &it.partition));
-                ClusterRequest::Elect(all.cloned().collect())
+                ClusterRequest::elect(all.cloned().collect(), plan.request.chosen_broker())
             }
             _ => plan.request.clone(),
         };

@@ -14,16 +14,41 @@ use crate::terms::{TopicPartition, shell};
 #[serde(rename_all = "snake_case")]
 pub(crate) enum ClusterRequest {
     Elect(Vec<TopicPartition>),
+    /// Elects this broker, even if a running replica does not answer.
+    ElectBroker(i32, Vec<TopicPartition>),
     ResetGroups(Vec<String>),
     CancelReassignments(Vec<TopicPartition>),
 }
 
 impl ClusterRequest {
+    /// Returns the election of `broker`, or of the best replica.
+    pub(crate) fn elect(partitions: Vec<TopicPartition>, broker: Option<i32>) -> Self {
+        match broker {
+            Some(broker) => Self::ElectBroker(broker, partitions),
+            None => Self::Elect(partitions),
+        }
+    }
+
+    /// Returns the broker that the operator has chosen as leader.
+    pub(crate) fn chosen_broker(&self) -> Option<i32> {
+        match self {
+            Self::ElectBroker(broker, _) => Some(*broker),
+            _ => None,
+        }
+    }
+
     /// Returns the subcommand and the arguments of this request, unquoted.
     pub(crate) fn arguments(&self) -> Vec<String> {
         let named = |it: &TopicPartition| shell::name_argument(&it.to_string());
         let (command, words): (&str, Vec<String>) = match self {
             Self::Elect(partitions) => ("elect", partitions.iter().map(named).collect()),
+            Self::ElectBroker(broker, partitions) => {
+                let option = ["--broker".to_owned(), broker.to_string()];
+                (
+                    "elect",
+                    partitions.iter().map(named).chain(option).collect(),
+                )
+            }
             Self::ResetGroups(groups) => {
                 let groups = groups.iter().flat_map(|it| shell::option("--group", it));
                 ("groups", groups.chain(["--reset".to_owned()]).collect())
@@ -73,6 +98,16 @@ pub(crate) struct Election {
     pub(crate) ranking: Vec<RankedReplica>,
     /// The brokers of the other replicas.
     pub(crate) unavailable: Vec<i32>,
+    /// Those of `unavailable` that are running. They follow the new leader at once.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unanswered: Vec<i32>,
+}
+
+impl Election {
+    /// Returns the log of the new leader, unless it has not answered.
+    pub(crate) fn leader_log(&self) -> Option<&RankedReplica> {
+        self.ranking.first().filter(|it| it.broker == self.leader)
+    }
 }
 
 /// Kafka elects the first running replica, so krescue puts the best one first until it leads.

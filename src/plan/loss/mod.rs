@@ -251,6 +251,8 @@ pub(crate) enum Unchecked {
     Config,
     /// The offsets are estimated from the average size of a record.
     RecordSizes,
+    /// A new leader did not report its open transactions.
+    Transactions,
 }
 
 impl LossEntry {

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use self::groups::{groups_line, groups_text};
 pub(crate) use self::outlook::{lost_before, outlook, outranked_text};
 use super::loss::{MAX_NAMES, names_text};
-use super::next_step::NextStep;
 use super::plan_line::{PlanLine, Tone, line};
 use super::text::{self, capitalized, plural};
 use crate::plan::loss::{
@@ -151,11 +150,16 @@ fn tone(entries: &[&LossEntry]) -> Tone {
 
 /// Returns the account in a few lines: one for each cause, then the other copies and the consumer groups.
 pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
+    lines_with(account, "After the start")
+}
+
+/// `when` says from when the running cluster shows the loss.
+fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
     let mut lines = record_lines(account);
     lines.extend(groups_line(account));
     lines.extend(may_hang(account).map(|what| {
         let text = format!(
-            "{}, if its marker is lost. Ending it discards its records too. After the start, run krescue transactions.",
+            "{}, if its marker is lost. Ending it discards its records too. {when}, run krescue transactions.",
             capitalized(&what)
         );
         line("Also", Tone::Warn, text)
@@ -166,9 +170,14 @@ pub(crate) fn lines(account: &LossAccount) -> Vec<PlanLine> {
     } else if account.unchecked.contains(&Unchecked::LogEnds) && !lines.is_empty() {
         lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));
     }
-    let of_config = [Unchecked::Config, Unchecked::RecordSizes].into_iter();
-    let of_config = of_config.filter(|it| account.unchecked.contains(it));
-    lines.extend(of_config.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
+    let shown = [
+        Unchecked::Config,
+        Unchecked::RecordSizes,
+        Unchecked::Transactions,
+    ]
+    .into_iter();
+    let shown = shown.filter(|it| account.unchecked.contains(it));
+    lines.extend(shown.map(|it| line("Unknown", Tone::Warn, unchecked_text(it))));
     lines
 }
 
@@ -221,7 +230,7 @@ pub(crate) fn admin_lines(account: &LossAccount) -> Vec<PlanLine> {
     if account.is_empty() {
         return vec![line(label(Cause::Plan), Tone::Good, "No record.")];
     }
-    lines(account)
+    lines_with(account, "Afterwards")
 }
 
 /// Returns what a plan deletes, as a phrase.
@@ -262,6 +271,7 @@ fn unchecked_text(unchecked: Unchecked) -> &'static str {
         }
         Unchecked::LogEnds => NO_HIGH_WATERMARK,
         Unchecked::LostWrites => "Which other writes the host lost. No file shows that.",
+        Unchecked::Transactions => "Whether a transaction loses its marker and hangs.",
         Unchecked::Leader => "Where replicas will truncate to their leaders.",
         Unchecked::Retention => "What retention deletes from topics with unknown settings.",
         Unchecked::Config => "How much the new config deletes. It may delete nothing.",
@@ -353,22 +363,6 @@ pub(crate) fn cleanup_copies_text(is_sole_replica: bool) -> &'static str {
     } else {
         "No copy is safe: once this broker becomes leader, other replicas delete the same records."
     }
-}
-
-/// Returns the step for the groups that an applied plan may have left beyond the end of a log.
-pub(crate) fn reset_step(account: &LossAccount) -> NextStep {
-    let is_affected = |it: &LossEntry| {
-        !it.groups_complete
-            || it
-                .groups
-                .iter()
-                .any(|it| it.effect == GroupEffect::BeyondEnd)
-    };
-    if !account.entries.iter().any(is_affected) {
-        return NextStep::NOTHING;
-    }
-    let text = "Consumer groups may have committed beyond the new log ends. Check them on this host: krescue groups";
-    NextStep::outside(Some("commit_beyond_cut"), text)
 }
 
 /// Returns the commands that show, once the broker is running, what the losses have done to clients.

@@ -59,6 +59,7 @@ mod combined;
 mod crashes;
 mod damage;
 mod disks;
+mod elections;
 mod judging;
 mod metadata;
 mod outages;

@@ -417,7 +417,7 @@ fn jobs(options: &[String]) -> Vec<Value> {
     lines
 }
 
-fn binary() -> std::ffi::OsString {
+pub(super) fn binary() -> std::ffi::OsString {
     std::env::var_os("KRESCUE_BINARY").unwrap_or_else(|| env!("CARGO_BIN_EXE_krescue").into())
 }
 

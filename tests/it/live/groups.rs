@@ -18,6 +18,15 @@ pub(crate) fn with_groups(end: i64) -> Scripted {
     cluster
 }
 
+/// Like [`with_groups`], with commits in an epoch that ends at offset 100. The last epoch begins at `last_start`.
+fn with_old_epoch(end: i64, last_start: i64) -> Scripted {
+    let cluster = with_groups(end);
+    cluster.script().commit_epoch = 0;
+    cluster.script().epoch_end = Some(100);
+    control(&cluster, |it| it.epochs[0].push((1, last_start)));
+    cluster
+}
+
 fn cuts(cluster: &Scripted) -> Value {
     let commits = remote(cluster, "groups --json").kind("commit").into_iter();
     commits
@@ -32,17 +41,61 @@ fn replicas_leads_to_the_reset_of_a_commit_after_the_log_end() {
     let summary = remote(&cluster, "replicas --json").exits(0).summary();
     follow(&cluster, &summary).exits(0);
     assert_eq!(cluster.script().commits, [("billing", 100), ("slow", 50)]);
-    assert_eq!(cluster.script().commit_epoch, 0);
+    assert_eq!(cluster.script().commit_epoch, -1);
     remote(&cluster, "groups").exits(0);
 }
 
 #[test]
-fn the_epoch_of_a_commit_shows_the_cut_in_a_log_that_has_grown() {
-    let cluster = with_groups(400);
-    cluster.script().commit_epoch = 0;
-    cluster.script().epoch_end = Some(100);
-    let expected = json!([["beyond_cut", 100, "leader_epoch"], ["ok", null, null]]);
+fn an_epoch_alone_moves_no_group() {
+    let cluster = with_old_epoch(400, 100);
+    let expected = json!([["unknown", null, null], ["ok", null, null]]);
     assert_eq!(cuts(&cluster), expected);
+    remote(&cluster, RESET).exits(3);
+    assert!(remote(&cluster, "replicas --json").summary()["next_code"].is_null());
+    assert!(cluster.script().changes.is_empty());
+}
+
+#[test]
+fn an_epoch_locates_a_proved_cut_unless_another_place_fits_too() {
+    let unknown = json!(["unknown", null, null]);
+    assert_eq!(cuts(&with_old_epoch(200, 150))[0], unknown);
+    let cluster = with_old_epoch(200, 100);
+    assert_eq!(
+        cuts(&cluster)[0],
+        json!(["beyond_cut", 100, "leader_epoch"])
+    );
+    remote(&cluster, RESET).exits(0);
+    assert_eq!(cluster.script().commits[0], ("billing", 100));
+    assert_eq!(cluster.script().commit_epoch, 0);
+    // The client repeats the epoch of the reset, and the log is cut again.
+    cluster.script().commits[0].1 = 1100;
+    cluster.script().ends = [1000; 2];
+    assert_eq!(cuts(&cluster)[0], unknown);
+}
+
+#[test]
+fn an_old_epoch_does_not_lower_the_cut_of_a_plan() {
+    let cluster = leaderless([50, 100]);
+    cluster.script().commits = vec![("billing", 250)];
+    cluster.script().commit_epoch = 0;
+    cluster.script().epoch_end = Some(10);
+    remote(&cluster, "elect --apply --yes-to-all").exits(0);
+    assert_eq!(cuts(&cluster), json!([["beyond_cut", 100, "plan"]]));
+}
+
+#[test]
+fn groups_are_unknown_if_acls_may_hide_a_topic() {
+    let cluster = with_groups(400);
+    cluster.script().commits.clear();
+    remote(&cluster, "groups").exits(0);
+    cluster.script().may_describe_topics = false;
+    for line in ["groups --json", "groups --group billing --json"] {
+        assert_eq!(
+            remote(&cluster, line).exits(3).codes(),
+            ["cluster_not_asked"]
+        );
+    }
+    remote(&cluster, RESET).exits(3);
 }
 
 #[test]

@@ -30,6 +30,13 @@ pub(crate) fn leaderless(ends: [i64; 2]) -> Scripted {
     cluster
 }
 
+/// Like [`leaderless`], with a transaction that is open from offset 50.
+pub(crate) fn with_open_transaction(ends: [i64; 2]) -> Scripted {
+    let cluster = leaderless(ends);
+    control(&cluster, |it| it.open_transaction = Some(50));
+    cluster
+}
+
 pub(super) fn control(cluster: &Scripted, change: impl FnOnce(&mut Controller)) {
     change(cluster.script().controller.as_mut().unwrap());
 }
@@ -372,7 +379,7 @@ fn a_transaction_hangs_only_if_no_acl_can_hide_its_id() {
         (true, Some(("billing", true)), "unknown"),
         (false, None, "unknown"),
     ] {
-        let cluster = leaderless([300, 300]);
+        let cluster = with_open_transaction([300, 300]);
         cluster.script().leader = 2;
         cluster.script().may_describe_cluster = may_list_acls;
         control(&cluster, |it| it.acl = acl);
@@ -381,4 +388,56 @@ fn a_transaction_hangs_only_if_no_acl_can_hide_its_id() {
         let abort = remote(&cluster, "transactions --abort t-0 --start-offset 50");
         abort.exits(if state == "hanging" { 3 } else { 4 });
     }
+}
+
+#[test]
+fn a_named_broker_wins_a_tie_but_does_not_beat_a_better_replica() {
+    for (ends, broker, exit, leader) in [
+        ([300, 300], 3, 0, 3),
+        ([100, 300], 2, 4, -1),
+        ([100, 300], 1, 4, -1),
+    ] {
+        let cluster = leaderless(ends);
+        remote(&cluster, &format!("{APPLY} --broker {broker}")).exits(exit);
+        assert_eq!(state(&cluster), (leader, vec![1, 2, 3]));
+    }
+}
+
+#[test]
+fn a_transaction_that_the_cut_leaves_open_is_announced_and_leads_to_its_abort() {
+    let cluster = with_open_transaction([100, 300]);
+    let plan = remote(&cluster, "elect --json").exits(3).summary();
+    assert_eq!(plan["loss_account"]["entries"][0]["open_transaction"], 50);
+    let applied = remote(&cluster, APPLY).exits(0).summary();
+    assert_eq!(applied["next_code"], "hanging_transaction");
+    let summary = remote(&cluster, "replicas --json").summary();
+    let command = summary["next_command"].as_array().unwrap();
+    let abort = ["transactions", "--abort", "t-0", "--start-offset", "50"];
+    assert!(command.ends_with(&abort.map(Value::from)), "{summary}");
+    control(&cluster, |it| it.acl = Some(("billing", true)));
+    assert!(remote(&cluster, "replicas --json").summary()["next_command"].is_null());
+}
+
+#[test]
+fn transactions_are_unchecked_if_the_new_leader_does_not_report_them() {
+    for (code, unchecked, next) in [
+        (0, json!([]), Value::Null),
+        (29, json!(["transactions"]), json!("hanging_transaction")),
+    ] {
+        let cluster = leaderless([100, 300]);
+        control(&cluster, |it| it.producers_error = code);
+        let summary = remote(&cluster, APPLY).exits(0).summary();
+        assert_eq!(summary["loss_account"]["unchecked"], unchecked);
+        assert_eq!(summary["next_code"], next);
+    }
+}
+
+#[test]
+fn replicas_offers_no_election_while_a_running_replica_is_frozen() {
+    let cluster = leaderless([100, 300]);
+    cluster.script().frozen = Some(3);
+    let summary = remote(&cluster, "replicas --json").exits(3).summary();
+    assert_eq!(summary["next_code"], "no_leader");
+    let text = summary["next_text"].as_str().unwrap();
+    assert!(text.starts_with("Do not elect"), "{text}");
 }

@@ -1,7 +1,7 @@
 //! The election and the reset of groups in the dashboard, against mock brokers.
 
 use crate::live::groups::with_groups;
-use crate::live::leaders::{assign, leaderless};
+use crate::live::leaders::{assign, leaderless, with_open_transaction};
 use crate::live::scripted::Scripted;
 use crate::support::terminal::{Terminal, confirm};
 
@@ -72,4 +72,18 @@ fn a_broker_whose_partition_has_no_leader_is_not_catching_up() {
     terminal.type_keys("5");
     let screen = terminal.see("needs leader");
     assert!(!screen.contains("catching up"), "{screen}");
+}
+
+#[test]
+fn a_refusal_names_the_broker_to_elect_and_the_plan_names_the_open_transaction() {
+    let cluster = with_open_transaction([100, 300]);
+    let mut terminal = open(&cluster);
+    terminal.see("Next: ");
+    terminal.type_keys(":elect t-0 --broker 2\r");
+    terminal.see("ranks");
+    terminal.type_keys(":elect t-0 --broker 3\r");
+    terminal.see("A transaction may hang in t-0");
+    confirm(&mut terminal);
+    terminal.see("check :transactions");
+    assert_eq!(cluster.script().leader, 3);
 }

@@ -156,3 +156,46 @@ fn topics_and_groups_that_acls_hide_are_unknown() {
     broker.kill();
     fs::remove_dir_all(folder).unwrap();
 }
+
+#[test]
+fn commits_in_a_topic_that_a_deny_rule_hides_are_unknown() {
+    let kafka = Kafka::resolve(VERSION);
+    let folder = work_folder("identity-denied-topic");
+    let (mut broker, _) = broker_with_acls(&kafka, &folder);
+    let mut admin = Admin::start(&kafka, &broker.bootstrap());
+    admin.run("create orders 1");
+    admin.run("produce orders 0 100 10");
+    admin.run("commit billing orders 0 10");
+    for (rule, commits, exit) in [
+        (
+            "--allow-principal User:guest --cluster --group * --topic *",
+            1,
+            0,
+        ),
+        (
+            "--deny-principal User:guest --topic ord --resource-pattern-type prefixed",
+            0,
+            3,
+        ),
+    ] {
+        let mut add = kafka.program("org.apache.kafka.tools.AclCommand");
+        add.args(["--bootstrap-server", &broker.bootstrap(), "--add"]);
+        add.args(rule.split(' '));
+        add.run("adding an ACL");
+        let deadline = Instant::now() + STARTUP_TIMEOUT;
+        loop {
+            let ran = krescue(
+                &folder,
+                "--config server.properties --command-config guest.properties groups --json",
+            );
+            let listed = ran.lines.iter().filter(|it| it["kind"] == "commit");
+            if (listed.count(), ran.exit) == (commits, exit) {
+                break;
+            }
+            assert!(Instant::now() < deadline, "{}", ran.out);
+            std::thread::sleep(Duration::from_millis(100));
+        }
+    }
+    broker.kill();
+    fs::remove_dir_all(folder).unwrap();
+}

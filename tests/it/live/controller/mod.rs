@@ -1,5 +1,7 @@
 //! The part of the mock brokers that elects leaders, reassigns `t-0`, and coordinates groups and transactions.
 
+mod elections;
+
 use super::scripted::{Script, body, int, list, long, of_t, short, text};
 
 const FETCH: i16 = 1;
@@ -36,6 +38,9 @@ pub(super) struct Controller {
     /// The leader epochs of brokers 2 and 3, each with its first offset.
     pub(super) epochs: [Vec<(i32, i64)>; 2],
     pub(super) fetch_error: i16,
+    /// The first offset of a transaction that is open on both brokers.
+    pub(super) open_transaction: Option<i64>,
+    pub(super) producers_error: i16,
     /// The brokers that a running reassignment adds.
     pub(super) adding: Vec<i32>,
     /// The name in the only ACL on transactional ids, and whether it hides that id.
@@ -118,9 +123,11 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
             of_t(fields![int(0), short(script.change(id))])
         }
         PRODUCERS => {
-            // Producer 7 has a transaction at offset 50, and dates its records 1970.
-            let producer = fields![long(7), int(0), int(0), long(1), int(-1), long(50)];
-            of_t(fields![int(0), short(0), [0], list([producer])])
+            // Producer 7 dates its records 1970.
+            let start = long(controller.open_transaction.unwrap_or(-1));
+            let producer = fields![long(7), int(0), int(0), long(1), int(-1), start];
+            let code = short(controller.producers_error);
+            of_t(fields![int(0), code, [0], list([producer])])
         }
         LIST_TRANSACTIONS => [short(0), list([]), list([])].concat(),
         DESCRIBE_TRANSACTIONS => {
