@@ -75,6 +75,7 @@ pub(crate) use planning::{
 pub(crate) use planning::{plan_job::start_plan_reusing, reuse::EarlierScan};
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
+pub(crate) use read::follower_logs::read_histories;
 pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
 pub(crate) use read::gaps::read_around_bad_sectors;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};

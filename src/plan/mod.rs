@@ -5,10 +5,12 @@
 
 mod admin;
 pub(crate) mod balance;
+mod broker_epoch;
 pub mod cleanup;
 mod cold_start;
 mod compat;
 mod content;
+pub(crate) mod copy_proof;
 pub(crate) mod election;
 pub(crate) mod evacuation;
 mod follower;

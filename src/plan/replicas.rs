@@ -109,16 +109,6 @@ impl ReplicaEvidence {
             .then(|| format!("the partition has no leader {source}"))
     }
 
-    /// Returns the leader from which this replica will fetch all records below `offset` after startup, if that is proven.
-    ///
-    /// Only the running cluster can prove it: this broker is not in the ISR, so it cannot lead before it has caught up.
-    pub(crate) fn leader_to_refetch_from(&self, offset: Offset) -> Option<i32> {
-        let is_follower = self.broker.is_some_and(|id| !self.isr.contains(&id));
-        let leader = self.leader.filter(|id| self.isr.contains(id))?;
-        let has_records = (self.ends.iter()).any(|(id, end)| *id == leader && *end >= offset);
-        (self.source == EvidenceSource::Cluster && is_follower && has_records).then_some(leader)
-    }
-
     /// Describes which other brokers are in sync, and how old that evidence is.
     pub fn elsewhere(&self, now: Timestamp) -> String {
         let others = self
@@ -159,34 +149,6 @@ impl ReplicaEvidence {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_refetch_is_proven_only_by_a_running_leader_that_has_the_records() {
-        let proven = ReplicaEvidence {
-            broker: Some(3),
-            isr: vec![1, 2],
-            leader: Some(1),
-            as_of: Timestamp(0),
-            source: EvidenceSource::Cluster,
-            ends: vec![(1, Offset(700)), (2, Offset(900))],
-        };
-        assert_eq!(proven.leader_to_refetch_from(Offset(700)), Some(1));
-        assert_eq!(proven.leader_to_refetch_from(Offset(701)), None);
-        let doubts: [fn(&mut ReplicaEvidence); 6] = [
-            |it| it.source = EvidenceSource::Disk,
-            |it| it.broker = None,
-            |it| it.isr = vec![1, 2, 3],
-            |it| it.isr = vec![2],
-            |it| it.leader = None,
-            |it| it.ends.clear(),
-        ];
-        for doubt in doubts {
-            let mut evidence = proven.clone();
-            doubt(&mut evidence);
-            let leader = evidence.leader_to_refetch_from(Offset(700));
-            assert_eq!(leader, None, "{evidence:?}");
-        }
-    }
 
     #[test]
     fn others_are_named_with_the_ends_of_their_logs() {

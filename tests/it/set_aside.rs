@@ -12,7 +12,7 @@ use krescue::plan::{
     Class, EvidenceSource, HandOver, LossDecision, LossReason, OnLoss, PartitionPlan,
     RecoveryInputs, ReplicaEvidence, Verdict,
 };
-use krescue::terms::{KafkaVersion, Offset, Timestamp};
+use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
 use crate::support::apply::{apply, contents, copy_tree, stored};
 use crate::support::fixture::{BATCH, SEGMENT, Tree, segment};
@@ -372,4 +372,81 @@ fn a_power_cut_anywhere_leaves_a_prefix_of_the_log_and_quarantines_the_rest() {
         }
     });
     assert!(cuts > 50, "{cuts}");
+}
+
+const MARKER: &str = "d1/.kafka_cleanshutdown";
+const EPOCH: &[u8] = br#"{"version":0,"brokerEpoch":7}"#;
+
+/// Returns a broker that was shut down cleanly, and whose `t-0` and `u-0` Kafka cannot load.
+fn trusted() -> tempfile::TempDir {
+    let tree = Tree::t4();
+    tree.add_partition("d1", "u-0", 1);
+    tree.write(MARKER, EPOCH);
+    tree.write("d1/t-0/x.log", "");
+    tree.write("d1/u-0/x.log", "");
+    Damaged(tree).copy()
+}
+
+#[test]
+fn no_power_cut_in_an_apply_or_its_undo_leaves_a_broker_epoch_beside_a_short_log() {
+    let segments = |files: &Files| {
+        let here = files.iter().filter(|(it, _)| it.starts_with("d1"));
+        let logs = here.filter(|(it, _)| it.extension().is_some_and(|it| it == "log"));
+        logs.map(|(_, bytes)| bytes.len()).sum::<usize>()
+    };
+    for hand_over in [HandOver::Verify, HandOver::Clean] {
+        let (work, state) = (trusted(), fast_tempdir());
+        let plan = stored(state.path(), spec(work.path(), hand_over));
+        let applying = RecordingStorage::new(work.path());
+        assert_eq!(apply(&applying, state.path(), &plan), JobOutcome::Done);
+        let applying = applying.into_recording();
+        assert_eq!(segments(&applying.end()), 0);
+        let undoing = RecordingStorage::new(work.path());
+        assert_eq!(undone(state.path(), &plan, &undoing), JobOutcome::Done);
+        assert_eq!(std::fs::read(work.path().join(MARKER)).unwrap(), EPOCH);
+        for recording in [applying, undoing.into_recording()] {
+            recording.cuts(1, |cut, files| {
+                let is_trusted = files.get(Path::new(MARKER)).is_some_and(|it| it == EPOCH);
+                assert!(!is_trusted || segments(&files) == 5 * SEGMENT, "{cut}");
+            });
+        }
+    }
+}
+
+#[test]
+fn the_broker_epoch_returns_after_a_kill_of_the_apply_and_of_its_undo() {
+    for stop in 0.. {
+        let (work, state) = (trusted(), fast_tempdir());
+        let (state, never) = (state.path(), StoppingStorage::never());
+        let plan = stored(state, spec(work.path(), HandOver::Verify));
+        let is_applied = apply(&StoppingStorage::after(stop), state, &plan) == JobOutcome::Done;
+        assert!(
+            is_applied || apply(&never, state, &plan) == JobOutcome::Done,
+            "{stop}"
+        );
+        let is_undone = undone(state, &plan, &StoppingStorage::after(stop)) == JobOutcome::Done;
+        let is_trusted = || std::fs::read(work.path().join(MARKER)).is_ok_and(|it| it == EPOCH);
+        if !is_trusted() {
+            assert_eq!(undone(state, &plan, &never), JobOutcome::Done, "{stop}");
+        }
+        assert!(is_trusted(), "{stop}");
+        if is_applied && is_undone {
+            break;
+        }
+    }
+}
+
+#[test]
+fn an_undo_withholds_the_broker_epoch_while_a_later_plan_keeps_a_replica_short() {
+    let (work, state) = (trusted(), fast_tempdir());
+    let never = StoppingStorage::never();
+    let [first, _] = ["t", "u"].map(|topic| {
+        let mut spec = spec(work.path(), HandOver::None);
+        spec.selection = Some([TopicPartition::new(topic, 0)].into());
+        let plan = stored(state.path(), spec);
+        assert_eq!(apply(&never, state.path(), &plan), JobOutcome::Done);
+        plan
+    });
+    assert_eq!(undone(state.path(), &first, &never), JobOutcome::Done);
+    assert_eq!(std::fs::read(work.path().join(MARKER)).unwrap(), b"");
 }

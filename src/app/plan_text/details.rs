@@ -80,6 +80,10 @@ fn dir_operations(dir: &LogDirPlan) -> Vec<String> {
         it.recovery_points.is_some() || it.high_watermarks.is_some() || it.cleaner_offsets.is_some()
     });
     let others = [
+        (
+            dir.empties_marker() && !dir.removes_marker,
+            "empty the clean shutdown marker",
+        ),
         (dir.removes_marker, "delete the clean shutdown marker"),
         (lowers, "lower the checkpointed offsets"),
         (dir.log_starts.is_some(), "update the log start offsets"),

@@ -50,14 +50,14 @@ pub(in crate::engine) fn back_up_dir_files(
             stamp: &stamp,
             from: 0,
             until: stat.len,
-            // `HandOver::Clean` empties the marker in place, which would also empty a hard link to it.
+            // The marker is emptied in place, which would also empty a hard link to it.
             in_place: name == CLEAN_SHUTDOWN_MARKER,
             quarantine: Quarantine::Keep,
         };
         Ok(quarantine.back_up_or_keep(cut, &plan.path)?.file)
     };
     let mut kept = DirBackups::default();
-    if plan.removes_marker {
+    if plan.removes_marker || plan.empties_marker() {
         kept.marker = keep(CLEAN_SHUTDOWN_MARKER)?;
     }
     for (name, content) in written_checkpoints(plan) {
@@ -156,6 +156,22 @@ fn remove_marker(storage: &dyn Storage, log_dir: &Path) -> Result<(), DiskError>
         // An interrupted run may already have removed it.
         Err(error) if !error.is_not_found() => Err(error),
         _ => storage.sync_dir(log_dir),
+    }
+}
+
+/// Durably takes the broker epoch out of the marker before a replica is shortened. This needs no free space.
+pub(in crate::engine) fn empty_marker(
+    storage: &dyn Storage,
+    plan: &LogDirPlan,
+) -> Result<(), DiskError> {
+    if !plan.empties_marker() {
+        return Ok(());
+    }
+    let marker = plan.path.join(CLEAN_SHUTDOWN_MARKER);
+    match storage.set_len(&marker, 0) {
+        // An interrupted run may already have removed it.
+        Err(error) if error.is_not_found() => Ok(()),
+        emptied => emptied.and_then(|()| storage.sync_file(&marker)),
     }
 }
 

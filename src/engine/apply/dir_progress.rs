@@ -42,7 +42,9 @@ pub(in crate::engine) fn check_resumed_dir(
                         && is_content(storage, &dir.path.join(name), now.len, &content.sha256)?;
                 }
                 is_written
-                    || is_marker && dir.hand_over == HandOver::Clean && now.len == 0
+                    || is_marker
+                        && now.len == 0
+                        && (dir.hand_over == HandOver::Clean || dir.empties_marker())
                     || undo.iter().any(|step| restored(step, name, now))
             }
         };

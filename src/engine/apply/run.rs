@@ -15,8 +15,8 @@ use std::time::Instant;
 use super::apply_log::{ApplyShared, PartitionApply};
 use super::checks::{CheckedPlan, check_and_lock};
 use super::dir_files::{
-    back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, finish_log_dir,
-    revert_dir_files,
+    back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker,
+    finish_log_dir, revert_dir_files,
 };
 use super::log_failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
@@ -303,6 +303,7 @@ impl<'a> ApplyJob<'a> {
         }
         for dir in &self.plan().log_dirs {
             revert_dir_files(storage, dir)?;
+            empty_marker(storage, dir)?;
             begin_truncation(storage, dir)?;
             begin_arrival(storage, dir)?;
         }

@@ -315,7 +315,7 @@ fn dir_backup_sizes(dir: &LogDirPlan, is_same: bool, own: &[(String, Content)]) 
         found.ok().map(|found| found.len())
     };
     // `HandOver::Clean` empties the marker in place, so a hard link would not preserve it.
-    let marker = len(CLEAN_SHUTDOWN_MARKER).filter(|_| dir.removes_marker);
+    let marker = len(CLEAN_SHUTDOWN_MARKER).filter(|_| dir.removes_marker || dir.empties_marker());
     let replaced = own.iter().filter_map(|(name, _)| len(name));
     let replaced = replaced.map(|len| if is_same { 0 } else { len });
     marker.into_iter().chain(replaced).collect()

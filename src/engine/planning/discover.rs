@@ -125,6 +125,7 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         is_gapless,
         dirty_from: (!is_gapless).then(|| cleaned.unwrap_or_default()),
         protects_acknowledged: spec.salvage.acknowledged != AcknowledgedCut::Trim,
+        proof: spec.salvage.proof_of(&inputs.topic_partition),
         accepted_end: facts.accepted_end(&sub_dir.name),
         is_tiered: is_tiered && !inputs.config.compact,
         dir_index,

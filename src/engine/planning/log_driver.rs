@@ -261,6 +261,7 @@ impl LogDriver<'_> {
         )
         .tiered(target.is_tiered)
         .protecting_acknowledged(target.protects_acknowledged)
+        .with_proof(target.proof)
         .reading_ahead(self.ahead);
         loop {
             match recovery.next() {

@@ -9,6 +9,7 @@ use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_risk::BrokerUser;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::SegmentContext;
+use crate::plan::copy_proof::CopyProof;
 use crate::plan::recovery::{LogPart, ScanRequest};
 use crate::plan::{
     DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict,
@@ -61,6 +62,7 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) is_tiered: bool,
     /// Whether cutting acknowledged records needs a decision, even if none of them is valid.
     pub(in crate::engine) protects_acknowledged: bool,
+    pub(in crate::engine) proof: Option<CopyProof>,
     /// The log end offset below the high watermark that an operator has accepted.
     pub(in crate::engine) accepted_end: Option<Offset>,
     /// The user that Kafka runs as; `None` if that is root or unknown.

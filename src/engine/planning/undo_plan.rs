@@ -3,7 +3,7 @@
 //! Every intermediate state is one that the apply passed through, so Kafka can start from each and reaches the applied
 //! plan's result. The order is: remove the marker that the apply wrote, restore the checkpoints, restore the original
 //! marker, then reverse the steps. A truncation changed the marker and the recovery points before its steps, so its
-//! undo restores them last.
+//! undo restores them last. The broker epoch in a marker never returns while a replica is short.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -16,7 +16,7 @@ use crate::engine::apply::log_progress::{Identity, StepMatcher};
 use crate::engine::apply::metadata_log::MetadataLog;
 use crate::engine::apply::repair::{applied_repairs, is_new_name};
 use crate::engine::apply::stamps::{StampError, changed, check_names};
-use crate::engine::backup::journal::{JournalContents, JournalDir};
+use crate::engine::backup::journal::{JournalContents, JournalDir, journal_hashes};
 use crate::engine::backup::original::is_original;
 use crate::engine::read::dir_facts::stamps;
 use crate::engine::read::file_stamp::{list_log, stamp, stamps_of};
@@ -38,6 +38,7 @@ pub fn plan_undo(state_dir: &Path, prefix: &str, now: Timestamp) -> Result<Draft
     let journal = can_undo(&stored, journal)?;
     let undo = Undo {
         storage: &RealStorage,
+        state_dir,
         plan: &stored.plan,
         hash: &stored.hash,
         journal: &journal,
@@ -125,6 +126,7 @@ fn moved(plan: &RecoveryPlan) -> Option<(&LogDirPlan, &PartitionPlan)> {
 
 struct Undo<'a> {
     storage: &'a dyn Storage,
+    state_dir: &'a Path,
     plan: &'a RecoveryPlan,
     hash: &'a str,
     journal: &'a JournalContents,
@@ -187,6 +189,7 @@ impl Undo<'_> {
         if !is_same(planned, now) {
             removes_marker = match now {
                 None if dir.removes_marker => false,
+                Some(now) if now.len == 0 && dir.empties_marker() => false,
                 Some(now) if dir.hand_over == HandOver::Clean && now.len == 0 => true,
                 _ => {
                     let how = if now.is_some() {
@@ -201,15 +204,24 @@ impl Undo<'_> {
                     )));
                 }
             };
-            undo.marker = notes
-                .and_then(|notes| notes.backups.marker.clone())
-                .map(|kept| {
-                    let action = StepAction::Restore {
-                        kept: Box::new(kept),
-                        replaces: now.map(|now| now.len),
-                    };
-                    self.step(CLEAN_SHUTDOWN_MARKER, action)
-                });
+            if let Some(mut kept) = notes.and_then(|notes| notes.backups.marker.clone()) {
+                let restore = |kept, replaces| {
+                    let kept = Box::new(kept);
+                    self.step(
+                        CLEAN_SHUTDOWN_MARKER,
+                        StepAction::Restore { kept, replaces },
+                    )
+                };
+                if kept.len > 0 && self.is_shortened_since(&dir.path)? {
+                    kept = emptied(&kept);
+                }
+                if dir.empties_marker() {
+                    undo.marker = now.is_none().then(|| restore(emptied(&kept), None));
+                    undo.late.push(restore(kept, Some(0)));
+                } else {
+                    undo.marker = Some(restore(kept, now.map(|now| now.len)));
+                }
+            }
         }
         undo.mends = applied_repairs(self.storage, dir)
             .filter_map(Repair::inverse)
@@ -241,6 +253,24 @@ impl Undo<'_> {
             mends: Vec::new(),
             undo: Some(undo),
         })
+    }
+
+    /// Checks whether a later plan that is still in effect may have shortened a replica in `log_dir`.
+    fn is_shortened_since(&self, log_dir: &Path) -> Result<bool, EngineError> {
+        let shortens = |hash: &String| -> Result<bool, EngineError> {
+            let journal = JournalContents::read(self.state_dir, hash)?;
+            if journal.is_none_or(|it| it.undone.is_some() || it.begin.at < self.journal.begin.at) {
+                return Ok(false);
+            }
+            let dirs = PlanStore::new(self.state_dir).find(hash)?.plan.log_dirs;
+            Ok(dirs
+                .iter()
+                .any(|it| it.path == log_dir && it.shortens_replica()))
+        };
+        let hashes = journal_hashes(self.state_dir)?;
+        Ok(hashes
+            .iter()
+            .any(|it| it != self.hash && shortens(it).unwrap_or(true)))
     }
 
     /// Returns the step that restores a checkpoint; `None` if it is unchanged.
@@ -436,6 +466,17 @@ fn unrestorable(log: &PartitionPlan, steps: &[Step]) -> Vec<Finding> {
         (bytes > 0).then(|| Finding::new(FindingCode::SalvageEffect, Severity::Warning, text).file(&step.file))
     });
     lacking.collect()
+}
+
+/// Returns a saved marker without its broker epoch.
+fn emptied(marker: &SavedFile) -> SavedFile {
+    SavedFile {
+        path: None,
+        len: 0,
+        hole: 0,
+        sha256: None,
+        ..marker.clone()
+    }
 }
 
 fn stamp_of<'a>(stamps: &'a [FileStamp], name: &str) -> Option<&'a FileStamp> {

@@ -15,6 +15,7 @@ use crate::format::file_name::{
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::LeaderEpochs;
+use crate::plan::copy_proof::ReplicaHistory;
 use crate::plan::{FollowerLog, StopState};
 use crate::terms::{Offset, TopicPartition, Uuid, limits};
 
@@ -83,6 +84,41 @@ pub fn read_follower_logs(
     found
 }
 
+/// Returns a reader of each replica's history. A replica that is unreadable, or in two log dirs, has none.
+pub(crate) fn read_histories(
+    storage: &dyn Storage,
+    log_dirs: &[PathBuf],
+) -> impl Fn(&TopicPartition) -> Option<ReplicaHistory> {
+    let same = same_dirs(log_dirs);
+    move |partition| {
+        let distinct = (log_dirs.iter().enumerate()).filter(|(at, _)| !same.contains_key(at));
+        let dirs = distinct.map(|(_, dir)| dir.join(partition.to_string()));
+        let mut dirs = dirs.filter(|dir| storage.stat(dir).is_ok());
+        let dir = dirs.next().filter(|_| dirs.next().is_none())?;
+        let epochs = epochs(storage, &dir)?;
+        let is_empty = epochs.latest().is_none()
+            && (storage.list(&dir).ok()?.iter())
+                .all(|it| it.stat.len == 0 || !PartitionFile::parse(&it.name).is_log());
+        Some(ReplicaHistory {
+            topic_id: topic_id(storage, &dir),
+            epochs,
+            is_empty,
+        })
+    }
+}
+
+/// Reads the leader epoch checkpoint; `None` if it is unreadable or malformed.
+fn epochs(storage: &dyn Storage, dir: &Path) -> Option<LeaderEpochs> {
+    let path = dir.join(LEADER_EPOCH_CHECKPOINT);
+    let bytes = match read_whole(storage, &path, limits::LEADER_EPOCHS.bytes()) {
+        Err(error) if error.is_not_found() => Vec::new(),
+        read => read.ok()?,
+    };
+    Some(LeaderEpochs::new(
+        leader_epoch_checkpoint::parse(&bytes).ok()?,
+    ))
+}
+
 pub(super) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let bytes = read_whole(
         storage,
@@ -93,7 +129,7 @@ pub(super) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     Some(PartitionMetadata::parse(&bytes).ok()?.topic_id)
 }
 
-/// Reads one partition; `None` if its leader epoch checkpoint is malformed.
+/// Reads one partition; `None` if its leader epoch checkpoint is unusable.
 fn read_log(
     storage: &dyn Storage,
     dir: &Path,
@@ -120,16 +156,9 @@ fn read_log(
         Some((base, name)) => log_end(storage, dir, *base, name, manner, buffer)?.log_end_offset,
         None => log_start,
     };
-    let path = dir.join(LEADER_EPOCH_CHECKPOINT);
-    let bytes = match read_whole(storage, &path, limits::LEADER_EPOCHS.bytes()) {
-        Ok(bytes) => bytes,
-        Err(error) if error.is_not_found() => Vec::new(),
-        Err(error) => return Err(error),
-    };
-    let Ok(entries) = leader_epoch_checkpoint::parse(&bytes) else {
+    let Some(mut epochs) = epochs(storage, dir) else {
         return Ok(None);
     };
-    let mut epochs = LeaderEpochs::new(entries);
     // Clamp the values as Kafka does at startup.
     let log_end = log_end.max(log_start);
     epochs.truncate_from_end(log_end);

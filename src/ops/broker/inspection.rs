@@ -161,18 +161,7 @@ impl Inspection {
     /// asks the other brokers that the metadata log or ZooKeeper names.
     pub fn ask_cluster(&mut self, context: &Context) -> Option<&Finding> {
         self.read_zookeeper(context);
-        let asked = LocalBroker {
-            identity: &self.identity,
-            node_id: self.node_id(),
-            is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
-            image: self.topics.image.as_deref(),
-            image_source: if self.topics.is_zookeeper {
-                "ZooKeeper"
-            } else {
-                "this host's metadata log"
-            },
-        };
-        match ClusterEvidence::query(context, &asked) {
+        match self.query_cluster(context) {
             Ok(cluster) => self.cluster = cluster.map(Arc::new),
             Err(mut finding) => {
                 let config = self.candidate.broker.path.as_ref();
@@ -190,6 +179,26 @@ impl Inspection {
             }
         }
         self.cluster_error.as_ref()
+    }
+
+    /// Returns a new answer of the running cluster, and leaves the inspection as it is.
+    pub(crate) fn query_cluster(
+        &self,
+        context: &Context,
+    ) -> Result<Option<ClusterEvidence>, Box<Finding>> {
+        let asked = LocalBroker {
+            identity: &self.identity,
+            node_id: self.node_id(),
+            log_dirs: &self.log_dirs,
+            is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
+            image: self.topics.image.as_deref(),
+            image_source: if self.topics.is_zookeeper {
+                "ZooKeeper"
+            } else {
+                "this host's metadata log"
+            },
+        };
+        ClusterEvidence::query(context, &asked)
     }
 
     /// Returns the log dirs that a running broker does not serve.
@@ -261,8 +270,7 @@ impl Inspection {
         }
         spec.replicas = self.replicas();
         spec.salvage.acknowledged = AcknowledgedCut::Ask;
-        let holders = self.holders();
-        spec.salvage.other_replicas = Some(Arc::new(move |partition| holders(partition).others));
+        spec.salvage.other_replicas = Some(Arc::new(self.holders()));
         let state_dir = context.settings.state_dir.as_ref();
         spec.damage_state_dir = state_dir.map(|dir| dir.value.clone());
         spec.records_damage = context.forbidden().is_none();
@@ -320,6 +328,7 @@ impl Inspection {
     /// Returns a lookup of the other brokers that each partition is assigned to, and of the evidence about them.
     pub(crate) fn holders(&self) -> impl Fn(&TopicPartition) -> Holders + Send + Sync + use<> {
         let (node_id, replicas) = (self.node_id(), self.replicas());
+        let cluster = self.cluster.clone();
         // A damaged metadata log can lack the record that added a replica.
         let image = (self.topics.image.clone()).filter(|_| self.topics.damage.is_none());
         move |partition| {
@@ -337,6 +346,7 @@ impl Inspection {
             };
             Holders {
                 others: others(),
+                proof: cluster.as_ref().and_then(|it| it.proof(partition)),
                 evidence,
             }
         }

@@ -1,6 +1,7 @@
 //! Finds the ways to free a volume that lose no record: segments that the leader has deleted, moves, and replicas that
 //! can be fetched again.
 
+use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,6 +10,7 @@ use super::space::Followers;
 use crate::disk::{RealStorage, VolumeSpace};
 use crate::engine::{
     CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations,
+    read_follower_logs,
 };
 use crate::format::file_name::META_PROPERTIES;
 use crate::ops::Context;
@@ -18,7 +20,7 @@ use crate::plan::cleanup::{MoveDestination, OtherWays, Way, WayAction};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::retention::{LogRole, RetainedLog};
 use crate::plan::{RecoveryPlan, Verdict};
-use crate::terms::{Order, TopicPartition};
+use crate::terms::{Offset, Order, TopicPartition};
 
 /// A move leaves one part in this many of the destination free, beyond what the broker needs there.
 const RESERVE_DIVISOR: u64 = 100;
@@ -99,7 +101,9 @@ impl WayFinder<'_> {
             ways.extend(backups(context, dir));
             ways.extend(files(context, self.inspection, dir));
         }
-        let replicas = self.partitions().filter_map(|it| self.replica(it));
+        let on_disk = LazyCell::new(|| read_follower_logs(&RealStorage, &spec.on));
+        let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);
+        let replicas = self.partitions().filter_map(|it| self.replica(it, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {
             of_kind.order_by_key(|it| Reverse(it.gain()));
             ways.extend(of_kind);
@@ -163,13 +167,16 @@ impl WayFinder<'_> {
         ways
     }
 
-    /// Returns the drop of a replica if the leader is proved to have its records, and the leader's copy is smaller.
+    /// Returns the drop of a replica if the leader is proved to have all its records, and the leader's copy is smaller.
     ///
     /// Kafka fetches the replica into the same log dir again, so a copy of the same size would gain nothing.
-    fn replica(&self, it: PartitionOnDisk<'_>) -> Option<Way> {
+    fn replica(
+        &self,
+        it: PartitionOnDisk<'_>,
+        log_end: impl Fn(&TopicPartition) -> Option<Offset>,
+    ) -> Option<Way> {
         let follower = self.followers.get(it.partition)?;
-        let evidence = (self.spec.replicas)(it.partition)?;
-        let leader = evidence.leader_to_refetch_from(it.high_watermark.unwrap_or_default())?;
+        let proof = self.inspection.cluster()?.proof(it.partition)?;
         let freed = it.removable?;
         // The indexes and the partly used blocks come back in the same proportion.
         let more = follower.leader.bytes.saturating_sub(follower.catch_up);
@@ -177,10 +184,12 @@ impl WayFinder<'_> {
         let action = WayAction::Replica {
             partition: it.partition.clone(),
             log_dir: it.log_dir.to_owned(),
-            leader,
+            leader: proof.leader,
             refetch: u64::try_from(refetch).ok()?,
         };
-        let is_safe = evidence.forbids_set_aside(self.spec.now).is_none();
-        Some(Way::new(action, freed)).filter(|it| is_safe && it.gain() > 0)
+        let way = Some(Way::new(action, freed)).filter(|it| it.gain() > 0)?;
+        // Damage can hide the end of the log.
+        let end = log_end(it.partition)?.max(it.high_watermark.unwrap_or_default());
+        proof.covers(end).then_some(way)
     }
 }

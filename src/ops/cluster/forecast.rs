@@ -17,9 +17,9 @@ use crate::terms::TopicPartition;
 const MAX_ROUNDS: usize = 1000;
 
 /// The search for one replica's truncation point, and the leader that answers it.
-pub(crate) struct PendingSearch {
-    pub(crate) leader: i32,
-    pub(crate) search: TruncationSearch,
+struct PendingSearch {
+    leader: i32,
+    search: TruncationSearch,
 }
 
 /// Predicts the truncation of each log of `host`. A log whose leader does not answer is left out.
@@ -86,7 +86,7 @@ pub(crate) fn is_stray(
 }
 
 /// Runs the searches to their end, with one request for each leader and round. One without an answer is left out.
-pub(crate) async fn finish_searches(
+async fn finish_searches(
     client: &Client,
     mut open: BTreeMap<TopicPartition, PendingSearch>,
 ) -> BTreeMap<TopicPartition, TruncationForecast> {

@@ -1,5 +1,6 @@
 //! Connects to the running cluster, confirms its identity and reads its state.
 
+mod comparisons;
 pub(crate) mod connection;
 mod corrupt_leader;
 pub(crate) mod forecast;

@@ -1,11 +1,13 @@
 //! Queries the running cluster about the other replicas of this host's partitions, as evidence for offline plans.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
 
+use super::comparisons::{Comparisons, compare_with_leaders};
 use super::connection::{BlockingClient, client_of, runtime};
 use super::leader_copies::leader_copies;
 use crate::client::{Address, Client, ClientError, ClusterMetadata, OffsetSpec, network};
@@ -14,6 +16,7 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Identity;
 use crate::ops::{Context, OpError, clock};
 use crate::plan::cleanup::LeaderCopy;
+use crate::plan::copy_proof::CopyProof;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::read_client_properties;
 use crate::terms::{Offset, Timestamp, TopicPartition};
@@ -31,6 +34,8 @@ pub(crate) struct ClusterEvidence {
     ends: BTreeMap<TopicPartition, BTreeMap<i32, Offset>>,
     /// What the leaders report about the partitions that this host's broker follows.
     pub(crate) leaders: BTreeMap<TopicPartition, LeaderCopy>,
+    /// How the replicas that this host does not serve compare with their leaders.
+    pub(crate) comparisons: Comparisons,
     /// The time of the answer.
     at: Timestamp,
 }
@@ -40,6 +45,7 @@ pub(crate) struct LocalBroker<'a> {
     /// The ids in its log dirs.
     pub(crate) identity: &'a Identity,
     pub(crate) node_id: Option<i32>,
+    pub(crate) log_dirs: &'a [PathBuf],
     /// Whether the broker is stopped, or has taken a log dir offline.
     pub(crate) is_down: bool,
     /// The cluster metadata that it has, and a name for its source.
@@ -80,7 +86,7 @@ impl ClusterEvidence {
             if is_named {
                 let live = BlockingClient::new(context)?;
                 let metadata = live.run(live.client.metadata(None))?;
-                return Ok(live.run(query_log_ends(&live.client, metadata, by.node_id)));
+                return Ok(live.run(query_log_ends(&live.client, metadata, by)));
             }
             let properties = context.command_config.as_ref();
             let properties = properties.map(|path| read_client_properties(path));
@@ -99,7 +105,7 @@ impl ClusterEvidence {
             runtime()?.block_on(async {
                 let first = tokio::time::timeout(PEER_TIMEOUT, first_to_answer(clients)).await;
                 let (client, metadata) = first.map_err(timed_out)??;
-                Ok(query_log_ends(&Arc::new(client), metadata, by.node_id).await)
+                Ok(query_log_ends(&Arc::new(client), metadata, by).await)
             })
         };
         let severity = if is_named {
@@ -160,6 +166,11 @@ impl ClusterEvidence {
         };
         // The caller may be a task of another runtime, whose thread must not block on this one.
         std::thread::scope(|scope| scope.spawn(run).join().ok()?)
+    }
+
+    /// Returns how much of this host's replica its leader is proved to have.
+    pub(crate) fn proof(&self, partition: &TopicPartition) -> Option<CopyProof> {
+        self.comparisons.get(partition)?.proof()
     }
 
     /// Checks whether another broker has reported the log end offset of its replica.
@@ -253,9 +264,9 @@ async fn first_to_answer(clients: Vec<Client>) -> Result<(Client, ClusterMetadat
 async fn query_log_ends(
     client: &Arc<Client>,
     metadata: ClusterMetadata,
-    node_id: Option<i32>,
+    by: &LocalBroker<'_>,
 ) -> ClusterEvidence {
-    let at = clock::now();
+    let (at, node_id) = (clock::now(), by.node_id);
     let mut by_broker: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
     for (partition, known) in &metadata.partitions {
         if node_id.is_none_or(|id| !known.replicas.contains(&id)) {
@@ -290,6 +301,7 @@ async fn query_log_ends(
     }
     ClusterEvidence {
         leaders: leader_copies(client, &metadata, &ends).await,
+        comparisons: compare_with_leaders(client, &metadata, &ends, by).await,
         metadata,
         bootstrap: client.config().bootstrap.clone(),
         ends,

@@ -12,7 +12,7 @@ use crate::cluster::MetadataImage;
 use crate::disk::RealStorage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::format::argument::parse_partition;
-use crate::format::file_name::META_PROPERTIES;
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, META_PROPERTIES};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
@@ -247,8 +247,13 @@ fn problem(rule: &'static str, severity: Severity, (text, next): (String, String
 }
 
 impl Broker<'_> {
-    fn has_crashed(&self) -> bool {
-        self.on_disk.values().any(|is_clean| !is_clean)
+    /// Checks whether the controller will take the last shutdown for a clean one. An empty marker has no epoch.
+    fn has_broker_epoch(&self) -> bool {
+        let mut dirs = (self.facts.dirs.iter()).filter(|dir| dir.logs().next().is_some());
+        dirs.all(|dir| {
+            dir.entry(CLEAN_SHUTDOWN_MARKER)
+                .is_some_and(|it| it.len > 0)
+        })
     }
 
     fn leaderless(&self, partition: TopicPartition, replicas: &[i32], role: Role) -> Leaderless {
@@ -289,7 +294,7 @@ impl Broker<'_> {
 
     /// After an unclean shutdown, the controller drops a broker from the ELR, but still waits for the last leader.
     fn role(&self, isr: &[i32], elr: &[i32], last_known: &[i32]) -> Role {
-        let is_eligible = elr.contains(&self.id) && !self.has_crashed();
+        let is_eligible = elr.contains(&self.id) && self.has_broker_epoch();
         match isr {
             [] if is_eligible || last_known.contains(&self.id) => Role::Leader,
             [only] if *only == self.id => Role::Leader,

@@ -186,9 +186,15 @@ impl Advisor<'_> {
                 .evidence
                 .filter(|it| it.source == EvidenceSource::Cluster);
             let ends = answer.as_ref().map_or(&[][..], |it| &it.ends);
+            // Once another broker leads without this one, waiting for that changes nothing.
+            let follows = answer.as_ref().is_some_and(|it| {
+                ends.iter().any(|(id, _)| Some(*id) == it.leader)
+                    && it.broker.is_some_and(|id| !it.isr.contains(&id))
+            });
             for broker in known.others.into_iter().flatten() {
                 let list = match ends.iter().find(|(id, _)| *id == broker) {
                     None => &mut silent,
+                    Some(_) if follows => continue,
                     Some((_, end)) if Some(*end) > entry.first_offset && is_at_end(entry) => {
                         &mut ahead
                     }

@@ -106,15 +106,11 @@ impl Books<'_> {
             account.unchecked.insert(Unchecked::Retention);
             return account;
         }
-        if let Some(plan) = plan {
-            let entries = &mut account.entries;
-            cluster_losses::check_refetches(self.context, self.inspection, plan, entries);
-        }
         let Truncations {
             entries,
             leader_ends,
             is_complete,
-        } = cluster_losses::truncations(self.context, self.inspection, plan, &replicated);
+        } = cluster_losses::truncations(self.inspection, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);

@@ -5,6 +5,7 @@
 
 use std::path::PathBuf;
 
+use super::copies::check_copies;
 use super::state_space::has_free_space;
 use super::stored::log_dirs_of;
 use super::version::check_version;
@@ -74,6 +75,7 @@ pub(crate) fn pass(
     }
     // A voter may have stopped since the plan was made.
     check_still_safe(context, inspection, plan)?;
+    check_copies(context, inspection, plan)?;
     Ok(Token {
         plan: hash.to_owned(),
         also_locked: locked_dirs(inspection, plan),

@@ -14,6 +14,7 @@ pub(crate) mod backups;
 pub(crate) mod balance;
 mod cluster_losses;
 mod commands;
+mod copies;
 pub(crate) mod evacuation;
 pub(crate) mod gate;
 pub(crate) mod inventory;

@@ -18,10 +18,9 @@ use crate::terms::{Offset, Order, TopicPartition, Uuid, shell};
 /// Returns the options that every salvage has: the assigned replicas, and those of `--bootstrap` as donors.
 pub(super) fn salvage_spec(context: &Context, inspection: &Inspection) -> SalvageSpec {
     let node_id = inspection.node_id();
-    let holders = inspection.holders();
     let mut spec = SalvageSpec {
         acknowledged: AcknowledgedCut::Ask,
-        other_replicas: Some(Arc::new(move |partition| holders(partition).others)),
+        other_replicas: Some(Arc::new(inspection.holders())),
         ..SalvageSpec::default()
     };
     if context.bootstrap.is_some() {

@@ -1,6 +1,7 @@
 //! Whether other brokers keep the records that a replica loses.
 
 use super::Copies;
+use crate::plan::copy_proof::CopyProof;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::terms::Offset;
 
@@ -10,6 +11,7 @@ pub(crate) struct Holders {
     /// The other brokers that the partition is assigned to; `None` if they are unknown.
     pub(crate) others: Option<Vec<i32>>,
     pub(crate) evidence: Option<ReplicaEvidence>,
+    pub(crate) proof: Option<CopyProof>,
 }
 
 impl Holders {
@@ -19,10 +21,13 @@ impl Holders {
 
     /// Returns whether other brokers keep the offsets `first..end` at the end of this replica.
     pub(super) fn copies_of_tail(&self, first: Offset, end: Offset) -> Copies {
-        let evidence = self.evidence.as_ref();
-        if evidence.is_some_and(|it| it.leader_to_refetch_from(end).is_some()) {
-            return Copies::Proved;
+        match self.proof {
+            Some(proof) if proof.covers(end) => return Copies::Proved,
+            // Any other replica that has these records truncates them to follow the leader.
+            Some(proof) if proof.same_until() <= first => return Copies::None,
+            _ => {}
         }
+        let evidence = self.evidence.as_ref();
         let answered = evidence.filter(|it| it.source == EvidenceSource::Cluster);
         let ends = answered.map_or(&[][..], |it| &it.ends);
         let lacks = |id: &i32| ends.iter().any(|(of, end)| of == id && *end <= first);
@@ -30,6 +35,14 @@ impl Holders {
             Some(others) if others.iter().all(lacks) => Copies::None,
             _ => Copies::Unknown,
         }
+    }
+
+    /// Returns the same for a tail of which no byte is left.
+    pub(super) fn copies_of_lost_tail(&self, first: Offset, end: Offset) -> Copies {
+        if self.proof.is_some_and(|it| it.refills(first, end)) {
+            return Copies::Proved;
+        }
+        self.copies_of_tail(first, end)
     }
 
     /// Returns whether other brokers keep a range that no log end offset can prove.

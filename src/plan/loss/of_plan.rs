@@ -7,6 +7,7 @@ use super::{
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
+use crate::plan::copy_proof::CopyProof;
 use crate::plan::salvage::Salvage;
 use crate::plan::{
     LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Truncation, Verdict,
@@ -122,7 +123,7 @@ impl<'a> LogLosses<'a> {
     fn entries(&self) -> Vec<LossEntry> {
         let mut entries = match &self.log.verdict {
             Verdict::Ask(ask) => match ask.decided {
-                OnLoss::SetAside => return vec![self.whole_replica(ask)],
+                OnLoss::SetAside => return self.whole_replica(ask),
                 OnLoss::Leave => return self.damaged(|_| true).collect(),
                 OnLoss::CutHere => self.segment_cuts(),
                 OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => {
@@ -292,8 +293,14 @@ impl<'a> LogLosses<'a> {
         LossEntry {
             last_offset: known_end.map(|end| end.plus(-1)),
             count,
-            // A leader has every acknowledged record. Whatever this replica has beyond them, it would truncate anyway.
-            other_copies: self.holders.copies_of_tail(first, acknowledged),
+            // What the leader lacks beyond the acknowledged records, this replica would truncate anyway.
+            other_copies: match state {
+                RecordState::Missing => self.holders.copies_of_lost_tail(first, acknowledged),
+                RecordState::Valid if acknowledged == first => self
+                    .holders
+                    .copies_of_tail(first, reached.max(first.plus(1))),
+                _ => self.holders.copies_of_tail(first, acknowledged),
+            },
             ..entry
         }
     }
@@ -348,21 +355,48 @@ impl<'a> LogLosses<'a> {
         inner.chain(tail).collect()
     }
 
-    fn whole_replica(&self, ask: &LossDecision) -> LossEntry {
+    /// Returns the entry of a replica that is set aside, and a second one for the records that its leader lacks.
+    fn whole_replica(&self, ask: &LossDecision) -> Vec<LossEntry> {
         let log = self.log;
         let first = log.segments.first().map(|it| it.base_offset);
-        let acknowledged = log.high_watermark.unwrap_or_default();
+        // Without a checkpoint, any record may have been acknowledged.
+        let end = log
+            .high_watermark
+            .or_else(|| self.end_on_disk(first?, None));
         let entry = LossEntry::new(
             &log.dir_name,
             (first, None),
             Cause::Plan,
             RecordState::Replica,
         );
-        LossEntry {
+        let first = first.unwrap_or_default();
+        let mut entry = LossEntry {
             bytes: ask.lost_bytes,
-            other_copies: (self.holders).copies_of_tail(first.unwrap_or_default(), acknowledged),
+            other_copies: match end {
+                Some(end) => self.holders.copies_of_tail(first, end),
+                None => self.holders.copies_of_range(),
+            },
             ..entry
-        }
+        };
+        let same_until = self.holders.proof.map(CopyProof::same_until);
+        let Some(cut) = same_until.filter(|it| first < *it && Some(*it) < end) else {
+            return vec![entry];
+        };
+        (entry.last_offset, entry.other_copies) = (Some(cut.plus(-1)), Copies::Proved);
+        let offsets = end
+            .filter(|_| self.is_dense())
+            .map_or(0, |end| span(cut, end));
+        let only_here = LossEntry {
+            count: Count::at_least(offsets),
+            other_copies: Copies::None,
+            ..LossEntry::new(
+                &log.dir_name,
+                (Some(cut), None),
+                Cause::Plan,
+                RecordState::Valid,
+            )
+        };
+        vec![entry, only_here]
     }
 
     fn truncation(&self, cut: &Truncation) -> Option<LossEntry> {

@@ -259,16 +259,18 @@ impl Recovery {
         {
             // While this plan itself deletes valid records, the loss is reported in full.
             let is_settled = state.loss.reasons.is_empty() && self.inputs.truncation.is_none();
-            let replicas = self.inputs.replicas.as_ref().filter(|_| is_settled);
-            let leader = replicas.and_then(|it| it.leader_to_refetch_from(high_watermark));
-            if let Some(leader) = leader {
-                let refetched = findings::refetched_from(leader, log_end, high_watermark);
-                return state.findings.push(refetched);
-            }
             // Zeros hold nothing that a decision could keep.
             let cuts = state.findings.iter();
             let cuts = cuts.filter(|it| it.code != FindingCode::ZeroTail);
             let bytes = cuts.map(|it| it.lost_bytes).sum();
+            let proof = self.proof.filter(|it| match bytes {
+                0 => it.refills(log_end, high_watermark),
+                _ => it.covers(high_watermark),
+            });
+            if let Some(proof) = proof.filter(|_| is_settled) {
+                let refetched = findings::refetched_from(proof.leader, log_end, high_watermark);
+                return state.findings.push(refetched);
+            }
             if self.protects_acknowledged && is_settled && bytes > 0 {
                 state.loss.add(LossReason::BatchesBehindCut, bytes, Some(0));
             }

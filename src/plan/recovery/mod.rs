@@ -37,6 +37,7 @@ use super::virtual_dir::{DirEntry, VirtualDir, VirtualFile};
 use super::{OnLoss, PartitionPlan, RecoveryInputs, Verdict};
 use crate::format::file_name::DirName;
 use crate::log::{CutFound, Finding, FindingCode, Replayed, SegmentScan, Severity, Split, Walked};
+use crate::plan::copy_proof::CopyProof;
 use crate::terms::{Order, Position};
 
 /// The recovery of one log, from a listing of its dir to its plan.
@@ -47,6 +48,7 @@ pub struct Recovery {
     is_delete: bool,
     is_tiered: bool,
     protects_acknowledged: bool,
+    proof: Option<CopyProof>,
     /// How many later scans come with each request.
     scans_ahead: usize,
     /// Sorted by name.
@@ -74,6 +76,7 @@ impl Recovery {
             is_delete: matches!(DirName::parse(&dir_name), DirName::Delete(_)),
             is_tiered: false,
             protects_acknowledged: false,
+            proof: None,
             scans_ahead: recover::SCANS_AHEAD,
             state: State::new(VirtualDir::new(&listing)),
             dir_name,
@@ -99,6 +102,12 @@ impl Recovery {
             protects_acknowledged,
             ..self
         }
+    }
+
+    /// Sets how much of the replica its leader is proved to have.
+    #[must_use]
+    pub(crate) fn with_proof(self, proof: Option<CopyProof>) -> Self {
+        Self { proof, ..self }
     }
 
     /// Limits the later scans in each request to those that the caller starts. They are built again for every segment.

@@ -70,8 +70,18 @@ impl Recovery {
         let leader = replicas
             .leader
             .map_or_else(|| "none".to_owned(), |id| format!("broker {id}"));
+        let refetched = match (self.proof, self.inputs.high_watermark) {
+            (Some(proof), Some(end)) if proof.covers(end) => "it after startup".to_owned(),
+            (Some(proof), _) => format!(
+                "its records below offset {} after startup",
+                proof.same_until()
+            ),
+            (None, _) => {
+                "the leader's log, which is not proved to have the same records".to_owned()
+            }
+        };
         let text = format!(
-            "The whole replica moves to the quarantine, and Kafka refetches it after startup. \
+            "The whole replica moves to the quarantine, and Kafka refetches {refetched}. \
              This broker is not in the ISR. In sync {}: {others}. Leader: {leader}.",
             replicas.source(self.inputs.now)
         );

@@ -70,6 +70,8 @@ pub(super) enum Unavoidable {
     Nothing,
     /// Also the oldest records of any partition, because there is no other way to get space.
     OldestRecords,
+    /// Only the records whose offsets an unclean election gave to others before the operator came.
+    Overwritten,
 }
 
 /// Everything that the judge may use.
@@ -231,10 +233,11 @@ impl Case<'_> {
             unavoidable,
             ..
         } = self.evidence;
-        let mut oldest_present = BTreeMap::new();
+        let (mut oldest_present, mut taken) = (BTreeMap::new(), BTreeSet::new());
         for (record, offset) in ledger.acknowledged() {
             if self.present.contains(&record.id) && !record.is_new {
                 oldest_present.entry(&record.partition).or_insert(offset);
+                taken.insert((&record.partition, offset));
             }
         }
         let avoidable = self.missing.iter().filter(|(record, offset)| {
@@ -244,6 +247,7 @@ impl Case<'_> {
                 && match unavoidable {
                     Unavoidable::Nothing => true,
                     Unavoidable::Destroyed => was_intact,
+                    Unavoidable::Overwritten => !taken.contains(&(&record.partition, *offset)),
                     Unavoidable::OldestRecords => {
                         was_intact && oldest.is_some_and(|it| it < offset)
                     }

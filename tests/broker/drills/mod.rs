@@ -56,6 +56,7 @@ mod operator;
 mod reading;
 
 mod combined;
+mod copies;
 mod crashes;
 mod damage;
 mod disks;

@@ -9,6 +9,7 @@ use std::time::Instant;
 use serde_json::Value;
 
 use super::account::{Account, Occasion};
+use super::cluster::Cluster;
 use super::dashboard::Dashboard;
 use super::faults::Scene;
 use super::judge::{Check, Failures};
@@ -358,21 +359,8 @@ impl<'a> Shift<'a> {
         format!("node {id} failed after its start:\n{errors}")
     }
 
-    /// Returns the global options that stand for being logged in on the host of node `id`.
     fn options(&mut self, id: u32) -> Vec<String> {
-        let version = self.scene.cluster.kafka.version.clone();
-        let node = self.scene.cluster.node(id);
-        let [config, state] =
-            [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
-        let options = [
-            "--config",
-            &config,
-            "--state-dir",
-            &state,
-            "--kafka-version",
-            &version,
-        ];
-        options.map(str::to_owned).to_vec()
+        options(&mut self.scene.cluster, id)
     }
 
     fn inspect(&mut self, id: u32, command: &str) -> Result<Value, DeadEnd> {
@@ -415,6 +403,23 @@ fn jobs(options: &[String]) -> Vec<Value> {
     let mut lines = Answer::new(&output.unwrap()).lines;
     lines.retain(|line| line["kind"] == "job");
     lines
+}
+
+/// Returns the global options that stand for being logged in on the host of node `id`.
+pub(super) fn options(cluster: &mut Cluster, id: u32) -> Vec<String> {
+    let version = cluster.kafka.version.clone();
+    let node = cluster.node(id);
+    let [config, state] =
+        [node.config(), node.folder.join("state")].map(|it| it.display().to_string());
+    let options = [
+        "--config",
+        &config,
+        "--state-dir",
+        &state,
+        "--kafka-version",
+        &version,
+    ];
+    options.map(str::to_owned).to_vec()
 }
 
 pub(super) fn binary() -> std::ffi::OsString {

@@ -7,6 +7,7 @@ macro_rules! fields {
 
 mod acts;
 mod controller;
+mod copies;
 pub(crate) mod groups;
 pub(crate) mod leaders;
 mod loss;

@@ -106,6 +106,7 @@ pub(crate) struct Script {
     /// -1 means that there is no leader.
     pub(crate) leader: i32,
     pub(crate) log_start: i64,
+    pub(crate) replica_bytes: i64,
     /// The topic's own `retention.ms`.
     pub(crate) retention: Option<&'static str>,
     /// The default `producer_byte_rate`, as the bytes of a double.
@@ -152,6 +153,7 @@ impl Scripted {
             reads: 0,
             leader: 3,
             log_start: 0,
+            replica_bytes: 500_000,
             retention: None,
             quota: None,
             ports,
@@ -431,7 +433,8 @@ impl Script {
     }
 
     fn log_dirs(&mut self, id: i32) -> Vec<u8> {
-        let replica = |lag, future| of_t(fields![int(0), long(500_000), long(lag), [future]]);
+        let bytes = self.replica_bytes;
+        let replica = |lag, future| of_t(fields![int(0), long(bytes), long(lag), [future]]);
         let (first, second) = if self.changes.is_empty() || self.space.is_some() {
             (replica(0, 0), list([]))
         } else if self.moving.is_empty() {

@@ -133,7 +133,7 @@ pub(crate) fn plan_evacuation(
     }];
     log_dirs.extend(dirs.into_iter().enumerate().filter_map(|(index, dir)| {
         let arriving = arriving.get(&index).map(Vec::as_slice);
-        dir.plan(storage, &source, arriving.unwrap_or_default())
+        dir.plan(&source, arriving.unwrap_or_default())
     }));
     let plan = RecoveryPlan {
         schema: 1,

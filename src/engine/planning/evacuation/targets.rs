@@ -104,7 +104,6 @@ impl OtherDir {
     /// Returns the changes to this log dir when it gets `arriving` from `source`; `None` if it has no part in the plan.
     pub(super) fn plan(
         self,
-        storage: &dyn Storage,
         source: &DirFacts,
         arriving: &[&TopicPartition],
     ) -> Option<LogDirPlan> {
@@ -115,11 +114,22 @@ impl OtherDir {
             reason: reason.to_owned(),
         };
         let mut mends = self.renames;
+        // A copy can stay short or missing, so no target keeps a broker epoch that vouches for it.
+        let own = self
+            .facts
+            .listing
+            .entry(CLEAN_SHUTDOWN_MARKER)
+            .map(|it| it.len);
+        let needs_marker = self.new_identity.is_some() || own > Some(0);
+        if needs_marker && source.stop == StopState::Clean && !arriving.is_empty() {
+            mends.push(Repair::Write {
+                file: CLEAN_SHUTDOWN_MARKER.to_owned(),
+                text: String::new(),
+                replaces: own,
+                reason: "the source was shut down cleanly".to_owned(),
+            });
+        }
         if let Some(identity) = self.new_identity.filter(|_| !arriving.is_empty()) {
-            let marker = source.path.join(CLEAN_SHUTDOWN_MARKER);
-            let marker = read_whole(storage, &marker, limits::SMALL_FILE.bytes());
-            let reason = "the source was shut down cleanly";
-            mends.extend(marker.map(|it| write(CLEAN_SHUTDOWN_MARKER, &it, reason)));
             let text = identity.encode("Written by krescue evacuate");
             mends.push(write(
                 META_PROPERTIES,

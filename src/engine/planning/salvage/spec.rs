@@ -5,6 +5,8 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::plan::copy_proof::CopyProof;
+use crate::plan::loss::Holders;
 use crate::plan::salvage::TransactionOutcome;
 use crate::terms::{Offset, TopicPartition, Uuid};
 
@@ -51,8 +53,8 @@ pub(crate) enum AcknowledgedCut {
     SalvageOrAsk,
 }
 
-/// Looks up the other brokers that are assigned a partition; `None` if they are unknown.
-pub(crate) type OtherReplicas = Arc<dyn Fn(&TopicPartition) -> Option<Vec<i32>> + Send + Sync>;
+/// Looks up what is known about the other replicas of a partition.
+pub(crate) type OtherReplicas = Arc<dyn Fn(&TopicPartition) -> Holders + Send + Sync>;
 
 /// Connects to the running replicas of a partition.
 pub(crate) type LiveDonors =
@@ -82,6 +84,10 @@ pub(crate) enum DonorError {
 impl SalvageSpec {
     /// Returns the other brokers that hold a partition, or `None` if they are unknown.
     pub(in crate::engine) fn others_of(&self, partition: &TopicPartition) -> Option<Vec<i32>> {
-        self.other_replicas.as_ref()?(partition)
+        self.other_replicas.as_ref()?(partition).others
+    }
+
+    pub(in crate::engine) fn proof_of(&self, partition: &TopicPartition) -> Option<CopyProof> {
+        self.other_replicas.as_ref()?(partition).proof
     }
 }

@@ -1,0 +1,147 @@
+//! The one proof that a leader has a copy of a stopped replica's records.
+//!
+//! Offsets alone prove nothing: after an unclean election, the leader has other records at the same offsets. Two
+//! replicas of one topic id have the same record at an offset if they have the same leader epoch there.
+//!
+//! The comparison needs no batch, and not the end of the local log, so it holds for a damaged replica too. Offsets
+//! that the leader has deleted from the start of its log count as shared, because every follower deletes them as well.
+
+use super::{FollowerLog, LeaderAnswer, LeaderLog, TruncationForecast, TruncationSearch};
+use crate::log::LeaderEpochs;
+use crate::terms::{LeaderEpoch, Offset, Uuid};
+
+/// What the small files of a replica show about the origin of its records.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ReplicaHistory {
+    pub(crate) topic_id: Option<Uuid>,
+    pub(crate) epochs: LeaderEpochs,
+    /// Whether it has neither epochs nor bytes in a segment.
+    pub(crate) is_empty: bool,
+}
+
+/// What the running cluster reports about a partition that another broker leads.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LeaderFacts<'a> {
+    pub(crate) leader: i32,
+    pub(crate) isr: &'a [i32],
+    /// `None` on a release without topic ids.
+    pub(crate) topic_id: Option<Uuid>,
+    pub(crate) log: LeaderLog,
+}
+
+/// The comparison of a replica with its leader. The caller asks the leader each [question](Self::question).
+#[derive(Debug, Clone)]
+pub(crate) struct LeaderComparison {
+    pub(crate) leader_log: LeaderLog,
+    leader: i32,
+    /// Whether the topic ids match, and the replica cannot lead before it has caught up.
+    will_refetch: bool,
+    stage: Stage,
+}
+
+#[derive(Debug, Clone)]
+enum Stage {
+    Asking(LeaderEpoch, LeaderEpochs),
+    SameUntil(Offset),
+    /// The replica has records without epochs, or the leader has no answer for them.
+    Incomparable,
+}
+
+impl LeaderComparison {
+    /// Starts the comparison for the replica of `broker`.
+    pub(crate) fn new(broker: i32, local: ReplicaHistory, facts: LeaderFacts<'_>) -> Self {
+        let is_same_topic = (facts.topic_id)
+            .is_none_or(|theirs| local.topic_id.map_or(local.is_empty, |ours| ours == theirs));
+        let follows = facts.isr.contains(&facts.leader) && !facts.isr.contains(&broker);
+        Self {
+            leader_log: facts.log,
+            leader: facts.leader,
+            will_refetch: is_same_topic && follows,
+            stage: match local.epochs.latest() {
+                Some(latest) => Stage::Asking(latest, local.epochs),
+                None if local.is_empty => Stage::SameUntil(facts.log.log_end),
+                None => Stage::Incomparable,
+            },
+        }
+    }
+
+    /// Returns the epoch whose end the leader must report next, or `None` when the comparison is done.
+    pub(crate) fn question(&self) -> Option<LeaderEpoch> {
+        match self.stage {
+            Stage::Asking(epoch, _) => Some(epoch),
+            Stage::SameUntil(_) | Stage::Incomparable => None,
+        }
+    }
+
+    /// Takes the leader's answer. A further question is always about an earlier epoch.
+    pub(crate) fn answer(&mut self, answer: LeaderAnswer) {
+        let Stage::Asking(asked, epochs) = &mut self.stage else {
+            return;
+        };
+        let Some((epoch, end)) = answer.epoch.filter(|it| *it <= *asked).zip(answer.end) else {
+            self.stage = Stage::Incomparable;
+            return;
+        };
+        let entries = epochs.entries();
+        match entries.iter().rfind(|it| it.epoch <= epoch) {
+            Some(own) if own.epoch < epoch => *asked = own.epoch,
+            _ => {
+                let next = entries.iter().find(|it| it.epoch > epoch);
+                let shared = next.map_or(end, |it| it.start_offset.min(end));
+                self.stage = Stage::SameUntil(shared.min(self.leader_log.log_end));
+            }
+        }
+    }
+
+    fn same_until(&self) -> Option<Offset> {
+        match self.stage {
+            Stage::SameUntil(offset) => Some(offset),
+            Stage::Asking(..) | Stage::Incomparable => None,
+        }
+    }
+
+    pub(crate) fn proof(&self) -> Option<CopyProof> {
+        Some(CopyProof {
+            leader: self.leader,
+            same_until: self.same_until().filter(|_| self.will_refetch)?,
+            leader_end: self.leader_log.log_end,
+        })
+    }
+
+    /// Predicts what the replica truncates if it begins to fetch with `log`, which a plan may have shortened.
+    pub(crate) fn forecast(&self, log: FollowerLog) -> TruncationForecast {
+        let mut search = TruncationSearch::new(log, self.leader_log);
+        search.answer(LeaderAnswer {
+            epoch: search.question(),
+            end: self.same_until(),
+        });
+        search.forecast()
+    }
+}
+
+/// How much of a replica its running leader is proved to have. Only a [`LeaderComparison`] makes one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct CopyProof {
+    pub(crate) leader: i32,
+    same_until: Offset,
+    leader_end: Offset,
+}
+
+impl CopyProof {
+    /// Returns the first offset at which the leader has no record, or another one than the replica.
+    pub(crate) fn same_until(self) -> Offset {
+        self.same_until
+    }
+
+    /// Checks whether the leader has the replica's records below `end`.
+    pub(crate) fn covers(self, end: Offset) -> bool {
+        end <= self.same_until
+    }
+
+    /// Checks whether the leader continues a log that has lost its offsets `log_end..end`.
+    ///
+    /// A recovery drops the epochs of a lost tail, so only the part that is left can be compared.
+    pub(crate) fn refills(self, log_end: Offset, end: Offset) -> bool {
+        self.covers(log_end) && end <= self.leader_end
+    }
+}

@@ -1,0 +1,136 @@
+//! Every promise of a copy needs the same proof, and a shortened replica loses its broker epoch.
+//!
+//! The broker's `t-0` has the acknowledged offsets 0 to 3999, all in epoch 0. The leader ends at 5000.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::scripted::Scripted;
+
+const MARKER: &str = "d1/.kafka_cleanshutdown";
+const EPOCH: &str = r#"{"version":0,"brokerEpoch":7}"#;
+const HIGH_WATERMARKS: &str = "d1/replication-offset-checkpoint";
+const DROP: &str = "cleanup --free 1GiB --on d1 --also replicas --lossless --quarantine none";
+
+/// Each of these takes the proof away, although the leader's log is the longer one.
+const DOUBTS: [fn(&Scripted); 7] = [
+    |it| it.script().epoch_end = Some(3500),
+    |it| it.script().epoch_end = Some(-1),
+    |it| it.script().epoch_end = None,
+    |it| it.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
+    |it| it.script().isr = vec![1, 2, 3],
+    |it| fs::remove_file(it.tree.path("d1/t-0/leader-epoch-checkpoint")).unwrap(),
+    // This replica led in an epoch that the leader never saw.
+    |it| {
+        it.tree
+            .write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n")
+    },
+];
+
+fn follower() -> Scripted {
+    let cluster = Scripted::start();
+    super::leaders::assign(&cluster, &[2, 3]);
+    cluster.script().epoch_end = Some(4000);
+    cluster.script().replica_bytes = 1000;
+    cluster.tree.write(HIGH_WATERMARKS, "0\n1\nt 0 4000\n");
+    cluster
+}
+
+fn damaged() -> Scripted {
+    let cluster = follower();
+    let tree = &cluster.tree;
+    tree.edit(&tree.t0(3000, "log"), |bytes| bytes[5000..9000].fill(0));
+    cluster
+}
+
+/// Returns the first offset and the other copies of each range that a plan deletes.
+fn deleted(cluster: &Scripted, line: &str) -> Vec<Value> {
+    let summary = cluster.run(&format!("{line} --json")).summary();
+    let entries = summary["loss_account"]["entries"]
+        .as_array()
+        .into_iter()
+        .flatten();
+    let own = entries.filter(|it| it["cause"] == "plan" && it["state"] != "expired");
+    own.map(|it| json!([it["first_offset"], it["other_copies"]]))
+        .collect()
+}
+
+fn is_proved(cluster: &Scripted, line: &str) -> bool {
+    let deleted = deleted(cluster, line);
+    !deleted.is_empty() && deleted.iter().all(|it| it[1] == "proved")
+}
+
+#[test]
+fn every_plan_needs_the_topic_id_the_offsets_and_the_epochs() {
+    for (start, line) in [
+        (follower as fn() -> Scripted, DROP),
+        (follower, "truncate t-0 --to-offset 3000"),
+        (damaged, "recover --like-kafka"),
+        (damaged, "recover --decide t-0=set-aside"),
+    ] {
+        assert!(is_proved(&start(), line), "{line}");
+        for (number, doubt) in DOUBTS.iter().enumerate() {
+            let cluster = start();
+            doubt(&cluster);
+            assert!(!is_proved(&cluster, line), "{line}: doubt {number}");
+        }
+    }
+}
+
+#[test]
+fn a_lossless_cleanup_keeps_diverged_records_above_the_checkpointed_high_watermark() {
+    let cluster = follower();
+    cluster.script().epoch_end = Some(3990);
+    cluster.tree.write(HIGH_WATERMARKS, "0\n1\nt 0 3000\n");
+    assert_eq!(deleted(&cluster, DROP), [Value::Null; 0]);
+}
+
+#[test]
+fn setting_a_diverged_replica_aside_names_the_records_that_only_it_has() {
+    let cluster = damaged();
+    cluster.script().epoch_end = Some(2500);
+    let ranges = deleted(&cluster, "recover --decide t-0=set-aside");
+    assert_eq!(ranges, [json!([0, "proved"]), json!([2500, "none"])]);
+}
+
+#[test]
+fn a_lost_tail_is_refetched_only_from_a_leader_that_continues_the_log() {
+    for (epoch_end, severity) in [(4000, "routine"), (3990, "loss")] {
+        let cluster = follower();
+        cluster.tree.write(HIGH_WATERMARKS, "0\n1\nt 0 4500\n");
+        cluster.script().epoch_end = Some(epoch_end);
+        let ran = cluster.run("preflight --json");
+        assert_eq!(
+            ran.finding("end_below_high_watermark")["severity"],
+            severity
+        );
+    }
+}
+
+#[test]
+fn a_stored_cleanup_repeats_its_proof_and_empties_the_marker() {
+    let cluster = follower();
+    cluster.tree.write(MARKER, EPOCH);
+    let shown = cluster.run(&format!("{DROP} --json")).summary();
+    let apply = format!("apply {} --yes-to-all", shown["plan"].as_str().unwrap());
+    let state = || {
+        let marker = fs::read_to_string(cluster.tree.path(MARKER)).unwrap();
+        (cluster.tree.t0(3000, "log").exists(), marker)
+    };
+    cluster.script().epoch_end = Some(100);
+    assert_ne!(cluster.run(&apply).exit, 0);
+    assert_eq!(state(), (true, EPOCH.to_owned()));
+    cluster.script().epoch_end = Some(4000);
+    cluster.run(&apply).exits(0);
+    assert_eq!(state(), (false, String::new()));
+}
+
+#[test]
+fn accepting_a_lost_tail_empties_the_marker() {
+    let cluster = follower();
+    cluster.tree.write(MARKER, EPOCH);
+    cluster.tree.write(HIGH_WATERMARKS, "0\n1\nt 0 6000\n");
+    cluster.run("accept-loss --apply --yes-to-all").exits(0);
+    assert_eq!(fs::read(cluster.tree.path(MARKER)).unwrap(), b"");
+}
