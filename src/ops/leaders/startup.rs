@@ -24,7 +24,7 @@ use crate::ops::preflight::config::lost_partitions;
 use crate::plan::election::rank;
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, RecordState, has_lost_tail};
 use crate::plan::preflight::{DirState, Problem, StartupEffect, StartupFacts};
-use crate::plan::{ClusterRequest, FollowerLog, RecoveryPlan, Verdict};
+use crate::plan::{ClusterRequest, FollowerLog, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::leaders::{self, OUTRANKED};
 use crate::present::next_step::NextStep;
 use crate::terms::{Offset, TopicPartition};
@@ -35,6 +35,8 @@ pub(crate) const LAST_COPY: &str = "last_copy";
 pub(crate) const FIRST_LEADER: &str = "first_leader";
 /// The rule that reports that it is unknown who becomes leader.
 pub(crate) const LEADER_UNKNOWN: &str = "leader_unknown";
+/// The rule that reports a replica whose log end offset is after a gap, with no record between.
+pub(crate) const GAP_AT_END: &str = "gap_at_end";
 
 /// The replicas on a stopped broker's disk.
 pub(super) struct StoppedReplicas<'a> {
@@ -155,6 +157,7 @@ impl Leadership {
                 !this.compare(&it.partition, &(id, local), live) && !it.others.is_empty()
             });
         }
+        this.problems.extend(gaps_at_end(inspection, plan));
         this.problems.extend(broker.uncompared(&open));
         this
     }
@@ -225,6 +228,35 @@ pub(crate) fn last_copies(
     problems.collect()
 }
 
+/// Reports the replicas that lost their last records but kept the name of the next segment, as a power cut during a roll
+/// can leave them. Such a log looks complete by its offsets and epochs, so it is elected and never refilled.
+fn gaps_at_end(inspection: &Inspection, plan: Option<&RecoveryPlan>) -> Vec<Problem> {
+    let holders = inspection.holders();
+    let gap_of = |log: &PartitionPlan| {
+        let filled = log.segments.iter().rfind(|it| it.bytes > 0);
+        let gaps = (log.findings.iter()).filter(|it| it.code == FindingCode::SegmentMissing);
+        let firsts = gaps.filter_map(|it| it.offset);
+        let first = firsts
+            .filter(|it| Some(*it) > filled.map(|it| it.base_offset))
+            .min()?;
+        let partition = parse_partition(&log.dir_name).ok()?;
+        holders(&partition).others?.first()?;
+        (log.log_start_offset? <= first && first < log.log_end_offset?).then_some(first)
+    };
+    let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
+    let problems = logs.filter(|it| it.verdict.reaches_end()).filter_map(|log| {
+        let first = gap_of(log)?;
+        let text = format!(
+            "The records from offset {first} are missing, but an empty segment follows them. Kafka would not fetch \
+             them, and consumers would skip them whenever this broker leads."
+        );
+        let mut found = problem(GAP_AT_END, Severity::Loss, (text, String::new()));
+        found.finding.offset = Some(first);
+        Some(found.partition(&log.dir_name))
+    });
+    problems.collect()
+}
+
 /// Returns the end of each log after recovery. A log with an open decision may still keep all of its records.
 fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
@@ -236,6 +268,7 @@ fn recovered_ends(plan: Option<&RecoveryPlan>) -> BTreeMap<&str, Offset> {
 fn problem(rule: &'static str, severity: Severity, (text, next): (String, String)) -> Problem {
     let code = match rule {
         LEADER_UNKNOWN => FindingCode::NotLookedAt,
+        GAP_AT_END => FindingCode::SegmentMissing,
         LAST_COPY => FindingCode::LastInSyncCopy,
         _ => FindingCode::OtherReplicas,
     };

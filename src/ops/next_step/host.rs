@@ -13,12 +13,15 @@ use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
-use crate::ops::leaders::startup::{FIRST_LEADER, LAST_COPY, LEADER_UNKNOWN, propose_election};
+use crate::ops::leaders::startup::{
+    FIRST_LEADER, GAP_AT_END, LAST_COPY, LEADER_UNKNOWN, propose_election,
+};
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::TruncationTarget;
 use crate::plan::loss::{Cause, LossAccount, RecordState, Unchecked};
 use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::present::account::outlook;
@@ -124,7 +127,13 @@ impl Advisor<'_> {
         if let Some(proposal) = self.repair_unreadable(found, &files) {
             return proposal;
         }
-        let sources = [Self::fix, Self::metadata, Self::indexes, Self::recovery];
+        let sources = [
+            Self::fix,
+            Self::metadata,
+            Self::indexes,
+            Self::gap_at_end,
+            Self::recovery,
+        ];
         let mut refused = None;
         if let Some(full) = found.serious().find(|it| remedy(it) == Remedy::FreeSpace) {
             // One cleanup makes room for the startup and for every repair before it.
@@ -265,6 +274,19 @@ impl Advisor<'_> {
         ));
         let action = "remove the invalid transaction indexes".to_owned();
         Some(Candidate::Try(Box::new(step), action, code))
+    }
+
+    /// The truncation deletes only empty segments, so it needs no proof of a copy.
+    fn gap_at_end(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let problem = found.blocking().find(|it| it.rule == GAP_AT_END)?;
+        let name = problem.partition.as_deref()?;
+        let step = self.step(Request::Truncate {
+            partition: DirName::parse(name).partition()?.clone(),
+            target: TruncationTarget::Offset(problem.finding.offset?),
+            hand_over: None,
+        });
+        let action = format!("truncate {name} after its last record");
+        Some(Candidate::Try(Box::new(step), action, problem.finding.code))
     }
 
     fn recovery(&mut self, found: Situation<'_>) -> Option<Candidate> {

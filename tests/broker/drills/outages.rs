@@ -39,3 +39,19 @@ drill!(all_without_power, Three, LossUnless2Leads, [], |scene| {
     scene.load("orders");
     scene.cut_power(&[1, 2, 3, 4]);
 });
+
+// The power fails during a roll. All three logs end at the same offset, but only broker 2 has the records before it.
+drill!(
+    power_cut_during_a_roll,
+    Three,
+    LossUnless2Leads,
+    [],
+    |scene| {
+        scene.cluster.start();
+        scene.write("orders");
+        scene.kill(&[1, 2, 3, 4]);
+        for id in [1, 3] {
+            scene.lose_rolled_segment(id, "orders-0");
+        }
+    }
+);

@@ -7,6 +7,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::scripted::Scripted;
+use crate::support::fixture::BATCH;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
 const EPOCH: &str = r#"{"version":0,"brokerEpoch":7}"#;
@@ -113,13 +114,17 @@ fn a_stored_cleanup_repeats_its_proof_and_empties_the_marker() {
     let cluster = follower();
     cluster.tree.write(MARKER, EPOCH);
     let shown = cluster.run(&format!("{DROP} --json")).summary();
-    let apply = format!("apply {} --yes-to-all", shown["plan"].as_str().unwrap());
+    let apply = format!(
+        "cleanup --apply --plan {} --yes-to-all",
+        shown["plan"].as_str().unwrap()
+    );
     let state = || {
         let marker = fs::read_to_string(cluster.tree.path(MARKER)).unwrap();
         (cluster.tree.t0(3000, "log").exists(), marker)
     };
     cluster.script().epoch_end = Some(100);
-    assert_ne!(cluster.run(&apply).exit, 0);
+    let refused = cluster.run(&apply).err;
+    assert!(refused.contains("no running leader is proved"), "{refused}");
     assert_eq!(state(), (true, EPOCH.to_owned()));
     cluster.script().epoch_end = Some(4000);
     cluster.run(&apply).exits(0);
@@ -133,4 +138,27 @@ fn accepting_a_lost_tail_empties_the_marker() {
     cluster.tree.write(HIGH_WATERMARKS, "0\n1\nt 0 6000\n");
     cluster.run("accept-loss --apply --yes-to-all").exits(0);
     assert_eq!(fs::read(cluster.tree.path(MARKER)).unwrap(), b"");
+}
+
+#[test]
+fn a_replica_that_ends_in_a_gap_is_truncated_so_that_it_fetches_the_gap() {
+    for (batches, end) in [(0, "3000"), (20, "3200")] {
+        let cluster = follower();
+        let tree = &cluster.tree;
+        tree.edit(&tree.t0(3000, "log"), |it| it.truncate(batches * BATCH));
+        fs::write(tree.t0(4000, "log"), "").unwrap();
+        let summary = cluster.run("preflight --json").summary();
+        assert_eq!(summary["verdict"], "do_not_start");
+        let step = ["truncate", "t-0", "--to-offset", end];
+        let command = summary["next_command"].as_array().unwrap();
+        assert!(command.ends_with(&step.map(Value::from)), "{summary}");
+        cluster
+            .run(&format!("{} --apply --yes-to-all", step.join(" ")))
+            .exits(0);
+        assert!(!tree.t0(4000, "log").exists());
+        assert_ne!(
+            cluster.run("preflight --json").summary()["verdict"],
+            "do_not_start"
+        );
+    }
 }

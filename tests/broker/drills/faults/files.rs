@@ -48,6 +48,18 @@ impl Scene {
         }
     }
 
+    /// Leaves what a power cut does between a roll and its sync: the new segment's name, and no byte of the one before.
+    pub(in crate::drills) fn lose_rolled_segment(&mut self, id: u32, partition: &str) {
+        let end = self.cluster.ledger().ends()[partition];
+        let dir = self.cluster.node(id).partition_dir(partition).unwrap();
+        File::create(filled_segments(&dir).last().unwrap()).unwrap();
+        File::create(dir.join(format!("{end:020}.log"))).unwrap();
+        self.record(
+            id,
+            &format!("{partition}: the segment before {end} is empty"),
+        );
+    }
+
     /// Flips a bit in the victim's metadata log, in or before the batch that creates the last topic.
     pub(in crate::drills) fn damage_metadata(&mut self) {
         let file = segments(&self.cluster.node(self.victim).metadata_log()).remove(0);
