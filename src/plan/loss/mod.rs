@@ -8,6 +8,7 @@ mod holders;
 mod of_admin;
 mod of_finding;
 mod of_plan;
+mod of_replica;
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,6 @@
 //! Derives the entries of a loss account from the partitions of an offline plan.
 
+use super::of_replica::set_aside;
 use super::{
     Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail,
     span,
@@ -7,7 +8,6 @@ use super::{
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
-use crate::plan::copy_proof::CopyProof;
 use crate::plan::salvage::Salvage;
 use crate::plan::{
     LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Truncation, Verdict,
@@ -123,7 +123,12 @@ impl<'a> LogLosses<'a> {
     fn entries(&self) -> Vec<LossEntry> {
         let mut entries = match &self.log.verdict {
             Verdict::Ask(ask) => match ask.decided {
-                OnLoss::SetAside => return self.whole_replica(ask),
+                OnLoss::SetAside => {
+                    // Without a checkpoint, any record may have been acknowledged.
+                    let end =
+                        (self.log.high_watermark).or_else(|| self.end_on_disk(Offset::ZERO, None));
+                    return set_aside(self.log, &self.holders, ask.lost_bytes, end);
+                }
                 OnLoss::Leave => return self.damaged(|_| true).collect(),
                 OnLoss::CutHere => self.segment_cuts(),
                 OnLoss::Ask | OnLoss::LikeKafka | OnLoss::Salvage => {
@@ -353,50 +358,6 @@ impl<'a> LogLosses<'a> {
         let tail = (is_short || last.len() > 0)
             .then(|| self.cut_from(log.log_end_offset, Some(valid), last));
         inner.chain(tail).collect()
-    }
-
-    /// Returns the entry of a replica that is set aside, and a second one for the records that its leader lacks.
-    fn whole_replica(&self, ask: &LossDecision) -> Vec<LossEntry> {
-        let log = self.log;
-        let first = log.segments.first().map(|it| it.base_offset);
-        // Without a checkpoint, any record may have been acknowledged.
-        let end = log
-            .high_watermark
-            .or_else(|| self.end_on_disk(first?, None));
-        let entry = LossEntry::new(
-            &log.dir_name,
-            (first, None),
-            Cause::Plan,
-            RecordState::Replica,
-        );
-        let first = first.unwrap_or_default();
-        let mut entry = LossEntry {
-            bytes: ask.lost_bytes,
-            other_copies: match end {
-                Some(end) => self.holders.copies_of_tail(first, end),
-                None => self.holders.copies_of_range(),
-            },
-            ..entry
-        };
-        let same_until = self.holders.proof.map(CopyProof::same_until);
-        let Some(cut) = same_until.filter(|it| first < *it && Some(*it) < end) else {
-            return vec![entry];
-        };
-        (entry.last_offset, entry.other_copies) = (Some(cut.plus(-1)), Copies::Proved);
-        let offsets = end
-            .filter(|_| self.is_dense())
-            .map_or(0, |end| span(cut, end));
-        let only_here = LossEntry {
-            count: Count::at_least(offsets),
-            other_copies: Copies::None,
-            ..LossEntry::new(
-                &log.dir_name,
-                (Some(cut), None),
-                Cause::Plan,
-                RecordState::Valid,
-            )
-        };
-        vec![entry, only_here]
     }
 
     fn truncation(&self, cut: &Truncation) -> Option<LossEntry> {

@@ -114,10 +114,7 @@ fn a_stored_cleanup_repeats_its_proof_and_empties_the_marker() {
     let cluster = follower();
     cluster.tree.write(MARKER, EPOCH);
     let shown = cluster.run(&format!("{DROP} --json")).summary();
-    let apply = format!(
-        "cleanup --apply --plan {} --yes-to-all",
-        shown["plan"].as_str().unwrap()
-    );
+    let apply = format!("{DROP} --apply --yes {}", shown["plan"].as_str().unwrap());
     let state = || {
         let marker = fs::read_to_string(cluster.tree.path(MARKER)).unwrap();
         (cluster.tree.t0(3000, "log").exists(), marker)
@@ -160,5 +157,21 @@ fn a_replica_that_ends_in_a_gap_is_truncated_so_that_it_fetches_the_gap() {
             cluster.run("preflight --json").summary()["verdict"],
             "do_not_start"
         );
+    }
+}
+
+#[test]
+fn no_target_of_an_evacuation_keeps_a_broker_epoch() {
+    for is_new in [true, false] {
+        let cluster = follower();
+        let (tree, marker) = (&cluster.tree, "d2/.kafka_cleanshutdown");
+        tree.write(MARKER, EPOCH);
+        if !is_new {
+            tree.add_log_dir("d2", 2);
+            tree.write(marker, EPOCH);
+        }
+        let ran = cluster.run("evacuate d1 --to d2 --apply --yes-to-all");
+        assert!(tree.path("d2/t-0").exists(), "{}", ran.err);
+        assert_eq!(fs::read(tree.path(marker)).unwrap(), b"");
     }
 }
