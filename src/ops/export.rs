@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use super::broker::{Candidate, find_candidates, only_candidate, presence_of};
 use super::offline::backups;
 use super::{Context, ErrorCode, OpError};
-use crate::disk::{DiskError, EntryKind, LOCK_FILE, RealStorage, Storage as _};
+use crate::disk::{DiskError, EntryKind, LOCK_FILE, RealStorage};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
-use crate::format::file_name::DirName;
+use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::ops::broker::hung_dirs::check_answering;
 use crate::present::text::rate;
 use crate::settings::{BrokerConfig, Source, Sourced};
@@ -34,6 +34,8 @@ pub(crate) struct ExportSelection {
     pub(crate) warnings: Vec<String>,
     /// Whether a partition of the topic may be in a log dir that cannot be read.
     pub(crate) may_lack_partitions: bool,
+    /// The partitions whose directory cannot be listed.
+    pub(crate) unlisted: Vec<(TopicPartition, DiskError)>,
     /// The read limit in bytes per second.
     pub(crate) rate: Option<u64>,
 }
@@ -53,7 +55,7 @@ impl ExportSelection {
     ///
     /// # Errors
     ///
-    /// Nothing matches, the match is ambiguous, or a directory cannot be listed.
+    /// Nothing matches, the match is ambiguous, or no directory can be listed.
     pub(crate) fn find(
         context: &Context,
         target: &str,
@@ -80,20 +82,16 @@ impl ExportSelection {
                     .iter()
                     .map(|error| format!("A log dir is left out: {error}."));
                 selection.warnings.extend(left_out);
-                let found = matching(
-                    search(checked.usable, target, false)?,
+                selection.may_lack_partitions = !checked.broken.is_empty();
+                matching(
+                    selection.search(checked.usable, target, false)?,
                     target,
                     "the log dirs",
-                )?;
-                let is_topic = found
-                    .keys()
-                    .all(|it| it.topic == target.trim_end_matches(':'));
-                selection.may_lack_partitions = is_topic && !checked.broken.is_empty();
-                found
+                )?
             }
             ExportFrom::Folder(dir) if has_segments(dir)? => named_dir(dir, Some(target))?,
             ExportFrom::Folder(dir) => matching(
-                search(vec![dir.to_owned()], target, true)?,
+                selection.search(vec![dir.to_owned()], target, true)?,
                 target,
                 &dir.display().to_string(),
             )?,
@@ -104,15 +102,70 @@ impl ExportSelection {
                     .filter(|dir| dir.exists())
                     .collect();
                 matching(
-                    search(dirs, target, true)?,
+                    selection.search(dirs, target, true)?,
                     target,
                     &format!("the backup of plan {hash}"),
                 )?
             }
         };
+        // The current directory of a single partition is all that was asked for.
+        selection.may_lack_partitions &= replicas.iter().all(|(it, dirs)| {
+            it.topic == target.trim_end_matches(':') || !dirs.iter().any(|it| it.is_current)
+        });
         let log_dirs = selection.list(replicas)?;
         selection.limit_rate(context, candidate, log_dirs);
         Ok(selection)
+    }
+
+    /// Finds the directories in `folders` whose name matches `target`. `is_deep` searches their subfolders too.
+    ///
+    /// A folder that cannot be listed is an error only if the others have no match.
+    fn search(
+        &mut self,
+        mut folders: Vec<PathBuf>,
+        target: &str,
+        is_deep: bool,
+    ) -> Result<Replicas, OpError> {
+        let (mut found, mut seen, mut failure) = (Replicas::new(), BTreeSet::new(), None);
+        while let Some(folder) = folders.pop() {
+            let entries = ExportSource::entries(&RealStorage, &folder).unwrap_or_else(|error| {
+                self.warnings.push(format!(
+                    "{} is left out: {}.",
+                    folder.display(),
+                    error.source
+                ));
+                self.may_lack_partitions = true;
+                failure.get_or_insert(error);
+                Vec::new()
+            });
+            for (file, stat) in entries {
+                // Symbolic links are followed, and may form a loop.
+                if stat.is_ok_and(|it| {
+                    it.kind != EntryKind::Dir || !seen.insert((it.device, it.inode))
+                }) {
+                    continue;
+                }
+                let (name, dir) = (DirName::parse(&file), folder.join(&file));
+                match name.partition().filter(|it| is_match(it, target)) {
+                    // In the quarantine, a folder above the log dir can have such a name too.
+                    Some(partition)
+                        if !is_deep
+                            || has_segments(&dir).unwrap_or(true)
+                            || dir.join(PARTITION_METADATA).exists() =>
+                    {
+                        let is_current = matches!(name, DirName::Normal(_));
+                        let replicas = found.entry(partition.clone()).or_default();
+                        replicas.push(Replica { dir, is_current });
+                    }
+                    _ if is_deep && file != "lost+found" => folders.push(dir),
+                    _ => {}
+                }
+            }
+        }
+        match failure {
+            Some(error) if found.is_empty() => Err(unreadable(error)),
+            _ => Ok(found),
+        }
     }
 
     /// Lists the files of one replica of each partition. Returns the folders that the replicas are in.
@@ -128,13 +181,24 @@ impl ExportSelection {
                 });
             // The checkpoints describe the current directory, which may belong to a new topic of the same name.
             let own = if replica.is_current { of_parent } else { &none };
-            let source = ExportSource::list(&RealStorage, &replica.dir, partition, own)
-                .map_err(unreadable)?;
+            let source =
+                match ExportSource::list(&RealStorage, &replica.dir, partition.clone(), own) {
+                    Ok(source) => source,
+                    Err(error) => {
+                        self.unlisted.push((partition, error));
+                        continue;
+                    }
+                };
             if !source.has_segments() {
                 self.warnings
                     .push(format!("{} has no segments.", replica.dir.display()));
             }
             self.sources.push(source);
+        }
+        if self.sources.is_empty()
+            && let Some((_, error)) = self.unlisted.pop()
+        {
+            return Err(unreadable(error));
         }
         Ok(checkpoints.into_keys().collect())
     }
@@ -273,38 +337,6 @@ fn named_dir(dir: &Path, target: Option<&str>) -> Result<Replicas, OpError> {
 fn is_match(partition: &TopicPartition, target: &str) -> bool {
     partition.topic == target.trim_end_matches(':')
         || as_partition(target).as_ref() == Some(partition)
-}
-
-/// Finds the directories in `folders` whose name matches `target`. `is_deep` searches their subfolders too.
-fn search(mut folders: Vec<PathBuf>, target: &str, is_deep: bool) -> Result<Replicas, OpError> {
-    let mut found = Replicas::new();
-    let mut seen = BTreeSet::new();
-    while let Some(folder) = folders.pop() {
-        for entry in RealStorage.list(&folder).map_err(unreadable)? {
-            // Symbolic links are followed, and may form a loop.
-            let is_dir = entry.stat.kind == EntryKind::Dir && entry.is_utf8;
-            if !is_dir || !seen.insert((entry.stat.device, entry.stat.inode)) {
-                continue;
-            }
-            let (name, dir) = (DirName::parse(&entry.name), folder.join(&entry.name));
-            match name
-                .partition()
-                .filter(|partition| is_match(partition, target))
-            {
-                // In the quarantine, a folder above the log dir can have such a name too.
-                Some(partition) if !is_deep || has_segments(&dir)? => {
-                    let is_current = matches!(name, DirName::Normal(_));
-                    found
-                        .entry(partition.clone())
-                        .or_default()
-                        .push(Replica { dir, is_current });
-                }
-                _ if is_deep && entry.name != "lost+found" => folders.push(dir),
-                _ => {}
-            }
-        }
-    }
-    Ok(found)
 }
 
 /// Checks that `found` has partitions of exactly one topic. Errors call the searched folders `place`.

@@ -8,6 +8,7 @@ use crate::log::{self, Batch, Files, Records};
 
 pub(crate) const CHECKPOINTS: [&str; 4] = ["recovery-point", "replication", "log-start", "cleaner"];
 
+#[derive(Clone)]
 pub(crate) struct Partition {
     pub(crate) version: &'static str,
     pub(crate) name: String,
@@ -34,6 +35,13 @@ impl Partition {
 
     pub(crate) fn end(&self) -> i64 {
         self.batches.last().unwrap().last + 1
+    }
+
+    /// Returns the log on a follower that copied its gaps, and whose own cleaner has this checkpoint.
+    pub(crate) fn as_follower(&self, cleaned: Option<i64>) -> Self {
+        let mut follower = self.clone();
+        follower.checkpoints[3] = cleaned;
+        follower
     }
 
     pub(crate) fn is_compacted(&self) -> bool {

@@ -47,7 +47,7 @@ pub(crate) struct Batch {
 }
 
 impl Batch {
-    fn parse(segment: i64, position: usize, rest: &[u8]) -> Option<Self> {
+    pub(crate) fn parse(segment: i64, position: usize, rest: &[u8]) -> Option<Self> {
         let size = usize::try_from(number(rest.get(..61)?, 8, 4)).ok()? + 12;
         let bytes = rest.get(..size).filter(|_| size >= 61)?;
         let is_valid =
@@ -66,6 +66,13 @@ impl Batch {
             sequence: number(bytes, 53, 4),
             count: number(bytes, 57, 4),
         })
+    }
+
+    /// Checks whether `files` have this batch unchanged, at its place.
+    pub(crate) fn is_in(&self, files: &Files) -> bool {
+        let file = files.get(&name(self.segment, "log"));
+        file.and_then(|it| it.get(self.position..))
+            .is_some_and(|it| it.starts_with(&self.bytes))
     }
 
     pub(crate) fn is_marker(&self) -> bool {

@@ -17,6 +17,7 @@ mod damage;
 mod faults;
 #[path = "../it/support/golden_archive.rs"]
 mod golden_archive;
+mod intact;
 mod kills;
 mod log;
 mod product;
@@ -28,6 +29,7 @@ use std::collections::BTreeMap;
 
 use self::corpus::{Partition, corpus};
 use self::damage::{Damage, damaged};
+use self::intact::Intact;
 use self::product::{Choices, Node, Salvaged};
 use self::random::Random;
 
@@ -55,7 +57,9 @@ fn try_case(partition: &Partition, damages: &[Damage], has_donor: bool) -> (Outc
         damages.iter().find_map(Damage::bad_sector),
     );
     let mut wrong = checks::verify(partition, &files, &node);
-    wrong.extend(checks::export(partition, &node.export()));
+    let (intact, exported) = (Intact::new(partition, &files, damages), node.export(&[]));
+    wrong.extend(checks::export(partition, &exported));
+    wrong.extend(intact.check_export(&node, &exported));
     let mut choices = Choices {
         has_donor,
         ..Choices::default()
@@ -76,6 +80,7 @@ fn try_case(partition: &Partition, damages: &[Damage], has_donor: bool) -> (Outc
     };
     let is_index_damaged = damages.iter().any(|it| !it.is_in_segment());
     wrong.extend(checks::salvage(partition, &node, &lost, is_index_damaged));
+    wrong.extend(intact.check_salvage(&node.files(), choices.drops_ambiguous));
     let outcome = match () {
         () if !wrong.is_empty() => Outcome::Wrong,
         () if is_refused => Outcome::Refused,
@@ -90,6 +95,9 @@ fn judge(seed: u64) -> (Outcome, String) {
     let partition = &corpus()[random.below(corpus().len())];
     let has_donor = random.below(5) == 0;
     let all = damage::choose(partition, &mut random);
+    let is_follower = partition.is_compacted() && random.below(4) == 0;
+    let follower = is_follower.then(|| partition.as_follower(Some(0)));
+    let partition = follower.as_ref().unwrap_or(partition);
     let (mut outcome, mut wrong) = try_case(partition, &all, has_donor);
     // Only the damage without a trace is excused. The rest of a pair must come out right by itself.
     let mut visible = all.clone();
@@ -100,7 +108,9 @@ fn judge(seed: u64) -> (Outcome, String) {
     }
     wrong.truncate(3);
     let (version, name) = (partition.version, &partition.name);
-    let text = format!("KRESCUE_SEED={seed} {version} {name}, donor {has_donor}, {all:?}");
+    let text = format!(
+        "KRESCUE_SEED={seed} {version} {name}, donor {has_donor}, follower {is_follower}, {all:?}"
+    );
     (outcome, [vec![text], wrong].concat().join("\n    "))
 }
 
@@ -127,6 +137,15 @@ fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
     assert!(rounds < QUICK_ROUNDS || refused * 100 < rounds * MAX_REFUSED_PERCENT);
 }
 
+/// A wrong base offset among the batches before other damage, and foreign files that almost fit.
+#[test]
+fn one_coincidence_does_not_decide_whose_batches_a_segment_has() {
+    for seed in [222, 521_564, 521_212, 521_875] {
+        let (outcome, text) = judge(seed);
+        assert!(outcome <= Outcome::Refused, "{text}");
+    }
+}
+
 #[test]
 fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
     for partition in corpus() {
@@ -140,9 +159,28 @@ fn a_healthy_log_gets_no_alarm_and_has_no_trace() {
             );
             assert!(node.files() == *files, "{what}");
         }
-        let exported = Node::new(partition, &partition.files, None).export();
+        let exported = Node::new(partition, &partition.files, None).export(&[]);
         assert_eq!(exported.skipped, [], "{what}");
         assert_eq!(checks::export(partition, &exported), [""; 0], "{what}");
+    }
+}
+
+/// Without a checkpoint, the follower was copied after its topic had stopped being compacted.
+#[test]
+fn gaps_that_a_follower_copied_are_no_damage() {
+    for leader in corpus().iter().filter(|it| it.is_compacted()) {
+        let bases = log::of_kind(&leader.files, "log")
+            .into_iter()
+            .map(|it| Some(it.0));
+        for cleaned in bases.take(4).chain([None]) {
+            let follower = leader.as_follower(cleaned);
+            let what = format!("{} {} {cleaned:?}", leader.version, leader.name);
+            let node = Node::new(&follower, &follower.files, None);
+            assert_eq!(node.verify(), [], "{what}");
+            assert_eq!(node.export(&[]).skipped, [], "{what}");
+            let result = try_case(&follower, &[], false);
+            assert_eq!(result, (Outcome::NothingLost, vec![]), "{what}");
+        }
     }
 }
 

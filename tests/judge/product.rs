@@ -312,11 +312,12 @@ impl<'a> Node<'a> {
         command
     }
 
-    pub(crate) fn export(&self) -> Exported {
+    pub(crate) fn export(&self, options: &[&str]) -> Exported {
         static FAILING: OnceLock<PathBuf> = OnceLock::new();
         let mut command = self.command();
         command
             .args(["export", "--json", "--base64"])
+            .args(options)
             .arg(self.dir());
         if let Some((path, _, position)) = &self.bad_sector {
             let failing = FAILING

@@ -1,6 +1,7 @@
 //! Decides whether a damage leaves a trace: whether the files break a rule that those of every healthy log keep.
 //!
-//! A snapshot without a segment of its offset is no trace, because each clean shutdown leaves one.
+//! A snapshot without a segment of its offset is no trace, because each clean shutdown leaves one. Neither is a
+//! gap in a compacted log, wherever the cleaner's checkpoint is, because a follower copies its leader's gaps.
 
 use std::collections::BTreeMap;
 
@@ -13,12 +14,51 @@ pub(crate) fn leaves_trace(partition: &Partition, damage: &Damage, all: &[Damage
     if !damage.is_in_segment() || damage.bad_sector().is_some() {
         return true;
     }
+    if let Damage::ForeignSector(file, 0, ..) | Damage::ForeignFile(file, _) = damage
+        && passes_as_start(partition, &damaged(partition, all), file)
+    {
+        return false;
+    }
     let mut damages = all.to_vec();
     damages.retain(|it| !it.is_in_segment());
     let without = of(partition, &damaged(partition, &damages));
     damages.push(damage.clone());
     let with = of(partition, &damaged(partition, &damages));
     with.iter().any(|it| !without.contains(it))
+}
+
+/// Checks whether the foreign batches at the start of a segment could be its own, with damage or a truncation after
+/// them: they begin at its base offset in the right epoch, overlap no other batch, and no index describes
+/// their bytes or offsets.
+fn passes_as_start(partition: &Partition, files: &Files, file: &str) -> bool {
+    let base: i64 = file[..20].parse().unwrap();
+    let read = |kind| {
+        files
+            .get(&log::name(base, kind))
+            .map_or(&[][..], Vec::as_slice)
+    };
+    let bytes = read("log");
+    let end = |it: &Batch| it.position + it.bytes.len();
+    let next = |it: &Batch| Batch::parse(base, end(it), &bytes[end(it)..]);
+    let run: Vec<_> = std::iter::successors(Batch::parse(base, 0, bytes), next).collect();
+    let (Some(first), Some(last)) = (run.first(), run.last()) else {
+        return false;
+    };
+    let own = || partition.batches.iter().filter(|it| it.segment >= base);
+    let is_later = |kind, len, at| {
+        let entry = read(kind)
+            .get(..len)
+            .filter(|it| it.iter().any(|byte| *byte != 0));
+        entry.is_none_or(|it| base + number(it, at, 4) > last.last)
+    };
+    first.base == base
+        && (end(last) < bytes.len() || own().any(|it| it.segment == base && it.last > last.last))
+        && (base < partition.log_start() || own().next().is_some_and(|it| it.epoch == first.epoch))
+        && own()
+            .find(|it| it.is_in(files))
+            .is_none_or(|it| it.base > last.last)
+        && is_later("index", 8, 0)
+        && is_later("timeindex", 12, 8)
 }
 
 /// Returns each broken rule.
@@ -46,7 +86,7 @@ fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check
         .map(|(epoch, start)| (start.parse().unwrap(), epoch.parse().unwrap()))
         .collect();
     let bases: Vec<i64> = of_kind(files, "log").iter().map(|it| it.0).collect();
-    let dirty = partition.checkpoints[3].unwrap_or(partition.log_start());
+    let start = partition.log_start();
     let mut next = bases.first().copied().unwrap_or(0);
     check(
         epochs.keys().all(|it| *it >= next),
@@ -64,7 +104,7 @@ fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check
         });
         check(at >= next && is_inside, "the order", at);
         check(
-            at == next || at <= dirty && next != dirty,
+            at == next || at <= start || partition.is_compacted(),
             "a gap that the cleaner did not make",
             at,
         );
@@ -84,13 +124,6 @@ fn offsets(partition: &Partition, files: &Files, batches: &[Batch], check: Check
         "the high watermark",
         next,
     );
-    // The cleaner drops that batch only if it was aborted. Its transaction is then open in the snapshot.
-    let snapshot = files.get(&log::name(dirty, "snapshot"));
-    let mut entries = snapshot.iter().flat_map(|it| it[10..].chunks_exact(46));
-    let is_kept = !partition.is_compacted()
-        || batches.iter().any(|it| it.last == dirty - 1)
-        || entries.any(|it| number(it, 38, 8) >= 0);
-    check(is_kept, "the last batch that was cleaned", dirty);
 }
 
 fn indexes(files: &Files, batches: &[Batch], check: Check<'_>) {

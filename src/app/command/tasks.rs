@@ -35,7 +35,7 @@ fn options_of(command: &str) -> Option<&'static str> {
         "groups" => "group= reset",
         "transactions" => "abort= start-offset=",
         "salvage" => {
-            "from= bootstrap= bootstrap-server= no-other-copy transaction= drop-ambiguous accept-large-correction"
+            "from= bootstrap= bootstrap-server= no-other-copy transaction= keep-ambiguous drop-ambiguous accept-large-correction"
         }
         "evacuate" => "from= bootstrap= bootstrap-server= no-other-copy to=",
         _ => return None,
@@ -149,6 +149,7 @@ fn rescue(subject: RescueSubject, given: &Arguments<'_>) -> Result<Task, String>
             from: given.value("from").map(PathBuf::from),
             no_other_copy: given.has("no-other-copy"),
             accepts_large_correction: given.has("accept-large-correction"),
+            keeps_ambiguous: given.has("keep-ambiguous"),
             drops_ambiguous: given.has("drop-ambiguous"),
             transactions: transactions.map_err(|why| format!("--transaction: {why}."))?,
         },

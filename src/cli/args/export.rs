@@ -48,6 +48,9 @@ pub struct ExportArgs {
     /// Also export deleted records that are still in a segment
     #[arg(long)]
     pub(crate) below_log_start: bool,
+    /// Also export intact batches that may be another log's, or may have other offsets
+    #[arg(long)]
+    pub(crate) keep_ambiguous: bool,
     /// Encode all keys, payloads and headers in base64, not only binary ones
     #[arg(long)]
     pub(crate) base64: bool,

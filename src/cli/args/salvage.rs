@@ -37,6 +37,9 @@ pub struct SalvageArgs {
     /// Drop intact batches that may be another log's, or may have other offsets
     #[arg(long)]
     pub drop_ambiguous: bool,
+    /// Keep such batches as they are, unless their offsets overlap others
+    #[arg(long)]
+    pub(crate) keep_ambiguous: bool,
     /// Print JSON lines
     #[arg(long)]
     pub json: bool,

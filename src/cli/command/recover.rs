@@ -64,6 +64,7 @@ pub(in crate::cli) fn salvage(
         from: args.from.clone(),
         no_other_copy: args.no_other_copy,
         accepts_large_correction: args.accept_large_correction,
+        keeps_ambiguous: args.keep_ambiguous,
         drops_ambiguous: args.drop_ambiguous,
         transactions,
     };

@@ -3,14 +3,15 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::disk::{DiskError, EntryKind, Storage};
+use crate::disk::{DiskAction, DiskError, EntryKind, FileStat, Storage};
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::leftovers;
 use crate::format::file_name::{
-    CLEANER_CHECKPOINT, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT, PartitionFile,
-    RECOVERY_POINT_CHECKPOINT,
+    CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
+    PartitionFile, RECOVERY_POINT_CHECKPOINT,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::log::UsageKind;
 use crate::terms::{Offset, TopicPartition, limits};
 
 /// The kinds of files that hold batches. At the same base offset, they are read in this order.
@@ -30,6 +31,8 @@ pub(super) struct Piece {
     pub(super) kind: PieceKind,
     pub(super) path: PathBuf,
     pub(super) len: u64,
+    /// Why its inode cannot be read. Its length is then 0.
+    pub(super) failure: Option<String>,
 }
 
 impl Piece {
@@ -77,6 +80,8 @@ impl ExportCheckpoints {
 pub(crate) struct ExportSource {
     pub(crate) partition: TopicPartition,
     pub(crate) dir: PathBuf,
+    /// Whether intact batches are exported although they may be another log's, or may have other offsets.
+    pub(crate) keeps_ambiguous: bool,
     pub(super) pieces: Vec<Piece>,
     pub(super) log_start: Option<Offset>,
     pub(super) high_watermark: Option<Offset>,
@@ -86,7 +91,31 @@ pub(crate) struct ExportSource {
     pub(super) leftovers: Arc<[Offset]>,
 }
 
+/// The name of a directory entry, and its metadata or why that cannot be read.
+type Entry = (String, Result<FileStat, DiskError>);
+
 impl ExportSource {
+    /// Lists the entries whose names are UTF-8. One unreadable inode does not hide the others.
+    pub(crate) fn entries(storage: &dyn Storage, dir: &Path) -> Result<Vec<Entry>, DiskError> {
+        match storage.list(dir) {
+            Ok(listed) => {
+                let named = listed.into_iter().filter(|it| it.is_utf8);
+                Ok(named.map(|it| (it.name, Ok(it.stat))).collect())
+            }
+            Err(error) if error.action == DiskAction::Stat => {
+                let found: Vec<_> = dir
+                    .read_dir()
+                    .and_then(Iterator::collect)
+                    .map_err(|_| error)?;
+                let entry = |it: &std::fs::DirEntry| {
+                    Some((it.file_name().into_string().ok()?, storage.stat(&it.path())))
+                };
+                Ok(found.iter().filter_map(entry).collect())
+            }
+            Err(error) => Err(error),
+        }
+    }
+
     pub(crate) fn list(
         storage: &dyn Storage,
         dir: &Path,
@@ -95,10 +124,11 @@ impl ExportSource {
     ) -> Result<Self, DiskError> {
         let mut pieces = Vec::new();
         let mut first_cleaned = Offset(i64::MAX);
-        let listed = storage.list(dir)?;
-        for entry in &listed {
+        let listed = Self::entries(storage, dir)?;
+        let len = |stat: &Result<FileStat, _>| stat.as_ref().map_or(0, |it| it.len);
+        for (file, stat) in &listed {
             // A backup is named `FILE~STATE`, or `FILE~STATE~FROM-TO` if it is a part of the file.
-            let mut parts = entry.name.split('~');
+            let mut parts = file.split('~');
             let name = PartitionFile::parse(parts.next().unwrap_or_default());
             let state = parts.next();
             let from = parts
@@ -110,12 +140,7 @@ impl ExportSource {
                         .bytes()
                         .all(|byte| byte.is_ascii_digit() || b"-~".contains(&byte))
             };
-            if state.is_some()
-                && !entry
-                    .name
-                    .split_once('~')
-                    .is_some_and(|(_, rest)| is_state(rest))
-            {
+            if state.is_some() && !file.split_once('~').is_some_and(|(_, rest)| is_state(rest)) {
                 continue;
             }
             let (base_offset, kind) = match name {
@@ -137,26 +162,33 @@ impl ExportSource {
                 }
                 _ => continue,
             };
-            if entry.stat.kind != EntryKind::Dir {
+            if !stat.as_ref().is_ok_and(|it| it.kind == EntryKind::Dir) {
                 pieces.push(Piece {
                     base_offset,
                     kind,
-                    path: dir.join(&entry.name),
-                    len: entry.stat.len,
+                    path: dir.join(file),
+                    len: len(stat),
+                    failure: stat.as_ref().err().map(|it| it.source.to_string()),
                 });
             }
         }
         // As in Kafka, a `.cleaned` file marks each `.swap` from its offset on as unfinished.
         pieces.retain(|piece| piece.kind != PieceKind::Swap || piece.base_offset < first_cleaned);
         pieces.sort();
+        let is_internal =
+            UsageKind::of_dir(&DirName::Normal(partition.clone())) != UsageKind::Topics;
         Ok(Self {
             dir: dir.to_owned(),
             pieces,
+            keeps_ambiguous: false,
             log_start: checkpoints.log_start.get(&partition),
             high_watermark: checkpoints.high_watermark.get(&partition),
             recovery_point: checkpoints.recovery_point.get(&partition),
-            dirty_from: checkpoints.cleaner.get(&partition),
-            leftovers: leftovers(listed.iter().map(|it| (&*it.name, it.stat.len))),
+            dirty_from: checkpoints
+                .cleaner
+                .get(&partition)
+                .or(is_internal.then_some(Offset::ZERO)),
+            leftovers: leftovers(listed.iter().map(|(file, stat)| (file.as_str(), len(stat)))),
             partition,
         })
     }

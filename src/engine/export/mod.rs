@@ -18,7 +18,7 @@ pub(crate) use self::lines::RecordLines;
 pub(crate) use self::reader::Part;
 use self::reader::Reader;
 use self::transactions::{Excluded, Lookahead, Uncommitted, is_transactional_data};
-use crate::disk::{ReadRateLimiter, Storage};
+use crate::disk::{DiskError, ReadRateLimiter, Storage};
 use crate::format::legacy_message::{LegacyHeader, MessageSet};
 use crate::format::record::{Record, Records, plain_records};
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, TimestampType};
@@ -93,6 +93,9 @@ pub(crate) struct Skipped {
     pub(crate) bytes: Option<u64>,
     pub(crate) producer_id: Option<i64>,
     pub(crate) cause: Option<String>,
+    /// Whether it has intact batches that [`ExportSource::keeps_ambiguous`] would export.
+    #[serde(skip)]
+    pub(crate) is_ambiguous: bool,
 }
 
 #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
@@ -101,6 +104,16 @@ fn lossy_path<S: serde::Serializer>(path: &Option<PathBuf>, to: S) -> Result<S::
 }
 
 impl Skipped {
+    /// Describes a file or directory that cannot be read, with unknown offsets.
+    pub(crate) fn unreadable(error: &DiskError) -> Self {
+        Self {
+            file: Some(error.path.clone()),
+            position: error.position.map(|it| it.0),
+            cause: Some(error.source.to_string()),
+            ..Self::offsets(SkipReason::Unreadable, None, None)
+        }
+    }
+
     fn offsets(
         reason: SkipReason,
         first_offset: Option<Offset>,
@@ -115,6 +128,7 @@ impl Skipped {
             bytes: None,
             producer_id: None,
             cause: None,
+            is_ambiguous: false,
         }
     }
 }
@@ -188,6 +202,7 @@ impl ExportSource {
                 ..ExportCounts::default()
             },
         };
+        reader.misfits = self.keeps_ambiguous.then_some(filter);
         loop {
             let piece = reader.next;
             if reader

@@ -6,15 +6,16 @@ use std::sync::Arc;
 
 use super::browse::entry_before;
 use super::files::{ExportSource, Piece, PieceKind};
-use super::{SkipReason, Skipped};
-use crate::disk::{DiskError, ReadRateLimiter, Storage};
-use crate::engine::read::evidence::{lacks_end, missing_start};
+use super::{ExportFilter, Isolation, SkipReason, Skipped};
+use crate::disk::{DiskAction, DiskError, ReadRateLimiter, Storage};
+use crate::engine::read::evidence::{missing_start, was_compacted};
 use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_context};
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 use crate::format::zeros::are_zeros;
 use crate::log::{
-    BatchWalk, DamagedRange, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction,
+    BatchWalk, DamagedRange, Defect, Doubt, Found, SegmentContext, SegmentSource as _,
+    shows_compaction, valid_at,
 };
 use crate::terms::Offset;
 
@@ -75,6 +76,8 @@ pub(super) struct Reader<'a> {
     limiter: &'a ReadRateLimiter,
     source: &'a ExportSource,
     log: SegmentContext,
+    /// The filter for the intact batches in damaged ranges; `None` if they are left out.
+    pub(super) misfits: Option<&'a ExportFilter>,
     /// The index of the next piece.
     pub(super) next: usize,
     /// The offset after what was read or reported so far; `None` if it is unknown.
@@ -103,6 +106,7 @@ impl<'a> Reader<'a> {
                 epochs: read_epochs(storage, &source.dir),
                 // The last piece of a stray dir or a backup need not be the active segment, which is never compacted.
                 dirty_from: source.dirty_from,
+                keeps_ambiguous: source.keeps_ambiguous,
                 leftovers: Arc::clone(&source.leftovers),
                 is_gapless: source.dirty_from.is_none() && source.high_watermark.is_some(),
                 checkpoints: [source.recovery_point, source.high_watermark],
@@ -117,6 +121,7 @@ impl<'a> Reader<'a> {
                 .filter(|it| it.kind != PieceKind::Segment)
                 .count(),
             seek: None,
+            misfits: None,
         }
     }
 
@@ -137,8 +142,7 @@ impl<'a> Reader<'a> {
     pub(super) fn read_next(&mut self, visit: &mut Visit<'_>) -> io::Result<ControlFlow<()>> {
         let source = self.source;
         let Some(piece) = source.pieces.get(self.next) else {
-            let checkpointed = source.high_watermark.max(source.recovery_point);
-            if let Some(lost) = checkpointed.and_then(|end| self.missing_before(end)) {
+            if let Some(lost) = self.missing_end() {
                 let _ = visit(lost)?;
             }
             return Ok(ControlFlow::Break(()));
@@ -150,10 +154,9 @@ impl<'a> Reader<'a> {
             Err(Stop::Visitor(result)) => result.map(ControlFlow::Break),
             Err(Stop::Disk(error)) => {
                 let skipped = Skipped {
-                    file: Some(piece.path.clone()),
-                    position: error.position.map(|it| it.0),
-                    cause: Some(error.source.to_string()),
-                    ..Skipped::offsets(SkipReason::Unreadable, self.next_offset.take(), next_base)
+                    first_offset: self.next_offset.take(),
+                    next_offset: next_base,
+                    ..Skipped::unreadable(&error)
                 };
                 visit(Part::Lost {
                     skipped,
@@ -172,6 +175,80 @@ impl<'a> Reader<'a> {
         })
     }
 
+    /// Returns the loss of the offsets after the last piece, or of all if there is no piece.
+    fn missing_end(&self) -> Option<Part<'static>> {
+        let source = self.source;
+        let start = source.log_start.max(source.leftovers.first().copied());
+        let end = if source.has_segments() {
+            self.next_offset?
+        } else {
+            start.unwrap_or_default()
+        };
+        let checkpointed = source.high_watermark.max(source.recovery_point);
+        self.log.continued_after(end).then(|| Part::Lost {
+            skipped: Skipped::offsets(
+                SkipReason::Missing,
+                Some(end),
+                checkpointed.filter(|it| *it > end),
+            ),
+            may_hide_marker: true,
+        })
+    }
+
+    /// Reports the offsets that are missing before a piece.
+    fn start_piece(&mut self, piece: &Piece, visit: &mut Visit<'_>) -> Result<(), Stop> {
+        let missing = self.missing_before(piece.base_offset);
+        if missing.is_some() && self.is_dense && self.overlapping == 0 {
+            let ExportSource { dir, pieces, .. } = self.source;
+            let segments: Vec<_> = pieces.iter().map(|it| (it.base_offset, it.len)).collect();
+            self.is_dense = !was_compacted(self.storage, dir, &segments, piece.base_offset);
+        }
+        match missing {
+            _ if !piece.has_start() => pass(visit, Part::Gap)?,
+            Some(lost) if self.is_dense => pass(visit, lost)?,
+            Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, Part::Gap)?,
+            _ => {}
+        }
+        self.missing_start(piece)
+            .map_or(Ok(()), |lost| pass(visit, lost))
+    }
+
+    /// Passes the intact batches of a damaged range, with the offsets in their headers.
+    ///
+    /// These offsets can be out of order, so they do not show which marker ends a transaction.
+    fn pass_misfits(
+        &self,
+        walk: &BatchWalk<'_>,
+        file: &mut SegmentFile,
+        range: &DamagedRange,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), Stop> {
+        let Some(filter) = self.misfits else {
+            return Ok(());
+        };
+        let mut position = range.position;
+        for start in walk.intact_runs(range) {
+            position = position.max(start);
+            while let Some(header) = &valid_at(file, position, range.end()) {
+                let is_decided = filter.isolation == Isolation::ReadUncommitted
+                    || !header.attributes.is_transactional();
+                if is_decided && header.base_offset < filter.offsets.end {
+                    let bytes = file.read(position, header.size());
+                    pass(
+                        visit,
+                        Part::Batch {
+                            header,
+                            position,
+                            bytes,
+                        },
+                    )?;
+                }
+                position += header.size();
+            }
+        }
+        Ok(())
+    }
+
     fn read(
         &mut self,
         piece: &Piece,
@@ -181,17 +258,13 @@ impl<'a> Reader<'a> {
         let seek = self.seek.take();
         let already_read = self.next_offset.filter(|_| self.overlapping > 0);
         let is_new = |last_offset: Offset| already_read.is_none_or(|it| last_offset >= it);
-        match self.missing_before(piece.base_offset) {
-            _ if !piece.has_start() => pass(visit, Part::Gap)?,
-            Some(lost) if self.is_dense => pass(visit, lost)?,
-            Some(_) if piece.kind == PieceKind::Backup(0) => pass(visit, Part::Gap)?,
-            _ => {}
-        }
-        if let Some(lost) = self.missing_start(piece) {
-            pass(visit, lost)?;
-        }
+        self.start_piece(piece, visit)?;
         if piece.has_start() {
             self.next_offset = already_read.max(Some(piece.base_offset));
+        }
+        if let Some(cause) = &piece.failure {
+            let error = io::Error::other(cause.clone());
+            return Err(DiskError::new(DiskAction::Stat, &piece.path, error).into());
         }
         let mut bounds = vec![(piece.base_offset, piece.len)];
         bounds.extend(next_base.map(|base| (base, 0)));
@@ -248,6 +321,7 @@ impl<'a> Reader<'a> {
                     if let Some(lost) = self.damaged(piece, &segment, &mut file, &range) {
                         pass(visit, lost)?;
                     }
+                    self.pass_misfits(&walk, &mut file, &range, visit)?;
                     range.end()
                 }
             };
@@ -265,12 +339,7 @@ impl<'a> Reader<'a> {
     fn end_piece(&mut self, walk: &BatchWalk<'_>, visit: &mut Visit<'_>) -> Result<(), Stop> {
         let next = self.source.pieces.get(self.next);
         if let Some(next) = next.filter(|_| self.overlapping == 0)
-            && lacks_end(
-                self.storage,
-                &self.source.dir,
-                walk,
-                (next.base_offset, next.len),
-            )
+            && walk.lacks_end()
             && let Some(lost) = self.missing_before(next.base_offset)
         {
             self.next_offset = Some(next.base_offset);
@@ -344,8 +413,11 @@ impl<'a> Reader<'a> {
         } else {
             SkipReason::Corrupt
         };
+        let has_intact = range.doubt.is_some() || range.defect != Defect::Invalid;
         let cause = if range.gave_up {
             Some("the search for the next valid batch reached its limit".to_owned())
+        } else if has_intact && self.misfits.is_some() {
+            Some("its intact batches are exported with the offsets in their headers, those of transactions only with read_uncommitted".to_owned())
         } else if is_readable {
             range.doubt.map(Doubt::readings)
         } else {
@@ -356,6 +428,7 @@ impl<'a> Reader<'a> {
                 file: Some(piece.path.clone()),
                 position: Some(range.position),
                 bytes: Some(range.len),
+                is_ambiguous: has_intact && self.misfits.is_none(),
                 cause,
                 ..Skipped::offsets(reason, first_offset, range.resume_offset)
             },

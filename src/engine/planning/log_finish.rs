@@ -2,6 +2,7 @@
 
 use super::log_target::{LogTarget, remove_temp_step};
 use super::plan_spec::{BrokerActivity, PlanSpec};
+use crate::disk::Storage;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::log::{Finding, FindingCode, OffsetGap, Severity};
 use crate::plan::loss::has_lost_tail;
@@ -9,7 +10,12 @@ use crate::plan::{EntryKind, PartitionPlan, Verdict};
 use crate::terms::Order;
 
 /// Completes a partition's plan.
-pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
+pub(in crate::engine) fn finish(
+    storage: &dyn Storage,
+    spec: &PlanSpec,
+    target: &LogTarget,
+    plan: &mut PartitionPlan,
+) {
     if let Verdict::Unreadable { cause } = &plan.verdict {
         let known = plan
             .findings
@@ -31,7 +37,7 @@ pub(in crate::engine) fn finish(spec: &PlanSpec, target: &LogTarget, plan: &mut 
     }
     note_accepted_end(target, plan);
     note_irregular_files(target, plan);
-    note_gaps(spec, target, plan);
+    note_gaps(storage, spec, target, plan);
     if matches!(spec.beside, BrokerActivity::LiveBroker { .. }) {
         leave_to_the_broker(target, plan);
         return;
@@ -65,9 +71,9 @@ fn note_irregular_files(target: &LogTarget, plan: &mut PartitionPlan) {
 }
 
 /// Reports missing offsets between two segments, if the first one was scanned and is intact.
-fn note_gaps(spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
+fn note_gaps(storage: &dyn Storage, spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
     // `verify` compares the segments by itself.
-    if !target.is_gapless || spec.verify {
+    if spec.verify {
         return;
     }
     let gaps = plan.segments.windows(2).filter_map(|pair| {
@@ -75,7 +81,11 @@ fn note_gaps(spec: &PlanSpec, target: &LogTarget, plan: &mut PartitionPlan) {
         let is_whole = before.valid_bytes == Some(before.bytes);
         let from = before.next_offset.filter(|_| is_whole)?;
         let (after, to) = (before.base_offset, next.base_offset);
-        (from < to).then_some(OffsetGap { after, from, to })
+        (from < to && !target.may_have_compacted(storage, from)).then_some(OffsetGap {
+            after,
+            from,
+            to,
+        })
     });
     plan.findings.extend(gaps.map(OffsetGap::finding));
 }

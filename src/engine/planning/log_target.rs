@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use crate::disk::{EntryKind, FileStat, Listed, Storage};
-use crate::engine::read::evidence::leftovers;
+use crate::engine::read::evidence::{is_compaction_gap, leftovers};
 use crate::engine::read::file_stamp::stamp;
 use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_risk::BrokerUser;
@@ -103,6 +103,26 @@ impl LogTarget {
             checkpoints: [self.inputs.recovery_point, self.inputs.high_watermark],
             ..SegmentContext::default()
         }
+    }
+
+    /// Checks whether compaction, now or earlier, can have left the gap between two segments that starts at `from`.
+    pub(in crate::engine) fn may_have_compacted(
+        &self,
+        storage: &dyn Storage,
+        from: Offset,
+    ) -> bool {
+        let files = self
+            .entries
+            .iter()
+            .map(|it| (&*it.stamp.name, it.stamp.len));
+        !self.is_gapless
+            || is_compaction_gap(
+                storage,
+                &self.path(),
+                &self.segments,
+                &leftovers(files),
+                from,
+            )
     }
 
     /// Returns a request to scan a whole segment without comparing its indexes with the disk.

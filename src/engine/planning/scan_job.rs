@@ -331,7 +331,7 @@ impl ScanJob<'_> {
             damage.assess(driver, &mut plan)?;
             keep_acknowledged(driver, &self.spec.salvage, plan, buffer)?
         };
-        finish(self.spec, target, &mut plan);
+        finish(self.storage, self.spec, target, &mut plan);
         let is_unreadable = matches!(plan.verdict, Verdict::Unreadable { .. });
         if is_unreadable || self.spec.reading == Reading::Everything && !self.is_live() {
             check_indexes(self.storage, target, &mut plan);
@@ -350,7 +350,11 @@ impl ScanJob<'_> {
             }
         }
         if self.spec.verify {
-            let odd = verify_segments(&plan, self.spec.now);
+            let mut odd = verify_segments(&plan, self.spec.now);
+            odd.retain(|it| {
+                let gap = it.offset.filter(|_| it.code == FindingCode::SegmentDropped);
+                !gap.is_some_and(|from| target.may_have_compacted(self.storage, from))
+            });
             plan.findings.extend(odd);
         }
         let partition = &target.inputs.topic_partition;

@@ -17,7 +17,9 @@ use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compacti
 use crate::terms::{Offset, Order, limits};
 
 /// How much of a segment is read to see whether it was compacted, in bytes.
-const DENSITY_SAMPLE: u64 = 1 << 20;
+const DENSITY_SAMPLE: u64 = 256 << 10;
+/// How many segments on each side of a gap are read for that.
+const SAMPLED_SEGMENTS: usize = 4;
 
 /// Reads the witnesses of the segment `base`. `end` is the offset of the snapshot that follows it.
 pub(super) fn read_witnesses(
@@ -96,36 +98,66 @@ pub(in crate::engine) fn missing_start(
     })
 }
 
-/// Checks whether offsets were lost between the segment of a finished `walk` and the `next` one, with its length.
-pub(in crate::engine) fn lacks_end(
+/// Checks whether the batches near the gap before the segment `next` show that the log was once compacted.
+///
+/// Nothing else shows that on a replica that was copied after the topic's `cleanup.policy` had changed.
+pub(in crate::engine) fn was_compacted(
     storage: &dyn Storage,
     dir: &Path,
-    walk: &BatchWalk<'_>,
-    (base, len): (Offset, u64),
+    segments: &[(Offset, u64)],
+    next: Offset,
 ) -> bool {
-    let is_next_dense = || {
-        let path = dir.join(segment_file_name(base, FileKind::Log));
-        let Ok(mut file) = SegmentFile::open(storage, &path, len) else {
-            return true;
-        };
-        // One wrong base offset looks like one or two gaps, so the batch after it decides.
-        let (mut position, mut expected, mut was_in_sequence) = (0, base, true);
-        while position < DENSITY_SAMPLE
-            && let Some(header) = valid_at(&mut file, position, len)
-        {
-            let is_in_sequence = !shows_compaction(&header, expected);
-            if shows_compaction(&header, header.base_offset) || !is_in_sequence && !was_in_sequence
-            {
-                return false;
-            }
-            expected = expected.plus(i64::from(header.last_offset_delta) + 1);
-            (position, was_in_sequence) = (position + header.size(), is_in_sequence);
-        }
-        true
+    let at = segments.partition_point(|(base, _)| *base < next);
+    let near = segments.iter().enumerate().take(at + SAMPLED_SEGMENTS);
+    near.skip(at.saturating_sub(SAMPLED_SEGMENTS))
+        .any(|(number, &(base, len))| {
+            let path = dir.join(segment_file_name(base, FileKind::Log));
+            let next_base = segments.get(number + 1).map(|it| it.0);
+            let file = SegmentFile::open(storage, &path, len);
+            file.is_ok_and(|mut it| has_compacted_batch(&mut it, (base, len), next_base))
+        })
+}
+
+/// Checks whether an earlier compaction explains the gap after the offset `from`: no index names an offset in it.
+pub(in crate::engine) fn is_compaction_gap(
+    storage: &dyn Storage,
+    dir: &Path,
+    segments: &[(Offset, u64)],
+    leftovers: &Arc<[Offset]>,
+    from: Offset,
+) -> bool {
+    let before = segments
+        .partition_point(|(base, _)| *base <= from)
+        .checked_sub(1);
+    let Some(around @ [_, (next, _), ..]) = before.and_then(|at| segments.get(at..)) else {
+        return false;
     };
-    walk.lacks_end(is_next_dense, || {
-        !read_witnesses(storage, dir, base, None).aborts.is_empty()
-    })
+    let log = SegmentContext {
+        leftovers: Arc::clone(leftovers),
+        ..SegmentContext::default()
+    };
+    !segment_context(storage, dir, around, &log).names_offset_from(from)
+        && was_compacted(storage, dir, segments, *next)
+}
+
+/// Checks the start of a segment. A wrong base offset leaves a gap too, but also an overlap.
+fn has_compacted_batch(
+    file: &mut SegmentFile,
+    (base, len): (Offset, u64),
+    next_base: Option<Offset>,
+) -> bool {
+    let (mut position, mut end, mut has_sign) = (0, None, false);
+    while position < DENSITY_SAMPLE
+        && let Some(header) = valid_at(file, position, len)
+        && header.base_offset >= end.unwrap_or(base)
+    {
+        if has_sign {
+            return true;
+        }
+        has_sign = shows_compaction(&header, end.unwrap_or(header.base_offset));
+        (position, end) = (position + header.size(), Some(header.next_offset()));
+    }
+    has_sign && position == len && end <= next_base
 }
 
 /// Walks the first of two `segments`, and checks whether offsets were lost between them.
@@ -136,7 +168,7 @@ pub(in crate::engine) fn has_lost_end(
     log: &SegmentContext,
     is_wanted: &dyn Fn() -> bool,
 ) -> bool {
-    let [(base, len), next] = segments;
+    let [(base, len), _] = segments;
     let segment = segment_context(storage, dir, &segments, log);
     let path = dir.join(segment_file_name(base, FileKind::Log));
     let Ok(mut file) = SegmentFile::open(storage, &path, len) else {
@@ -148,5 +180,5 @@ pub(in crate::engine) fn has_lost_end(
             return false;
         }
     }
-    file.check().is_ok() && lacks_end(storage, dir, &walk, next)
+    file.check().is_ok() && walk.lacks_end()
 }

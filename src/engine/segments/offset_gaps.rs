@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{Listed, ReadRateLimiter, Storage};
-use crate::engine::read::evidence::{has_lost_end, leftovers};
+use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, leftovers};
 use crate::engine::read::segment_file::segment_context;
 use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, HeaderTimes, OffsetGap, SegmentContext, TimeWalk, gap_suspects};
@@ -15,6 +15,24 @@ use crate::terms::{Offset, Position};
 /// that files of a missing segment follow. Use [`compacted_gaps`] on a compacted log, and neither while a broker writes to it. Once
 /// `is_wanted` returns `false`, the remaining segments count as unread.
 pub(in crate::engine) fn offset_gaps(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[Listed],
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> GapSearch {
+    let mut search = suspect_gaps(storage, dir, listed, is_wanted);
+    if !search.gaps.is_empty() {
+        let with_len = |it: &Files| (it.base_offset, it.log.map_or(0, |stat| stat.len));
+        let segments: Vec<_> = group(listed).0.iter().map(with_len).collect();
+        let left = leftovers(listed.iter().map(|it| (&*it.name, it.stat.len)));
+        search
+            .gaps
+            .retain(|it| !is_compaction_gap(storage, dir, &segments, &left, it.from));
+    }
+    search
+}
+
+fn suspect_gaps(
     storage: &dyn Storage,
     dir: &Path,
     listed: &[Listed],
@@ -56,7 +74,7 @@ pub(in crate::engine) fn compacted_gaps(
     if listed.iter().any(is_swap) {
         return GapSearch::default();
     }
-    let mut gaps = offset_gaps(storage, dir, listed, is_wanted).gaps;
+    let mut gaps = suspect_gaps(storage, dir, listed, is_wanted).gaps;
     gaps.retain(|gap| {
         let segments = [gap.after, gap.to].map(with_len);
         gap.after == gap.from

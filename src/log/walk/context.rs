@@ -10,6 +10,7 @@ use crate::terms::{LeaderEpoch, Offset};
 
 /// What is known about a segment without reading its batches.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct SegmentContext {
     pub(crate) base_offset: Offset,
     /// The length of the `.log` file in bytes.
@@ -33,12 +34,22 @@ pub(crate) struct SegmentContext {
     pub(crate) leftovers: Arc<[Offset]>,
     /// The checkpointed recovery point and high watermark.
     pub(crate) checkpoints: [Option<Offset>; 2],
+    /// Whether ambiguous batches count as valid, where their offsets fit between their neighbors.
+    pub(crate) keeps_ambiguous: bool,
 }
 
 impl SegmentContext {
     /// Checks whether no compaction is known that could have removed `offset` or a later one.
+    ///
+    /// A gap there is still no evidence of damage. A follower copies its leader's gaps, and the cleaner writes its
+    /// checkpoint only after it has replaced the segments.
     pub(crate) fn is_dense_at(&self, offset: Offset) -> bool {
         self.is_gapless || self.dirty_from.is_some_and(|it| it <= offset)
+    }
+
+    /// Checks whether a checkpoint or the index of a lost segment shows that the log went on after `end`.
+    pub(crate) fn continued_after(&self, end: Offset) -> bool {
+        self.checkpoints.iter().any(|it| *it > Some(end)) || self.leftovers.last() >= Some(&end)
     }
 
     /// Returns the checkpoint's entry for the epoch that contains `offset`.

@@ -170,15 +170,6 @@ fn base_offset(
         let is_inside = range.resume_offset.is_none_or(|it| expected_end <= it);
         return is_inside.then_some(first);
     }
-    let is_one_bit = is_one_bit_from(stored, first.0, first.0);
-    let has_room = range.resume_offset.is_none_or(|it| expected_end <= it);
-    if range.is_dense && is_one_bit && has_room {
-        return Some(first);
-    }
-    if range.defect == Defect::BaseOffset {
-        let is_confirmed = is_one_bit || segment.checkpoints.contains(&Some(expected_end));
-        return (range.resume_offset.is_none() && is_confirmed).then_some(first);
-    }
     let placed = Placed {
         segment,
         position: range.position,
@@ -186,25 +177,36 @@ fn base_offset(
         lowest: first,
         shift_before: range.shift_before,
     };
-    match placed.judge(source) {
-        Placement::Moved(right) => return Some(right),
-        Placement::Ambiguous { .. } => return None,
-        Placement::Confirmed | Placement::Unopposed => {}
+    let placement = placed.judge(source);
+    if let Placement::Moved(right) = placement {
+        return Some(right);
+    }
+    let is_gapless = range.is_dense && segment.is_gapless;
+    let has_room =
+        |base: &Offset| (range.resume_offset).is_none_or(|it| base.plus(span(header)) <= it);
+    let mut others = placed.alternatives(source);
+    others.retain(has_room);
+    let is_one_bit = is_one_bit_from(stored, first.0, first.0) && has_room(&first);
+    let ends_log =
+        range.resume_offset.is_none() && segment.checkpoints.contains(&Some(expected_end));
+    let is_between = stored >= first && segment.can_hold(header) && has_room(&stored);
+    // Only a base offset that cannot be right is replaced. A gap before it does not show that.
+    if range.defect == Defect::BaseOffset || !is_between || ends_log && is_one_bit {
+        let is_only_fit = is_gapless || others == [first];
+        return (ends_log || is_one_bit && is_only_fit).then_some(first);
+    }
+    if matches!(placement, Placement::Ambiguous { .. }) && !segment.keeps_ambiguous {
+        return None;
     }
     // Where the leader epoch disagrees too, either field can be the wrong one.
     let listed = segment.epoch_at(stored).map(|it| it.epoch);
     let has_its_epoch =
         |it| segment.epoch_at(it).map(|it| it.epoch) == Some(header.partition_leader_epoch);
-    let is_between = stored >= first
-        && segment.can_hold(header)
-        && range
-            .resume_offset
-            .is_none_or(|it| header.last_offset() < it);
-    let may_have_moved = !range.is_dense
+    let may_have_moved = !(is_gapless && stored == first)
         && range.defect == Defect::Invalid
         && listed != Some(header.partition_leader_epoch)
-        && placed.alternatives(source).into_iter().any(has_its_epoch);
-    (is_between && !may_have_moved).then_some(stored)
+        && others.into_iter().any(has_its_epoch);
+    (!may_have_moved).then_some(stored)
 }
 
 /// Returns the leader epoch that fits the neighbors.

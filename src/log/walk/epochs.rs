@@ -10,13 +10,15 @@ use crate::format::record_batch::BatchHeader;
 use crate::terms::LeaderEpoch;
 
 /// Returns the epoch that the batch which ends at `end` should have; `None` if nothing contradicts its own.
+///
+/// The error has two epochs that fit equally well.
 pub(super) fn right_epoch(
     source: &mut impl SegmentSource,
     segment: &SegmentContext,
     floor: Floor,
     header: &BatchHeader,
     end: u64,
-) -> Option<LeaderEpoch> {
+) -> Option<Result<LeaderEpoch, [LeaderEpoch; 2]>> {
     let (stored, before) = (header.partition_leader_epoch, floor.epoch);
     let entry = segment.epoch_at(header.base_offset);
     let starts_here = entry.is_some_and(|it| it.start_offset >= floor.offset);
@@ -37,7 +39,7 @@ pub(super) fn right_epoch(
                 |after| after == stored,
             );
         if is_confirmed && !is_unlisted {
-            return Some(listed);
+            return Some(Ok(listed));
         }
     }
     let is_doubted = listed != Some(stored);
@@ -45,9 +47,11 @@ pub(super) fn right_epoch(
     let is_spike = after.is_some_and(|a| {
         a < stored && before.is_none_or(|b| b <= a) && third.map_or(is_doubted, |it| it < stored)
     });
-    let neighbors = || [before, after].into_iter().flatten();
-    let nearest = neighbors().find(is_one_bit).or_else(|| neighbors().next());
-    nearest.filter(|_| is_dip || is_spike)
+    let nearest = match (before, after) {
+        (Some(b), Some(a)) if a != b && is_one_bit(&a) == is_one_bit(&b) => Err([b, a]),
+        _ => Ok(after.filter(is_one_bit).or(before).or(after)?),
+    };
+    (is_dip || is_spike).then_some(nearest)
 }
 
 /// Returns the epochs of the two valid batches from `position`.

@@ -58,7 +58,8 @@ pub(crate) struct BatchWalk<'a> {
     /// Whether neither the checkpoints nor a batch so far show compaction.
     is_dense: bool,
     has_legacy: bool,
-    /// Empty in a log that was never compacted, where the offsets alone show any damage.
+    /// The doubts about single batches that were kept by a decision.
+    kept: Vec<Doubt>,
     producers: HashMap<ProducerId, Producer>,
 }
 
@@ -72,6 +73,7 @@ impl<'a> BatchWalk<'a> {
             epoch: segment.previous_epoch,
             is_dense: segment.is_dense_at(segment.base_offset),
             has_legacy: false,
+            kept: Vec::new(),
             producers: HashMap::default(),
         }
     }
@@ -100,7 +102,8 @@ impl<'a> BatchWalk<'a> {
             return Some(self.not_a_batch(source));
         };
         let end = position + header.size();
-        if let Some(flaw @ (_, until, _)) = self.flaw(source, &header) {
+        let flaw = self.flaw(source, &header);
+        if let Some(flaw @ (_, until, _)) = flaw.filter(|it| !self.keeps(it.2)) {
             self.search.survey(source, position, self.next_offset);
             let after = self.search.at_boundary(source, until, self.floor());
             return Some(Found::Damaged(self.damaged(source, flaw, after)));
@@ -113,20 +116,37 @@ impl<'a> BatchWalk<'a> {
         Some(Found::Batch { position, header })
     }
 
-    /// Checks, after the last part, whether the offsets up to the next segment were lost and not compacted away.
-    ///
-    /// A follower also has gaps above its cleaner's checkpoint, if it copied a compacted leader. `is_next_dense` rules
-    /// that out: it checks that the next segment shows no compaction.
-    /// `next_has_aborts` checks whether the next segment ends an aborted transaction.
-    pub(crate) fn lacks_end(
-        &self,
-        is_next_dense: impl FnOnce() -> bool,
-        next_has_aborts: impl FnOnce() -> bool,
-    ) -> bool {
+    /// Checks whether there is a `doubt` that the operator has decided in favor of the batch, and notes it.
+    fn keeps(&mut self, doubt: Option<Doubt>) -> bool {
+        let kept = doubt.filter(|_| self.segment.keeps_ambiguous);
+        self.kept.extend(kept);
+        kept.is_some()
+    }
+
+    /// Returns, after the last part, the doubts about the batches that were kept by a decision.
+    pub(crate) fn kept(&self) -> impl Iterator<Item = Doubt> {
+        self.search.kept().chain(self.kept.iter().copied())
+    }
+
+    /// Returns the positions in `range` at which runs of intact batches start that may be this log's.
+    pub(crate) fn intact_runs(&self, range: &DamagedRange) -> Vec<u64> {
+        let first = (range.defect != Defect::Invalid).then_some(range.position);
+        let later = self.search.ambiguous_starts(range.position..range.end());
+        first.into_iter().chain(later).collect()
+    }
+
+    /// Checks whether nothing so far suggests that the log was ever compacted, on any broker.
+    fn is_gapless(&self) -> bool {
+        self.is_dense && self.segment.is_gapless
+    }
+
+    /// Checks, after the last part, whether a file proves that the offsets up to the next segment were lost and not
+    /// compacted away.
+    pub(crate) fn lacks_end(&self) -> bool {
         let (segment, end) = (self.segment, self.next_offset);
-        let Some(next) = segment.next_base.filter(|it| end < *it) else {
+        if segment.next_base.is_none_or(|it| it <= end) {
             return false;
-        };
+        }
         // The cleaner keeps a marker as long as its transaction has records.
         let lacks_marker = segment.witnesses.producers.as_ref().is_some_and(|later| {
             let is_open = |id: &ProducerId, record: Offset| {
@@ -136,21 +156,11 @@ impl<'a> BatchWalk<'a> {
             let mut producers = self.producers.iter();
             producers.any(|(id, it)| it.open.is_some_and(|record| !is_open(id, record)))
         });
-        let is_dirty = segment.dirty_from.is_some_and(|from| {
-            let is_known = from > Offset::ZERO;
-            // A snapshot that a recovery has rebuilt does not know a transaction whose batches the cleaner dropped.
-            let lacks_last = || {
-                segment.cleaned_end() == Some(next)
-                    && (segment.has_newer_snapshot() || !next_has_aborts())
-            };
-            is_known && ((end..next).contains(&from) || lacks_last())
-                || self.is_dense && (is_known || segment.len > 0)
-        });
-        segment.names_offset_from(end) || lacks_marker || is_dirty && is_next_dense()
+        segment.names_offset_from(end) || lacks_marker
     }
 
     fn note_producer(&mut self, header: &BatchHeader) {
-        if self.segment.is_gapless || !header.producer_id.is_some() {
+        if !header.producer_id.is_some() {
             return;
         }
         let producer = self.producers.entry(header.producer_id).or_default();
@@ -209,11 +219,19 @@ impl<'a> BatchWalk<'a> {
     fn damaged(
         &mut self,
         source: &mut impl SegmentSource,
-        (defect, _, doubt): Flaw,
+        (defect, _, mut doubt): Flaw,
         mut after: Option<(u64, BatchHeader)>,
     ) -> DamagedRange {
-        if let Some((at, header)) = after.filter(|(at, it)| self.is_loose(source, *at, it)) {
-            after = (self.search).at_boundary(source, at + header.size(), self.floor());
+        if let Some((at, header)) = after {
+            let placement = self.after_damage(source, at, &header);
+            let its_doubt = placement.doubt(header.base_offset);
+            let is_wrong = matches!(placement, Placement::Moved(_));
+            if is_wrong || its_doubt.is_some() && !self.segment.keeps_ambiguous {
+                doubt = doubt.or(its_doubt);
+                after = (self.search).at_boundary(source, at + header.size(), self.floor());
+            } else {
+                self.kept.extend(its_doubt);
+            }
         }
         let end = after.map_or(self.segment.len, |(position, _)| position);
         let after = after.map(|(_, header)| header);
@@ -242,16 +260,15 @@ impl<'a> BatchWalk<'a> {
     }
 
     /// Checks the base offset of the first batch after damage, which no batch before it can contradict.
-    fn is_loose(
+    fn after_damage(
         &self,
         source: &mut impl SegmentSource,
         position: u64,
         header: &BatchHeader,
-    ) -> bool {
-        let segment = self.segment;
+    ) -> Placement {
+        let (segment, placed) = (self.segment, self.placed(position, header));
         if !self.is_dense {
-            let placement = self.placed(position, header).judge(source);
-            return !matches!(placement, Placement::Confirmed | Placement::Unopposed);
+            return placed.judge(source);
         }
         let end = position + header.size();
         let log_end = segment.checkpoints.into_iter().flatten().max();
@@ -269,37 +286,59 @@ impl<'a> BatchWalk<'a> {
         let right = following.map(|it| it.plus(-span(header)));
         // A lost sector can end inside the base offset.
         let is_split = position % SECTOR + LOG_OVERHEAD_I64.unsigned_abs() > SECTOR;
-        right.is_some_and(|it| {
-            it >= self.next_offset
-                && (is_one_bit_from(header.base_offset, it.0, it.0)
-                    || is_split && it != header.base_offset)
-        })
+        let stored = header.base_offset;
+        let Some(other) = right.filter(|it| {
+            *it >= self.next_offset
+                && (is_one_bit_from(stored, it.0, it.0) || is_split && *it != stored)
+        }) else {
+            return Placement::Unopposed;
+        };
+        // A checkpoint can be older than the last batch, and a gap after a batch can be the cleaner's.
+        let ends_log = end == segment.len && segment.next_base.is_none();
+        if !ends_log && other < stored {
+            return Placement::Moved(other);
+        }
+        let is_announced = header_at(source, self.position)
+            .is_some_and(|it| self.position + it.size() == position && it.next_offset() == stored);
+        match placed.judge(source) {
+            Placement::Unopposed if !is_announced => Placement::Ambiguous { other, until: end },
+            placement => placement,
+        }
     }
 
     /// Checks the fields outside the checksum of the batch at the walk's position.
     fn flaw(&mut self, source: &mut impl SegmentSource, header: &BatchHeader) -> Option<Flaw> {
         let (stored, end) = (header.base_offset, self.position + header.size());
         let is_in_sequence = stored == self.next_offset;
-        let placement = if self.is_dense {
+        let mut placement = if self.is_dense {
             Placement::Unopposed
         } else {
             self.placed(self.position, header).judge(source)
         };
         match placement {
-            Placement::Moved(right) => return Some((Defect::Moved(right), end, None)),
+            Placement::Moved(_) => {}
             Placement::Confirmed if stored >= self.next_offset => {}
             _ if is_in_sequence => {}
             _ => {
                 if let Some((defect, until)) = self.misplaced(source, header, end) {
                     return Some((defect, until, None));
                 }
+                if self.is_dense && stored > self.next_offset {
+                    placement = self.after_first_gap(source, header, end);
+                }
             }
         }
-        if let Placement::Ambiguous { other, until } = placement {
-            let doubt = Doubt::BaseOffset { stored, other };
-            return Some((Defect::Unplaced, until, Some(doubt)));
+        match placement {
+            Placement::Moved(right) => return Some((Defect::Moved(right), end, None)),
+            Placement::Ambiguous { until, .. } => {
+                return Some((Defect::Unplaced, until, placement.doubt(stored)));
+            }
+            Placement::Confirmed | Placement::Unopposed => {}
         }
-        let epoch = epochs::right_epoch(source, self.segment, self.floor(), header, end)?;
+        let epoch = match epochs::right_epoch(source, self.segment, self.floor(), header, end)? {
+            Ok(epoch) => epoch,
+            Err(both) => return Some((Defect::Unplaced, end, Some(Doubt::Epoch(both)))),
+        };
         // Within a gap, the batch may as well have moved into the offsets of another epoch.
         let has_its_epoch = |it: &Offset| {
             let listed = self.segment.epoch_at(*it);
@@ -309,7 +348,8 @@ impl<'a> BatchWalk<'a> {
             .placed(self.position, header)
             .alternatives(source)
             .into_iter();
-        let may_have_moved = !self.is_dense && placement != Placement::Confirmed;
+        let may_have_moved =
+            !(self.is_gapless() && is_in_sequence) && placement != Placement::Confirmed;
         Some(
             match others.find(has_its_epoch).filter(|_| may_have_moved) {
                 Some(other) => {

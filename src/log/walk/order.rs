@@ -1,5 +1,6 @@
 //! Finds the batch whose base offset is wrong, where the offsets of neighbors contradict each other.
 
+use super::placement::Placement;
 use super::source::{SegmentSource, header_at, valid_at};
 use super::{BatchWalk, Defect, is_one_bit_from, span};
 use crate::format::record_batch::BatchHeader;
@@ -25,7 +26,9 @@ impl BatchWalk<'_> {
         if is_continued || !self.segment.can_hold(header) {
             return wrong_if(!is_continued);
         }
-        if direct.is_none() && self.is_raised_before_damage(source, header, end) {
+        // The header of a damaged successor can still show where this batch ended.
+        let following = header_at(source, end).map(|it| it.base_offset);
+        if direct.is_none() && following == Some(self.next_offset.plus(span(header))) {
             return wrong_if(true);
         }
         let successor = direct.map(|it| (end, it)).or_else(|| {
@@ -38,35 +41,48 @@ impl BatchWalk<'_> {
                 let after_both = position + next.size();
                 let third = valid_at(source, after_both, len);
                 let limit = third.map(|it| it.base_offset).or(self.segment.next_base);
-                let is_raised = self.causes_overlap(header, &next, limit);
+                let is_raised = self.causes_overlap(source, header, &next, limit);
                 is_raised.map_or(Some((Defect::Overlap, after_both)), wrong_if)
             }
             None => wrong_if(self.segment.next_base.is_none() && self.raises_log_end(header)),
         }
     }
 
-    /// Judges a gap in a dense log before a batch that damage or missing offsets follow.
-    fn is_raised_before_damage(
+    /// Judges the first gap of a log, before a batch that overlaps no other.
+    ///
+    /// One flipped bit explains it as well as compaction does if the successor that would tell them apart is damaged,
+    /// or was never written.
+    pub(super) fn after_first_gap(
         &self,
         source: &mut impl SegmentSource,
         header: &BatchHeader,
         end: u64,
-    ) -> bool {
-        let following = if end < self.segment.len {
-            Some(header_at(source, end).map(|it| it.base_offset))
+    ) -> Placement {
+        let (segment, other) = (self.segment, self.next_offset);
+        let placed = self.placed(self.position, header);
+        let lacks_successor = if end < segment.len {
+            let following = header_at(source, end).map(|it| it.base_offset);
+            following != Some(header.next_offset())
+                && valid_at(source, end, segment.len).is_none_or(|it| !segment.can_hold(&it))
         } else {
-            self.segment.next_base.map(Some)
+            segment.is_gapless && segment.next_base.is_none() && !header.attributes.is_control()
         };
-        self.is_dense
+        let is_open = lacks_successor
             && header.records_count > 0
-            && following.is_some_and(|it| it != Some(header.next_offset()))
-            && is_one_bit_from(header.base_offset, self.next_offset.0, self.next_offset.0)
+            && is_one_bit_from(header.base_offset, other.0, other.0)
+            && !segment.checkpoints.contains(&Some(header.next_offset()))
+            && !placed.is_lowest();
+        match placed.judge(source) {
+            Placement::Unopposed if is_open => Placement::Ambiguous { other, until: end },
+            placement => placement,
+        }
     }
 
     /// Decides whether this batch was raised, or the `next` one lowered; `None` if both fit equally well. `limit` is the
     /// offset that follows both.
     fn causes_overlap(
         &self,
+        source: &mut impl SegmentSource,
         header: &BatchHeader,
         next: &BatchHeader,
         limit: Option<Offset>,
@@ -76,14 +92,24 @@ impl BatchWalk<'_> {
             return Some(false);
         }
         let highest = limit.map_or(i64::MAX, |it| it.0.saturating_sub(span(next)));
-        if room == self.next_offset.0 || highest < header.next_offset().0 {
+        let ends_log =
+            limit.is_none() && self.segment.checkpoints.contains(&Some(next.next_offset()));
+        if ends_log || highest < header.next_offset().0 {
             return Some(true);
         }
-        let may_be_raised = is_one_bit_from(header.base_offset, self.next_offset.0, room);
+        let placed = self.placed(self.position, header);
+        match placed.judge(source) {
+            _ if placed.is_lowest() => return Some(false),
+            Placement::Confirmed if limit.is_some() => return Some(false),
+            Placement::Moved(_) => return Some(true),
+            _ => {}
+        }
+        let may_be_raised = room == self.next_offset.0
+            || is_one_bit_from(header.base_offset, self.next_offset.0, room);
         let may_be_lowered = is_one_bit_from(next.base_offset, header.next_offset().0, highest);
         if may_be_raised == may_be_lowered {
             // Without compaction, the gap before this batch speaks against it.
-            return self.is_dense.then_some(true);
+            return self.is_gapless().then_some(true);
         }
         Some(may_be_raised)
     }
@@ -97,12 +123,6 @@ impl BatchWalk<'_> {
         let is_real_gap = checkpoints().any(|it| it == header.next_offset());
         // Salvage itself leaves a gap before an empty batch or a restored marker.
         let is_data = header.records_count > 0 && !header.attributes.is_control();
-        let is_gapless = self.is_dense;
-        !is_real_gap
-            && if is_confirmed {
-                is_one_bit || is_gapless && is_data
-            } else {
-                is_one_bit && is_gapless && is_data
-            }
+        !is_real_gap && is_confirmed && (is_one_bit || self.is_gapless() && is_data)
     }
 }

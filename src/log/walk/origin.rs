@@ -7,8 +7,10 @@
 //! | The other files | A seam beside the run is unexplained | Both are explained |
 //! |---|---|---|
 //! | Speak for the run | Kept | Kept |
-//! | Are silent | Ambiguous, unless the run is long, or ends exactly as the segment does | Kept |
+//! | Are silent | Ambiguous, unless the run is long, or starts or ends exactly as the segment does | Kept |
 //! | Speak against it | Foreign | Ambiguous |
+//!
+//! A run that starts the segment at its base offset is foreign only if two files speak against it.
 
 use std::ops::Range;
 
@@ -21,7 +23,7 @@ use crate::format::Cursor;
 use crate::format::compression::Compression;
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC};
 use crate::format::zeros::are_zeros;
-use crate::terms::{Offset, limits};
+use crate::terms::{Offset, Order, limits};
 
 /// A longer run is not taken for a misdirected write unless a file speaks against it.
 const LONG_RUN: u64 = 1 << 20;
@@ -36,6 +38,25 @@ pub(super) struct Excluded {
     pub(super) range: Range<u64>,
     /// The first and the last offset of the batches, if they may be this log's after all.
     pub(super) ambiguous: Option<[Offset; 2]>,
+}
+
+/// The result of a [`Survey`].
+#[derive(Debug, Default)]
+pub(super) struct Origins {
+    /// In ascending order.
+    pub(super) excluded: Vec<Excluded>,
+    /// The first and the last offset of each ambiguous run that is kept by a decision.
+    pub(super) kept: Vec<[Offset; 2]>,
+}
+
+/// Whose batches a run has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Origin {
+    Own,
+    /// Only the segment's name speaks for it. It is the log's own unless it overlaps later batches.
+    Named,
+    Ambiguous,
+    Foreign,
 }
 
 /// The invalid bytes from the end of a run to the next one, or to the end of the file.
@@ -84,9 +105,10 @@ impl<'a> Survey<'a> {
         source: &mut impl SegmentSource,
         position: u64,
         expected: Offset,
-    ) -> Option<Vec<Excluded>> {
+    ) -> Option<Origins> {
         let mut left = self.seam(source, position, expected);
         let mut continues_log = position > 0 && left.is_bridge;
+        let mut runs = Vec::new();
         while let Some(first) = left.next {
             let mut run = Run {
                 range: left.end..left.end,
@@ -94,19 +116,48 @@ impl<'a> Survey<'a> {
                 next_offset: first.base_offset,
                 votes: Votes::default(),
             };
-            let known = self.excluded.len();
             let right = self.follow(source, &mut run)?;
             let is_suspect = !(left.is_explained && (right.is_explained || right.is_garbled));
-            let is_own = std::mem::take(&mut continues_log);
-            if let Some(excluded) = self.judge(source, &run, is_suspect).filter(|_| !is_own) {
-                let mut later = self.excluded.split_off(known);
-                later.retain(|it| it.range.start >= run.range.end);
-                self.excluded.push(excluded);
-                self.excluded.append(&mut later);
-            }
+            let origin = if std::mem::take(&mut continues_log) {
+                Origin::Own
+            } else {
+                self.judge(source, &run, &right, is_suspect)
+            };
+            runs.push((run, origin));
             left = right;
         }
-        Some(self.excluded)
+        Some(self.settle(&runs, expected))
+    }
+
+    /// Excludes the runs that are not the log's. No run is kept at the cost of one that is proven.
+    fn settle(mut self, runs: &[(Run, Origin)], mut floor: Offset) -> Origins {
+        let mut kept = Vec::new();
+        let mut own = runs.iter().filter(|it| it.1 == Origin::Own).peekable();
+        for (run, origin) in runs {
+            own.next_if(|it| it.0.range == run.range);
+            let limit = own.peek().map(|it| it.0.first.base_offset);
+            let fits = floor <= run.first.base_offset
+                && (limit.or(self.segment.next_base)).is_none_or(|it| run.next_offset <= it);
+            let offsets = [run.first.base_offset, run.next_offset.plus(-1)];
+            match origin {
+                Origin::Own => {}
+                Origin::Named if fits => {}
+                Origin::Ambiguous if fits && self.segment.keeps_ambiguous => kept.push(offsets),
+                _ => {
+                    self.excluded.push(Excluded {
+                        range: run.range.clone(),
+                        ambiguous: (*origin != Origin::Foreign).then_some(offsets),
+                    });
+                    continue;
+                }
+            }
+            floor = run.next_offset;
+        }
+        let mut excluded = self.excluded;
+        excluded.order_by_key(|it| it.range.start);
+        // An excluded run absorbs its bridges.
+        excluded.dedup_by(|inner, outer| inner.range.start < outer.range.end);
+        Origins { excluded, kept }
     }
 
     /// Extends a run across its bridges, and returns the seam after it. Returns `None` to end the pass early.
@@ -140,8 +191,9 @@ impl<'a> Survey<'a> {
         &self,
         source: &mut impl SegmentSource,
         run: &Run,
+        right: &Seam,
         is_suspect: bool,
-    ) -> Option<Excluded> {
+    ) -> Origin {
         let (segment, Range { start, end }) = (self.segment, run.range.clone());
         // A wrong first base offset and a damaged end are two faults, unless the batches are foreign.
         let starts_early = start == 0
@@ -152,24 +204,27 @@ impl<'a> Survey<'a> {
         let ends_exactly = end == segment.len
             && (!segment.is_dense_at(segment.base_offset)
                 || segment.next_base.is_none_or(|it| it == run.next_offset));
-        let is_foreign = match run.votes.result() {
-            (pro, contra) if pro > contra => return None,
+        let is_cut_file = start == 0 && right.next.is_none() && segment.next_base.is_some();
+        let listed = segment.epoch_at(run.first.base_offset);
+        let starts_exactly = start == 0
+            && run.first.base_offset == segment.base_offset
+            && listed.is_none_or(|it| it.epoch == run.first.partition_leader_epoch);
+        match run.votes.result() {
+            (pro, contra) if pro > contra => Origin::Own,
             // A file that also ends at another offset than the segment can be a whole foreign one.
             (pro, contra)
                 if pro == contra
                     && !is_suspect
-                    && (pro == 0 || end < segment.len || ends_exactly) =>
+                    && (pro == 0 || end < segment.len && !is_cut_file || ends_exactly) =>
             {
-                return None;
+                Origin::Own
             }
-            (0, 0) if lengths_before(source, start).contains(&(end - start)) => true,
-            (0, 0) if ends_exactly => return None,
-            (pro, contra) => is_suspect && pro == 0 && contra > 0,
-        };
-        Some(Excluded {
-            range: start..end,
-            ambiguous: (!is_foreign).then(|| [run.first.base_offset, run.next_offset.plus(-1)]),
-        })
+            (0, 0) if lengths_before(source, start).contains(&(end - start)) => Origin::Foreign,
+            (0, 0) if ends_exactly => Origin::Own,
+            (0, 0) if starts_exactly => Origin::Named,
+            (0, contra) if is_suspect && contra > usize::from(starts_exactly) => Origin::Foreign,
+            _ => Origin::Ambiguous,
+        }
     }
 
     /// Returns the seam that starts at `start`, after a batch that ends with `expected`. It can be empty.

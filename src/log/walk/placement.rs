@@ -1,13 +1,13 @@
 //! Finds a wrong base offset that overlaps no other batch, because it stays within a gap of a compacted log.
 //!
-//! The evidence is the indexes, the snapshot, the cleaner's checkpoint and the producer's sequence numbers. An index has
+//! The evidence is the indexes, the snapshot and the producer's sequence numbers. An index has
 //! no checksum either, so one index against one base offset is ambiguous.
 
 use std::ops::RangeInclusive;
 
 use super::source::{SegmentSource, fits, header_at, valid_at};
 use super::witnesses::{describes, differ_in_one_bit};
-use super::{SegmentContext, span};
+use super::{Doubt, SegmentContext, span};
 use crate::format::record_batch::{BatchHeader, MAGIC};
 use crate::terms::Offset;
 
@@ -25,6 +25,16 @@ pub(super) enum Placement {
     Moved(Offset),
     /// It may be `other`. The batches up to the position `until` are in doubt.
     Ambiguous { other: Offset, until: u64 },
+}
+
+impl Placement {
+    /// Returns what is unsure about a batch whose header has the base offset `stored`.
+    pub(super) fn doubt(self, stored: Offset) -> Option<Doubt> {
+        match self {
+            Self::Ambiguous { other, .. } => Some(Doubt::BaseOffset { stored, other }),
+            Self::Confirmed | Self::Unopposed | Self::Moved(_) => None,
+        }
+    }
 }
 
 /// A batch with a valid checksum, and what came before it.
@@ -78,6 +88,11 @@ impl Placed<'_> {
         flips.filter(move |it| room.contains(it))
     }
 
+    /// Checks whether the producer's sequence numbers skip as much as the offsets, so that no lower base offset fits.
+    pub(super) fn is_lowest(&self) -> bool {
+        self.shift_before.is_some() && self.shift_before == shift(self.header)
+    }
+
     pub(super) fn judge(&self, source: &mut impl SegmentSource) -> Placement {
         let (stored, following) = (self.header.base_offset, self.following(source));
         let room = self.room(following);
@@ -89,9 +104,11 @@ impl Placed<'_> {
             return Placement::Confirmed;
         }
         named.retain(|it| room.contains(it) && differ_in_one_bit(it.0, stored.0));
+        let overlaps = !room.contains(&stored);
         let by_sequence = self.by_sequence(source, room);
         match (named.as_slice(), by_sequence) {
             ([first, second, ..], _) if first == second => Placement::Moved(*first),
+            ([one], _) if overlaps => Placement::Moved(*one),
             ([one], Placement::Moved(other) | Placement::Ambiguous { other, .. })
                 if *one == other =>
             {
@@ -123,17 +140,12 @@ impl Placed<'_> {
         let abort = aborts.get(aborts.partition_point(|it| it.last_offset < first));
         let abort = abort
             .filter(|it| header.attributes.is_control() && it.producer_id == header.producer_id);
-        // The cleaner keeps the last batch of each run. The time index usually names that batch too.
-        let cleaned = (segment.cleaned_end())
-            .filter(|_| segment.witnesses.times.is_empty() && is_bounded)
-            .map(|it| it.plus(-1));
         let last_offsets = [
             snapshot,
             snapshot,
             indexed,
             segment.timed_offset(header),
             abort.map(|it| it.last_offset),
-            cleaned,
         ];
         let last_offsets = last_offsets.into_iter().flatten();
         last_offsets.map(|it| it.plus(-delta)).collect()

@@ -24,7 +24,7 @@ pub(crate) enum Defect {
     BaseOffset,
     /// The checksum is valid, and other files prove that the base offset is this one.
     Moved(Offset),
-    /// The checksum is valid, but the base offset may be wrong.
+    /// The checksum is valid, but the base offset or the leader epoch is in doubt.
     Unplaced,
     /// This batch overlaps the next valid one, and either base offset can be the wrong one. The range has both.
     Overlap,
@@ -39,6 +39,8 @@ pub(crate) enum Doubt {
     Origin([Offset; 2]),
     /// The base offset is `stored` or `other`.
     BaseOffset { stored: Offset, other: Offset },
+    /// The leader epoch is wrong, and that of either neighbor fits.
+    Epoch([LeaderEpoch; 2]),
     /// Either the base offset is `other`, or the leader epoch is `epoch`.
     OffsetOrEpoch {
         stored: Offset,
@@ -57,7 +59,10 @@ impl Doubt {
             ),
             Self::BaseOffset { stored, other } => format!(
                 "an intact batch starts either at offset {stored}, as its header says, or at offset {other}, as an \
-                 index or its producer's sequence numbers say"
+                 index, a neighbor or its producer's sequence numbers suggest"
+            ),
+            Self::Epoch([before, after]) => format!(
+                "an intact batch has a wrong leader epoch, which should be either {before} or {after}"
             ),
             Self::OffsetOrEpoch {
                 stored,

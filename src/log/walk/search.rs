@@ -6,9 +6,9 @@
 
 use std::ops::Range;
 
-use super::origin::{Excluded, Survey};
+use super::origin::{Excluded, Origins, Survey};
 use super::source::{SegmentSource, fits, header_at, legacy_at, valid_at};
-use super::{DamagedRange, SegmentContext};
+use super::{DamagedRange, Doubt, SegmentContext};
 use crate::format::Cursor;
 use crate::format::batch::HEADER_UP_TO_MAGIC;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
@@ -50,8 +50,8 @@ pub(super) struct Search<'a> {
     segment: &'a SegmentContext,
     /// How many more bytes may be checksummed for candidates. The limit keeps the search linear; `None` once it is hit.
     budget: Option<u64>,
-    /// In ascending order; `None` until the rest of the segment is surveyed.
-    excluded: Option<Vec<Excluded>>,
+    /// `None` until the rest of the segment is surveyed.
+    origins: Option<Origins>,
 }
 
 impl<'a> Search<'a> {
@@ -60,7 +60,7 @@ impl<'a> Search<'a> {
         Self {
             segment,
             budget: Some(budget.saturating_add(8 << 20)),
-            excluded: None,
+            origins: None,
         }
     }
 
@@ -71,13 +71,13 @@ impl<'a> Search<'a> {
         position: u64,
         expected: Offset,
     ) {
-        if self.excluded.is_none() {
-            self.excluded = Survey::new(self.segment).run(source, position, expected);
+        if self.origins.is_none() {
+            self.origins = Survey::new(self.segment).run(source, position, expected);
         }
     }
 
     fn excluded_from(&self, position: u64) -> impl Iterator<Item = &Excluded> {
-        let all = self.excluded.as_deref().unwrap_or_default();
+        let all = self.origins.as_ref().map_or(&[][..], |it| &it.excluded);
         all.iter()
             .skip(all.partition_point(|it| it.range.end <= position))
     }
@@ -97,6 +97,19 @@ impl<'a> Search<'a> {
             inside().next().map(|it| it.range.start),
             inside().find_map(|it| it.ambiguous),
         )
+    }
+
+    /// Returns the position of each ambiguous run in `range`.
+    pub(super) fn ambiguous_starts(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
+        let later = self.excluded_from(range.start);
+        let inside = later.take_while(move |it| it.range.start < range.end);
+        inside.filter_map(|it| it.ambiguous.map(|_| it.range.start))
+    }
+
+    /// Returns the doubts about the runs that are kept by a decision.
+    pub(super) fn kept(&self) -> impl Iterator<Item = Doubt> {
+        let runs = self.origins.iter().flat_map(|it| &it.kept);
+        runs.copied().map(Doubt::Origin)
     }
 
     pub(super) fn gave_up(&self) -> bool {

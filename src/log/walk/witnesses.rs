@@ -45,20 +45,6 @@ impl SegmentContext {
         later.take_while(move |it| it.last_offset <= last)
     }
 
-    /// Returns the cleaner's checkpoint if a batch must end there. The cleaner keeps that batch, unless it was aborted.
-    pub(super) fn cleaned_end(&self) -> Option<Offset> {
-        let mut producers = self.witnesses.producers.iter().flatten();
-        let is_open = producers.any(|it| it.current_txn_first_offset.is_some());
-        self.dirty_from.filter(|_| !is_open)
-    }
-
-    /// Checks whether the snapshot knows a later batch than the segment has. It was then not rebuilt from the segment.
-    pub(super) fn has_newer_snapshot(&self) -> bool {
-        let mut producers = self.witnesses.producers.iter().flatten();
-        let newest = self.witnesses.times.last();
-        newest.is_some_and(|newest| producers.any(|it| it.timestamp > newest.timestamp))
-    }
-
     /// Checks whether a file names an offset from `end` up to the next segment, which some batch must have had.
     pub(crate) fn names_offset_from(&self, end: Offset) -> bool {
         let missing = end..self.next_base.unwrap_or(end);
@@ -118,6 +104,7 @@ impl Votes {
             None if position == 0 => segment.base_offset,
             None => header.base_offset,
         };
+        let misses = [self.index, self.times, self.snapshot].map(|it| it.misses);
         self.add_index(segment, position, header);
         self.add_times(segment, after.min(header.base_offset), header);
         let is_data = header.records_count > 0 && !header.attributes.is_control();
@@ -136,17 +123,44 @@ impl Votes {
                 && header.base_offset < segment.base_offset.plus(span(&first));
         }
         if let Some((at, previous)) = self.previous.filter(|_| after == header.base_offset) {
-            // Kafka names a new segment after its first batch.
+            // Kafka names a new segment after its first batch. Compaction explains a later start, but no other epoch.
+            let has_other_epoch = |it: &BatchHeader| {
+                let listed = segment.epoch_at(it.base_offset);
+                listed.is_some_and(|listed| listed.epoch != it.partition_leader_epoch)
+            };
             let starts_late = at == 0
                 && previous.base_offset > segment.base_offset
                 && !previous.attributes.is_control()
                 && previous.records_count > 0
                 && segment.previous_epoch.is_some()
-                && segment.is_dense_at(segment.base_offset);
+                && segment.is_dense_at(segment.base_offset)
+                && (segment.is_gapless || has_other_epoch(&previous) && has_other_epoch(header));
             self.is_out_of_place |=
                 starts_late || !segment.can_hold(&previous) && !segment.can_hold(header);
         }
+        // One wrong base offset contradicts every file, but says nothing against the batches around it.
+        let may_have_moved = self.previous.is_some_and(|(_, previous)| {
+            differ_in_one_bit(header.base_offset.0, after.0) && segment.is_dense_at(after)
+                || after != header.base_offset
+                    && segment.can_hold(&previous)
+                    && !segment.can_hold(header)
+        });
         self.previous = Some((position, *header));
+        let is_moved_first = position == 0
+            && !segment.can_hold(header)
+            && (0..64).any(|bit| {
+                let base_offset = Offset(header.base_offset.0 ^ (1 << bit));
+                segment.can_hold(&BatchHeader {
+                    base_offset,
+                    ..*header
+                }) && (base_offset == after || !segment.is_gapless)
+            });
+        if may_have_moved || is_moved_first {
+            [self.index.misses, self.times.misses, self.snapshot.misses] = misses;
+        }
+        if may_have_moved {
+            self.skip();
+        }
     }
 
     /// Notes a damaged batch. The entries that describe it must not count against its neighbors.

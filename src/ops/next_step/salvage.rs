@@ -21,6 +21,8 @@ struct Questions<'a> {
     progress: &'a mut dyn Observer,
     /// The first offsets of the transactions whose outcome no file shows.
     transactions: BTreeSet<Offset>,
+    /// The number of ranges with ambiguous batches.
+    ambiguous: usize,
 }
 
 impl Observer for Questions<'_> {
@@ -29,8 +31,9 @@ impl Observer for Questions<'_> {
     }
 
     fn on_scanned(&mut self, plan: &RecoveryPlan) -> Result<(), OpError> {
-        let refusals = plan.partitions().flat_map(refusals);
-        self.transactions = refusals.filter_map(|it| it.offset).collect();
+        let all = || plan.partitions().flat_map(refusals);
+        self.transactions = all().filter_map(|it| it.offset).collect();
+        self.ambiguous = all().filter(|it| it.position.is_some()).count();
         Ok(())
     }
 }
@@ -55,18 +58,20 @@ impl Advisor<'_> {
     /// Returns a salvage with the decisions that it needs, and what it does, if it keeps more of `scanned` than `best`.
     ///
     /// It aborts each transaction whose outcome is unknown. That delivers no aborted record, and a truncation would
-    /// not commit the transaction either.
+    /// not commit the transaction either. It keeps ambiguous batches, and drops only those that overlap others.
     pub(super) fn decided_salvage(
         &mut self,
         (scanned, partition): (&PartitionPlan, &TopicPartition),
         best: Option<&Repair>,
     ) -> Option<(Step, String)> {
         let mut choices = SalvageChoices::default();
+        let mut undecided = 0;
         let (step, plan) = loop {
             let step = self.salvage_step(partition, choices.clone());
             let mut questions = Questions {
                 progress: &mut self.observer,
                 transactions: BTreeSet::new(),
+                ambiguous: 0,
             };
             let mut planner = Planner {
                 context: &step.context,
@@ -78,14 +83,19 @@ impl Advisor<'_> {
             if let Ok(draft) = planner.plan(&step.request) {
                 break (step, draft?.made.plan);
             }
+            // The batches come first, because they can hold the markers.
+            if questions.ambiguous > 0 && !choices.drops_ambiguous {
+                choices.drops_ambiguous = choices.keeps_ambiguous;
+                choices.keeps_ambiguous = questions.ambiguous != undecided;
+                undecided = questions.ambiguous;
+                continue;
+            }
             // One decision can show that the producer's next transaction needs one too.
             let decided = choices.transactions.len();
             let open = questions.transactions.into_iter();
             let aborts = open.map(|first| (first, TransactionOutcome::Abort));
             choices.transactions.extend(aborts);
-            if choices.transactions.len() == decided
-                && std::mem::replace(&mut choices.drops_ambiguous, true)
-            {
+            if choices.transactions.len() == decided {
                 return None;
             }
         };
@@ -120,12 +130,11 @@ fn action(partition: &TopicPartition, choices: &SalvageChoices) -> String {
         let transactions = plural(count, "transaction", "transactions");
         format!(", and abort {transactions} whose outcome no file shows")
     });
-    let drops = choices
-        .drops_ambiguous
-        .then_some(" without the batches that may not be its own");
-    format!(
-        "salvage {partition}{}{}",
-        drops.unwrap_or_default(),
-        aborts.unwrap_or_default()
-    )
+    let batches = match (choices.keeps_ambiguous, choices.drops_ambiguous) {
+        (true, true) => " with the ambiguous batches that overlap no others",
+        (true, false) => " with the batches that may not be its own",
+        (false, true) => " without the batches whose offsets overlap",
+        (false, false) => "",
+    };
+    format!("salvage {partition}{batches}{}", aborts.unwrap_or_default())
 }

@@ -4,6 +4,7 @@ use crate::log::FindingCode;
 use crate::ops::Exit;
 use crate::ops::broker::{Inspection, inspection};
 use crate::plan::{LogDirPlan, RecoveryPlan};
+use crate::present::offline::salvage::loses_records;
 use crate::present::offline::{has_steps, misses_clean_marker};
 
 /// Returns the exit code of a command that only shows `plan`.
@@ -19,7 +20,7 @@ pub(crate) fn exit_of_shown(inspection: &Inspection, plan: &RecoveryPlan) -> Exi
 
 /// Returns the exit code of `--apply` for a plan that has nothing to apply.
 pub(crate) fn exit_without_job(inspection: &Inspection, plan: &RecoveryPlan) -> Exit {
-    if is_complete(inspection, plan) {
+    if is_complete(inspection, plan) && !loses_records(plan) {
         Exit::Ok
     } else {
         Exit::Findings

@@ -357,6 +357,7 @@ impl Planner<'_> {
         spec.salvage.from = from.transpose()?;
         spec.salvage.no_other_copy = choices.no_other_copy;
         spec.salvage.accepts_large_correction = choices.accepts_large_correction;
+        spec.salvage.keeps_ambiguous = choices.keeps_ambiguous;
         spec.salvage.drops_ambiguous = choices.drops_ambiguous;
         spec.salvage.transactions = choices.transactions.clone();
         let made = self.scan(spec)?;

@@ -229,6 +229,7 @@ impl Request {
                     "--accept-large-correction",
                     choices.accepts_large_correction,
                 ));
+                words.extend(switch("--keep-ambiguous", choices.keeps_ambiguous));
                 words.extend(switch("--drop-ambiguous", choices.drops_ambiguous));
                 for (first, outcome) in &choices.transactions {
                     let outcome = match outcome {

@@ -16,6 +16,7 @@ pub(crate) struct SalvageChoices {
     pub(crate) from: Option<PathBuf>,
     pub(crate) no_other_copy: bool,
     pub(crate) accepts_large_correction: bool,
+    pub(crate) keeps_ambiguous: bool,
     pub(crate) drops_ambiguous: bool,
     pub(crate) transactions: BTreeMap<Offset, TransactionOutcome>,
 }

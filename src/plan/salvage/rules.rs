@@ -6,7 +6,7 @@ use crate::format::compression::Compression;
 use crate::format::quantity::size_text;
 use crate::log::{Corrected, Correction, DamagedRange, Defect, Finding, SegmentSource, valid_at};
 use crate::plan::RecoveryInputs;
-use crate::terms::{Offset, ProducerId, shell};
+use crate::terms::{Offset, Position, ProducerId, shell};
 
 /// Above this size, other damage looks like one flipped bit too often: 0.2 percent of the time, and more.
 const LARGE_BATCH: u64 = 1 << 20;
@@ -14,7 +14,10 @@ const USE_DONOR: &str =
     "Copy the batches from another replica with --bootstrap HOST:PORT or --from PARTITION_DIR.";
 const USE_BACKUP: &str =
     "If you have a backup, copy the batches from it with --from PARTITION_DIR.";
-const DROP_AMBIGUOUS: &str = "To give these batches up, run krescue salvage with --drop-ambiguous.";
+const KEEP_AMBIGUOUS: &str =
+    "To keep these batches as they are, run krescue salvage with --keep-ambiguous.";
+const DROP_AMBIGUOUS: &str = "To give these batches up, save them with krescue export --keep-ambiguous, and run \
+                              krescue salvage with --drop-ambiguous.";
 
 /// One reason why a partition is not salvaged.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,6 +29,8 @@ pub(crate) struct Refusal {
     next_if_sole: Option<String>,
     /// The first offset of the transaction that needs a decision.
     transaction: Option<Offset>,
+    /// The position of the ambiguous batches that need a decision.
+    ambiguous: Option<Position>,
 }
 
 impl Refusal {
@@ -35,6 +40,7 @@ impl Refusal {
             next: next.into(),
             next_if_sole: None,
             transaction: None,
+            ambiguous: None,
         }
     }
 
@@ -51,6 +57,13 @@ impl Refusal {
         Self::new(cause, next).if_sole("Choose another repair in krescue recover.")
     }
 
+    fn about(self, range: &DamagedRange) -> Self {
+        Self {
+            ambiguous: Some(Position(range.position)),
+            ..self
+        }
+    }
+
     fn if_sole(self, next: impl Into<String>) -> Self {
         Self {
             next_if_sole: Some(next.into()),
@@ -63,6 +76,7 @@ impl Refusal {
         let next = self.next_if_sole.as_ref().filter(|_| is_sole);
         Finding {
             offset: self.transaction,
+            position: self.ambiguous,
             ..refusal::finding(&self.cause).next(next.unwrap_or(&self.next))
         }
     }
@@ -116,11 +130,12 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
 }
 
 /// Refuses to drop intact batches that may be right. So are those for which there is no room, because their neighbor may
-/// be the wrong one.
+/// be the wrong one. `would_keep` says that the operator keeps all batches that fit.
 pub(crate) fn check_ambiguous(
     source: &mut impl SegmentSource,
     range: &DamagedRange,
     file: &str,
+    would_keep: bool,
 ) -> Option<Refusal> {
     if let Some(doubt) = range.doubt {
         let cause = format!(
@@ -128,7 +143,13 @@ pub(crate) fn check_ambiguous(
             range.position,
             doubt.readings()
         );
-        return Some(Refusal::without_donor(cause, DROP_AMBIGUOUS));
+        let keep = if would_keep {
+            "These batches cannot stay, because their offsets overlap others."
+        } else {
+            KEEP_AMBIGUOUS
+        };
+        let or = format!("{keep} {DROP_AMBIGUOUS}");
+        return Some(Refusal::without_donor(cause, &or).about(range));
     }
     if range.starts_foreign() {
         return None;
@@ -148,6 +169,7 @@ pub(crate) fn check_ambiguous(
         );
         Refusal::new(cause, format!("{USE_DONOR} Or refetch the replica from the leader."))
             .if_sole(format!("{USE_BACKUP} {DROP_AMBIGUOUS}"))
+            .about(range)
     })
 }
 

@@ -1,7 +1,8 @@
 //! Sums up the salvages of a plan.
 
+use crate::log::FindingCode;
 use crate::plan::salvage::{RangeRepair, Salvage};
-use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan};
 use crate::present::text::{plural, sentence};
 
 /// Returns the partitions that a plan salvages.
@@ -12,7 +13,9 @@ pub(crate) fn salvaged(plan: &RecoveryPlan) -> impl Iterator<Item = (&PartitionP
 
 /// Checks whether records stay lost after the salvages of a plan.
 pub(crate) fn loses_records(plan: &RecoveryPlan) -> bool {
-    salvaged(plan).any(|(_, salvage)| salvage.lost_records() > 0)
+    let mut findings = plan.partitions().flat_map(|log| &log.findings);
+    plan.act == PlanKind::Salvage && findings.any(|it| it.code == FindingCode::SegmentMissing)
+        || salvaged(plan).any(|(_, salvage)| salvage.lost_records() > 0)
 }
 
 /// Says what the repairs do, as a sentence: `Corrects 1 batch and drops 2 damaged ranges.`

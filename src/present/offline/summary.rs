@@ -112,6 +112,9 @@ pub(super) fn nothing_to_do(plan: &RecoveryPlan) -> String {
         _ if plan.undoes.is_some() => "Nothing to undo.",
         PlanKind::Recover if PlanSummary::of(plan).left() > 0 => "The plan changes nothing.",
         PlanKind::Recover => "Nothing to recover.",
+        PlanKind::Salvage if super::salvage::loses_records(plan) => {
+            "Records are missing, and a salvage cannot bring them back."
+        }
         PlanKind::Salvage => {
             "Nothing to salvage: no damaged range was found. A torn tail is left to krescue recover."
         }

@@ -1,6 +1,7 @@
 //! Disks that have bad sectors or hang, and their evacuation.
 
 mod evacuation;
+mod export;
 mod hangs;
 mod interrupted;
 mod small_files;

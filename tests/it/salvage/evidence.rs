@@ -58,6 +58,70 @@ fn a_sector_that_no_file_describes_needs_a_donor_or_a_decision() {
 }
 
 #[test]
+fn batches_at_the_base_offset_of_their_segment_need_no_decision() {
+    let tree = Tree::t4();
+    tree.edit(&tree.t0(1000, "log"), |it| it[3 * BATCH..][..100].fill(0));
+    assert_eq!(
+        krescue(&tree, &["export", "t-0"]).exits(3).lines().len(),
+        3990
+    );
+    let ran = salvage(&tree, &["--no-other-copy"]).exits(3);
+    assert_eq!(ranges(&ran, "lost_offsets"), json!([[[1030, 1039]]]));
+}
+
+#[test]
+fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
+    let home = tempfile::tempdir().unwrap();
+    let broker = krescue::demo::write_crashed(home.path()).unwrap();
+    let global = [
+        "--config",
+        broker.config.to_str().unwrap(),
+        "--kafka-version",
+        "4.4.0",
+    ];
+    let run = |words: &[&[&str]]| crate::support::program::run(home.path(), &words.concat());
+    let path = home.path().join("data2/orders-0/00000000000000000198.log");
+    let mut bytes = fs::read(&path).unwrap();
+    let mut starts = vec![0];
+    for number in 0..3 {
+        let at = starts[number];
+        starts.push(
+            at + 12 + u32::from_be_bytes(bytes[at + 8..at + 12].try_into().unwrap()) as usize,
+        );
+    }
+    // No index is left to tie the batch between two wiped headers to this log.
+    let island = bytes[starts[2]..starts[3]].to_vec();
+    for at in [starts[1], starts[3]] {
+        bytes[at..at + 61].fill(0);
+    }
+    fs::write(&path, bytes).unwrap();
+    for index in ["index", "timeindex"] {
+        fs::remove_file(path.with_extension(index)).unwrap();
+    }
+    let offset = i64::from_be_bytes(island[..8].try_into().unwrap());
+    let is_exported = |options: &[&str]| {
+        let lines = run(&[
+            &global,
+            &["export", "orders-0", "--isolation-level=read_uncommitted"],
+            options,
+        ])
+        .lines();
+        lines.iter().any(|it| it["offset"] == offset)
+    };
+    assert!(!is_exported(&[]) && is_exported(&["--keep-ambiguous"]));
+
+    let checked = run(&[&global, &["preflight", "--json"]]).summary();
+    let next = checked["next_command"].as_array().unwrap();
+    let next: Vec<_> = next.iter().map(|it| it.as_str().unwrap()).collect();
+    assert!(
+        next.ends_with(&["orders-0", "--keep-ambiguous"]),
+        "{next:?}"
+    );
+    run(&[&next, &super::APPLY]).exits(3);
+    assert!(is_exported(&[]));
+}
+
+#[test]
 fn verify_reports_a_magic_that_only_consumers_reject_and_salvage_corrects_it() {
     let tree = Tree::t4();
     tree.edit(&tree.t0(1000, "log"), |bytes| bytes[5 * BATCH + 16] = 10);

@@ -1,6 +1,7 @@
 //! `krescue salvage` on synthetic logs and on the demo data. `tests/broker/salvaging` has the real brokers.
 
 mod commands;
+mod compacted;
 mod donors;
 mod evidence;
 mod offsets;

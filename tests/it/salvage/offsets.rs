@@ -60,3 +60,25 @@ fn export_reports_a_deleted_segment_after_a_salvaged_gap() {
     remove_segment(&tree, 2000);
     krescue(&tree, &["export", "t-0"]).exits(3);
 }
+
+#[test]
+fn records_that_are_gone_are_never_a_success() {
+    for (bases, has_checkpoints) in [
+        (&[0][..], true),
+        (&[3000], true),
+        (&[3000], false),
+        (&[0, 1000, 2000, 3000], true),
+        (&[0, 1000, 2000, 3000], false),
+    ] {
+        let tree = Tree::t4_unflushed();
+        for base in bases {
+            fs::remove_file(tree.t0(*base, "log")).unwrap();
+        }
+        if !has_checkpoints {
+            tree.write("d1/replication-offset-checkpoint", "0\n0\n");
+        }
+        krescue(&tree, &["export", "t-0"]).exits(3);
+        krescue(&tree, &["salvage", "t-0"]).exits(3);
+        salvage(&tree, &[]).exits(3).finding("segment_missing");
+    }
+}

@@ -75,8 +75,7 @@ proptest! {
         for (at, (base, old)) in (1000..).step_by(10).zip(original.chunks(BATCH)).enumerate() {
             let is_lost = lost.iter().any(|[first, last]| first.0 <= base && base + 9 <= last.0);
             // The index has every fourth batch. Nothing ties fewer than that to the log if damage is on both sides.
-            // The start of the segment is such a side: a sector of another partition can have the same base offset.
-            let is_enclosed = (at < 4 || is_changed[at - 4..at].contains(&true))
+            let is_enclosed = is_changed[at.saturating_sub(4)..at].contains(&true)
                 && is_changed[at..is_changed.len().min(at + 5)].contains(&true);
             prop_assert!(!is_lost || is_changed[at] || is_ambiguous && is_enclosed, "the valid batch {} is lost", base);
             expected.extend((!is_lost).then_some(old));

@@ -32,15 +32,21 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
         (None, Some(hash)) => ExportFrom::Plan(&hash.0),
         (None, None) => ExportFrom::Broker,
     };
-    let selection = ExportSelection::find(&context, &args.target, from)?;
+    let mut selection = ExportSelection::find(&context, &args.target, from)?;
+    for source in &mut selection.sources {
+        source.keeps_ambiguous = args.keep_ambiguous;
+    }
     let exit = if selection.may_lack_partitions {
         Exit::Findings
     } else {
         Exit::Ok
     };
-    let report = Report::new(args.json, location_options(&context), exit);
+    let mut report = Report::new(args.json, location_options(&context), exit);
     for warning in &selection.warnings {
         report.warn(warning);
+    }
+    for (partition, error) in &selection.unlisted {
+        report.skipped(partition, &Skipped::unreadable(error));
     }
     // The other commands' writer hides a closed pipe, and would make `export | head` read everything.
     let out = File::from(io::stdout().as_fd().try_clone_to_owned()?);

@@ -47,6 +47,8 @@ pub(super) struct Report {
     exit: Exit,
     partitions: u64,
     skipped: u64,
+    /// How many skipped ranges have intact batches.
+    ambiguous: u64,
     total: ExportCounts,
     /// The first partition with a corrupt batch.
     corrupt: Option<TopicPartition>,
@@ -60,6 +62,7 @@ impl Report {
             exit,
             partitions: 0,
             skipped: 0,
+            ambiguous: 0,
             total: ExportCounts::default(),
             corrupt: None,
         }
@@ -75,6 +78,7 @@ impl Report {
 
     pub(super) fn skipped(&mut self, partition: &TopicPartition, skipped: &Skipped) {
         self.skipped += 1;
+        self.ambiguous += u64::from(skipped.is_ambiguous);
         match skipped.reason {
             SkipReason::Unreadable => self.exit = Exit::Failed,
             // A consumer would not get these records either.
@@ -169,6 +173,12 @@ impl Report {
                     records(number)
                 ));
             }
+        }
+        if self.ambiguous > 0 {
+            lines.push(format!(
+                "Left out intact batches in {}. To include them, pass --keep-ambiguous.",
+                plural(self.ambiguous, "range", "ranges")
+            ));
         }
         if self.skipped > MAX_LISTED && !output::verbose() {
             lines.push(format!(

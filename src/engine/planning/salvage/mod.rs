@@ -73,10 +73,10 @@ pub(super) fn plan_salvage(
     let start = spec
         .is_standalone
         .then(|| missing_start_finding(driver.reader.storage, &target));
-    let start = start.flatten();
-    let (refusals, notes) = match salvage(&driver, spec, buffer) {
+    let mut left = Vec::from_iter(start.flatten());
+    let (refusals, notes) = match salvage(&driver, spec, &mut left, buffer) {
         Ok(Some(mut plan)) => {
-            plan.findings.extend(start);
+            plan.findings.extend(left);
             return Ok(plan);
         }
         Ok(None) => (Vec::new(), Vec::new()),
@@ -99,7 +99,7 @@ pub(super) fn plan_salvage(
     let others = spec.others_of(&target.inputs.topic_partition);
     let is_sole = spec.no_other_copy || others.is_some_and(|it| it.is_empty());
     let refusals = refusals.iter().map(|it| it.finding(is_sole));
-    plan.findings.extend(refusals.chain(notes).chain(start));
+    plan.findings.extend(refusals.chain(notes).chain(left));
     Ok(plan)
 }
 
@@ -147,7 +147,7 @@ pub(super) fn keep_acknowledged(
         let lost = salvaged.verdict.salvage().map(Salvage::lost_records);
         lost == Some(0) && salvaged.log_end_offset >= salvaged.high_watermark
     };
-    match salvage(driver, spec, buffer) {
+    match salvage(driver, spec, &mut Vec::new(), buffer) {
         Ok(Some(salvaged)) if loses_nothing(&salvaged) => Ok(salvaged),
         Err(Failure::Read(ReadFailure::Cancelled)) => Err(EngineError::Cancelled),
         // The repair options show what a salvage would lose, or why it is refused.
@@ -168,6 +168,7 @@ fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
 fn salvage(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
+    left: &mut Vec<Finding>,
     buffer: &mut WindowBuffer,
 ) -> Result<Option<PartitionPlan>, Failure> {
     let (reader, target) = (driver.reader, driver.target);
@@ -201,7 +202,7 @@ fn salvage(
         spec,
         source,
     };
-    let Some(repaired) = planner.plan(buffer)? else {
+    let Some(repaired) = planner.plan(left, buffer)? else {
         return Ok(None);
     };
     let stamps = target

@@ -48,8 +48,12 @@ pub(super) struct Planner<'a> {
 }
 
 impl<'a> Planner<'a> {
-    /// Returns the repaired partition; `None` if it has no damage.
-    pub(super) fn plan(&self, buffer: &mut WindowBuffer) -> Result<Option<Repaired>, Failure> {
+    /// Returns the repaired partition; `None` if it has no damage. `left` gets what no repair changes.
+    pub(super) fn plan(
+        &self,
+        left: &mut Vec<Finding>,
+        buffer: &mut WindowBuffer,
+    ) -> Result<Option<Repaired>, Failure> {
         let inputs = &self.target.inputs;
         let others = self.spec.others_of(&inputs.topic_partition);
         let is_only_copy = self.spec.no_other_copy || others.as_ref().is_some_and(Vec::is_empty);
@@ -59,6 +63,14 @@ impl<'a> Planner<'a> {
             return Err(refusal.into());
         }
         read?;
+        left.extend(self.missing_end(&found));
+        left.extend(found.kept.iter().map(|(file, doubt)| {
+            let text = format!(
+                "Keeps ambiguous data, as you decided: {}.",
+                doubt.readings()
+            );
+            Finding::new(FindingCode::SalvageEffect, Severity::Warning, text).file(file)
+        }));
         let indexes = txn_indexes::read(self.reader.storage, self.target, &found);
         let has_wrong_index =
             || !txn_indexes::corrected(self.target, &found, &indexes, |_| false).is_empty();
@@ -120,6 +132,26 @@ impl<'a> Planner<'a> {
             findings,
             log_end: found.end,
         }))
+    }
+
+    /// Reports the offsets that are still missing after the last batch. A recovery reports them by itself.
+    fn missing_end(&self, found: &Inspection<'_>) -> Option<Finding> {
+        let end = found.end.max(self.target.inputs.log_start_or_zero());
+        if !self.spec.is_standalone
+            || !found.log.continued_after(end)
+            || self.target.accepted_end == Some(end)
+        {
+            return None;
+        }
+        let text = format!(
+            "No segment has the records from offset {end}, but a checkpoint or an index shows that this replica had some."
+        );
+        let finding = Finding::new(FindingCode::SegmentMissing, Severity::Warning, text);
+        Some(
+            finding
+                .offset(end)
+                .next("Restore the missing files, or run krescue preflight for the next step."),
+        )
     }
 
     /// Returns storage in which these files of the partition have their new contents.

@@ -27,6 +27,8 @@ pub struct SalvageSpec {
     pub transactions: BTreeMap<Offset, TransactionOutcome>,
     /// Whether intact batches are dropped if no file shows that they are this log's, or which offsets they have.
     pub drops_ambiguous: bool,
+    /// Whether such batches stay as they are, where their offsets fit. This comes before `drops_ambiguous`.
+    pub(crate) keeps_ambiguous: bool,
     pub(crate) acknowledged: AcknowledgedCut,
     pub(crate) other_replicas: Option<OtherReplicas>,
     pub(crate) live_donors: Option<LiveDonors>,

@@ -10,7 +10,7 @@ use super::donors::Donors;
 use super::{Failure, SalvageSpec};
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::read::evidence::lacks_end;
+use crate::engine::read::evidence::was_compacted;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::read::segment_file::{SegmentFile, segment_context};
 use crate::format::control_record::decode_end_txn_marker;
@@ -19,7 +19,7 @@ use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::producer_snapshot;
 use crate::format::record_batch::BatchHeader;
 use crate::log::{
-    BatchWalk, DamagedRange, Found, SegmentContext, SegmentSource as _, shows_compaction,
+    BatchWalk, DamagedRange, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction,
 };
 use crate::plan::Content;
 use crate::plan::salvage::{Aborts, RangeRepair, Refusal, SalvagedRange, Transactions};
@@ -73,6 +73,8 @@ pub(super) struct Inspection<'a> {
     /// The segment and the position of `before`, unless it was repaired.
     before_place: Option<(Offset, u64)>,
     pub(super) assessed: Vec<AssessedRange>,
+    /// The ambiguous batches that stay by a decision, each with the name of its segment.
+    pub(super) kept: Vec<(String, Doubt)>,
     pub(super) aborts: Aborts,
     /// Why the log is not salvaged, if it has a message of magic 0 or 1.
     pub(super) legacy: Option<Refusal>,
@@ -118,7 +120,11 @@ impl<'a> Inspection<'a> {
             target,
             spec,
             donors: Donors::new(reader, target, spec),
-            log: target.log_context(reader.storage),
+            log: SegmentContext {
+                keeps_ambiguous: spec.keeps_ambiguous,
+                ..target.log_context(reader.storage)
+            },
+            kept: Vec::new(),
             snapshots: snapshots.collect(),
             before: None,
             end: Offset::ZERO,
@@ -224,8 +230,8 @@ impl<'a> Inspection<'a> {
             }
             segment.file.check()?;
         }
-        let is_lost = next.is_some_and(|it| lacks_end(self.reader.storage, source.dir, &walk, it));
-        self.on_end(&mut segment, is_lost, &name)?;
+        self.kept.extend(walk.kept().map(|it| (name.clone(), it)));
+        self.on_end(&mut segment, walk.lacks_end(), &name)?;
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
         self.reader.pace.acquire(len - counted);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
@@ -250,6 +256,13 @@ impl<'a> Inspection<'a> {
         let from = self.end.max(self.target.inputs.log_start_or_zero());
         let epoch = self.before.map(|it| it.partition_leader_epoch);
         let range = DamagedRange::missing(context, self.end, epoch);
+        if let Some(next) = context
+            .next_base
+            .filter(|it| from < *it && self.is_dense && !is_lost)
+        {
+            let (storage, target) = (self.reader.storage, self.target);
+            self.is_dense = !was_compacted(storage, &target.path(), &target.segments, next);
+        }
         match context.next_base {
             Some(next) if self.end < next && (is_lost || self.is_dense && from < next) => {
                 self.on_damage(segment, range, name)

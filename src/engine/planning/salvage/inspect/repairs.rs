@@ -67,7 +67,8 @@ impl Inspection<'_> {
                     })
             } else {
                 if !self.spec.drops_ambiguous {
-                    let refusal = check_ambiguous(&mut segment.file, &range, name);
+                    let refusal =
+                        check_ambiguous(&mut segment.file, &range, name, self.spec.keeps_ambiguous);
                     if refusal.as_ref() != self.refusals.last() {
                         self.refusals.extend(refusal);
                     }
