@@ -135,7 +135,9 @@ impl<'a> Survey<'a> {
         let mut own = runs.iter().filter(|it| it.1 == Origin::Own).peekable();
         for (run, origin) in runs {
             own.next_if(|it| it.0.range == run.range);
-            let limit = own.peek().map(|it| it.0.first.base_offset);
+            // Damage can end inside the base offset of the next run.
+            let next = own.peek().filter(|it| self.segment.can_hold(&it.0.first));
+            let limit = next.map(|it| it.0.first.base_offset);
             let fits = floor <= run.first.base_offset
                 && (limit.or(self.segment.next_base)).is_none_or(|it| run.next_offset <= it);
             let offsets = [run.first.base_offset, run.next_offset.plus(-1)];
