@@ -1,28 +1,22 @@
 //! Reads a wrapper script or an init script, without running it, to find the commands that start a broker.
 //!
-//! This is not a shell. Whatever it cannot follow makes the variables that it may change uncertain, and a command with an
-//! uncertain argument has no known configuration. If the command depends only on the branches that assign to one
-//! variable, the script is read once for each combination of them.
+//! Conditions are not evaluated and functions are not called. The script is read from top to bottom, once for each value
+//! that a branch gives a variable. What is not modeled makes the variables that it may change, or the command, unknown.
 
-mod programs;
-mod service_file;
-mod shell;
+mod reader;
 mod syntax;
 mod variables;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
-pub(super) use self::programs::is_script_option;
-use self::shell::Shell;
-use self::variables::CWD;
+use self::reader::Reader;
 use super::open_under;
-use super::start_command::StartCommand;
+use super::start_command::{StartCommand, UNKNOWN};
 
-/// The most variables whose branches are tried apart, and the most branches for each.
-const MAX_VARIABLES: usize = 16;
-const MAX_BRANCHES: u32 = 4;
+/// The most assignments in branches that are tried apart.
+const MAX_BRANCHES: usize = 256;
 
 /// What a script starts.
 #[derive(Default)]
@@ -44,24 +38,10 @@ pub(super) struct Environment<'a> {
 impl Script {
     /// Reads an init script, or another file that has a command line. `root` is `/`, except in tests.
     pub(crate) fn read(root: &Path, file: &Path) -> Self {
-        Self::explore(root, |shell| {
-            let Some(text) = shell.text_of(file) else {
-                return;
-            };
-            file.clone_into(&mut shell.file);
-            shell.variables.set("0", file.to_string_lossy());
-            if file.parent().is_some_and(|it| it.ends_with("init.d")) {
-                shell.variables.set_arguments(&["start".to_owned()]);
-            }
-            shell.run_file(file, &service_file::commands(file, &text));
-            // OpenRC calls the function `start`, or else runs the command in these variables.
-            for implied in [
-                "start_pre; start",
-                "cd ${directory:-/}; eval $command $command_args",
-            ] {
-                if shell.script.found.is_empty() {
-                    shell.run(implied);
-                }
+        Self::explore(root, |reader| {
+            reader.variables.set("0", &file.to_string_lossy());
+            if let Some(text) = reader.text_of(file) {
+                reader.run(file, &as_script(file, &text));
             }
         })
     }
@@ -73,78 +53,118 @@ impl Script {
         environment: Environment<'_>,
         cwd: Option<&Path>,
     ) -> Self {
-        Self::explore(root, |shell| {
-            file.clone_into(&mut shell.file);
-            for (name, value) in environment.variables {
-                shell.variables.set(name, value);
-                shell.variables.exported.insert(name.clone());
-            }
+        Self::explore(root, |reader| {
+            reader.variables.values.clone_from(environment.variables);
+            reader.variables.exported = environment.variables.keys().cloned().collect();
             if !environment.is_complete {
-                shell.variables.doubt_all();
+                reader.variables.doubt_all();
             }
-            if let Some(cwd) = cwd {
-                shell.variables.set(CWD, cwd.to_string_lossy());
-            }
-            shell.follow(words);
+            reader
+                .variables
+                .set("PWD", cwd.and_then(Path::to_str).unwrap_or("/"));
+            reader.follow(file, words);
         })
     }
 
     /// Reads the script `text` alone. No path exists below its root, so it reads no file.
     pub(super) fn of_text(text: &str) -> Self {
-        Self::explore(Path::new("/dev/null"), |shell| shell.run(text))
+        Self::explore(Path::new("/dev/null"), |reader| {
+            reader.run(Path::new("/script"), text);
+        })
     }
 
-    fn explore(root: &Path, read: impl Fn(&mut Shell)) -> Self {
-        let pass = |choice| {
-            let mut shell = Shell::new(root, choice);
-            read(&mut shell);
-            shell
+    /// Calls `read` with every assignment, and again without each one that is in a branch.
+    fn explore(root: &Path, read: impl Fn(&mut Reader)) -> Self {
+        let pass = |left_out, late| {
+            let mut reader = Reader::new(root, left_out);
+            reader.variables.unordered = late;
+            read(&mut reader);
+            reader
         };
-        let is_certain =
-            |it: &Shell| !it.is_exhausted() && it.script.found.iter().all(|it| it.config.is_some());
-        let mut first = pass(None);
-        if first.script.found.is_empty() || first.is_exhausted() {
-            let file = first.naming.or(first.script.found.pop().map(|it| it.file));
-            first.script.found = Vec::from_iter(file.map(|file| StartCommand {
+        let first = pass(None, BTreeSet::new());
+        let Some(file) = first.naming else {
+            return first.script;
+        };
+        let mut all = first.script;
+        let mut is_unknown = first.branches.len() > MAX_BRANCHES;
+        let may_start = |it: &StartCommand| {
+            let exists = |config| open_under(root, config).try_exists().unwrap_or(true);
+            it.config.as_deref().is_none_or(exists)
+        };
+        for branch in 0..=first.branches.len().min(MAX_BRANCHES) {
+            let reader = pass(Some(branch), first.late.clone());
+            is_unknown |= reader.skips > 0;
+            all.found
+                .extend(reader.script.found.into_iter().filter(may_start));
+        }
+        if is_unknown || all.found.is_empty() {
+            all.found.push(StartCommand {
                 file,
                 ..StartCommand::default()
-            }));
-            return first.script;
-        }
-        if is_certain(&first) {
-            return first.script;
-        }
-        let variables = first.branches.iter().filter(|it| *it.1 <= MAX_BRANCHES);
-        let alternatives = variables.take(MAX_VARIABLES).find_map(|(name, count)| {
-            let mut all = Self::default();
-            for left_out in 0..1 << count {
-                let shell = Some(pass(Some((name.clone(), left_out)))).filter(is_certain)?;
-                shell.script.found.into_iter().for_each(|it| all.add(it));
-            }
-            // Kafka does not start without its configuration.
-            all.found.retain(|it| {
-                it.config
-                    .iter()
-                    .any(|it| open_under(root, it).try_exists().unwrap_or(true))
             });
-            Some(all.found).filter(|it| !it.is_empty())
-        });
-        match alternatives {
-            Some(found) => first.script.found = found,
-            None => first.script.found.retain(|it| it.config.is_none()),
         }
-        first.script
+        if let Some(unknown) = all.found.iter().find(|it| it.config.is_none()) {
+            all.found = vec![unknown.clone()];
+        } else if all.found.iter().any(may_start) {
+            all.found.retain(may_start);
+        }
+        let mut seen = BTreeSet::new();
+        all.found
+            .retain(|it| seen.insert((it.config.clone(), it.overrides.clone())));
+        all
     }
+}
 
-    fn add(&mut self, command: StartCommand) {
-        let is_same = |it: &StartCommand| {
-            it.config == command.config
-                && (it.config.is_none() || it.overrides == command.overrides)
-        };
-        if !self.found.iter().any(is_same) {
-            self.found.push(command);
+/// Turns the file of a service manager into a script.
+fn as_script(file: &Path, text: &str) -> String {
+    if text.contains("bin/openrc-run") || text.contains("\ncommand_args=") {
+        let name = file.file_name().unwrap_or_default().display();
+        let settings = format!("[ -e /etc/conf.d/{name} ] && . /etc/conf.d/{name}");
+        let start = "cd ${directory:-/}; eval $command $command_args";
+        return format!("RC_SVCNAME={name} SVCNAME={name}; {settings}\n{text}\n{start}");
+    } else if text.starts_with("#!") {
+        return text.to_owned();
+    }
+    // In a user's unit, `%h` is the home directory.
+    let home = format!("{}/", file.ancestors().nth(4).unwrap_or(file).display());
+    let mut text = text.replace("%h/", &home).replace("\\\n", " ");
+    if text.contains("[program:") {
+        // An indented line continues a value.
+        text = text
+            .replace("\n ", " ")
+            .replace("\n\t", " ")
+            .replace("%(", "$(");
+    }
+    let mut script = vec!["set -a".to_owned()];
+    // Settings apply to their whole section, wherever they are in it.
+    let mut top = 1;
+    let has_sections = text.contains("[program:") || text.contains("[Service]");
+    for line in text.lines() {
+        let (key, value) = line.trim().split_once(['=', ' ']).unwrap_or_default();
+        let value = value.trim_start_matches(['=', ' ']);
+        match key {
+            "env" if !value.contains(" /") => {
+                script.insert(top, value.into());
+                top += 1;
+            }
+            "chdir" | "directory" | "WorkingDirectory" => script.insert(top, format!("cd {value}")),
+            "environment" | "Environment" | "EnvironmentFile" => {
+                script.insert(top, format!("export {UNKNOWN}"));
+                top += 1;
+            }
+            "command" | "ExecStart" => script.push(value.into()),
+            _ if line.starts_with("[program:") => top = script.len(),
+            _ if has_sections => {}
+            _ => script.push(line.into()),
         }
     }
+    script.join("\n")
+}
+
+/// Checks whether the word after `option` is a command line, as in `sh -ec` and `su --command`.
+pub(super) fn is_script_option(option: &str) -> bool {
+    let letters = option.strip_prefix('-').unwrap_or_default();
+    option == "--command" || letters.contains('c') && letters.chars().all(|c| "celux".contains(c))
 }
 
 #[cfg(test)]
