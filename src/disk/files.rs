@@ -13,7 +13,7 @@ use nix::sys::stat::{Mode, mkdirat};
 use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
 use rustix::fs::{Access, fstat};
 
-use super::links::{Place, is_roots_alone, is_symlink};
+use super::links::{Place, is_roots_alone, is_symlink, path_of};
 use super::ownership::Ownership;
 use super::user::User;
 
@@ -248,7 +248,7 @@ pub(crate) fn remove_dir_all(path: &Path) -> io::Result<()> {
     let place = Place::of(path)?;
     let pinned = match place.dir().as_raw_fd() {
         nix::libc::AT_FDCWD => place.name.clone(),
-        dir => Path::new(&format!("/proc/self/fd/{dir}")).join(&place.name),
+        _ => path_of(place.dir()).join(&place.name),
     };
     place.run(|| std::fs::remove_dir_all(pinned))
 }

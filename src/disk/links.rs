@@ -7,7 +7,7 @@
 use std::ffi::OsStr;
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsFd as _, BorrowedFd, OwnedFd};
+use std::os::fd::{AsFd as _, AsRawFd as _, BorrowedFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
@@ -26,7 +26,7 @@ const MAX_LINKS: u32 = 40;
 /// A link that a user other than root can have placed.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(
-    "user {} controls the link {}, and may not do this to its target. Remove the link, or give the target to that user",
+    "user {} controls the link {}, so only that user's rights apply beyond it. If the link is intended, give that user the file with chown. Otherwise remove the link",
     user.uid,
     path.display()
 )]
@@ -140,9 +140,28 @@ impl Place {
                         return Ok(file.into());
                     }
                 }
-                Err(error) => return Err(error),
+                Err(error) => return self.open_users_own(&error, all).ok_or(error),
             }
         }
+    }
+
+    /// Opens a file of the link's user whose mode denied that, such as a read-only snapshot. Its owner may change the mode.
+    fn open_users_own(&self, error: &io::Error, flags: OFlag) -> Option<File> {
+        let link = self
+            .link
+            .as_ref()
+            .filter(|_| error.kind() == io::ErrorKind::PermissionDenied)?;
+        let mode = nix::sys::stat::Mode::empty();
+        let pin = flags & OFlag::O_NOFOLLOW | OFlag::O_PATH | OFlag::O_CLOEXEC;
+        let pinned = self
+            .call(|dir, name| nix::fcntl::openat(dir, name, pin, mode))
+            .ok()?;
+        let is_in_proc = rustix::fs::fstatfs(&pinned).ok()?.f_type == rustix::fs::PROC_SUPER_MAGIC;
+        if is_in_proc || fstat(&pinned).ok()?.st_uid != link.user.uid {
+            return None;
+        }
+        let opened = nix::fcntl::open(&path_of(pinned.as_fd()), flags - OFlag::O_NOFOLLOW, mode);
+        opened.ok().map(File::from)
     }
 
     /// Returns a descriptor of what the name leads to, which grants neither reading nor writing.
@@ -256,6 +275,11 @@ impl Place {
 static KERNEL_GUARDS_HARD_LINKS: LazyLock<bool> = LazyLock::new(|| {
     std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|it| it.starts_with(b"1"))
 });
+
+/// Returns a path that leads to an open file, whatever happens to its name.
+pub(super) fn path_of(file: BorrowedFd<'_>) -> PathBuf {
+    format!("/proc/self/fd/{}", file.as_raw_fd()).into()
+}
 
 pub(super) fn is_symlink(stat: &Stat) -> bool {
     FileType::from_raw_mode(stat.st_mode).is_symlink()

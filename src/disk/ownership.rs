@@ -3,7 +3,7 @@
 use std::ffi::{CStr, CString};
 use std::fs::{File, Metadata};
 use std::io;
-use std::os::fd::{AsFd, AsRawFd as _};
+use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
@@ -12,7 +12,7 @@ use rustix::io::{Errno, retry_on_intr};
 
 use super::error::{DiskAction, DiskError};
 use super::hang::{Care, guarded};
-use super::links::Place;
+use super::links::{Place, path_of};
 
 /// The attributes of a file that krescue creates, so that the broker's user can keep using it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,10 +65,7 @@ impl Ownership {
         match place.link.filter(|it| it.user.uid != owner.uid) {
             // A link must not make root create a file in the name of another user.
             Some(link) => (owner.uid, owner.gid) = (link.user.uid, link.user.gid),
-            None => {
-                owner.attributes =
-                    attributes(Path::new(&format!("/proc/self/fd/{}", entry.as_raw_fd())))
-            }
+            None => owner.attributes = attributes(&path_of(entry.as_fd())),
         }
         Ok((owner, metadata))
     }

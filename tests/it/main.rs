@@ -33,6 +33,7 @@ mod input;
 mod killed;
 mod launch;
 mod limits;
+mod links;
 mod live;
 mod manual;
 mod metadata;

@@ -144,11 +144,14 @@ pub(crate) struct Tree {
 }
 
 impl Tree {
+    /// Returns a tree without a log dir.
+    pub(crate) fn empty_in(tmp: tempfile::TempDir) -> Self {
+        Self { tmp }
+    }
+
     /// Returns `T4`: log dir `d1` with partition `t-0`, four segments, killed before its last flush.
     pub(crate) fn t4() -> Self {
-        let tree = Self {
-            tmp: tempfile::tempdir().unwrap(),
-        };
+        let tree = Self::empty_in(tempfile::tempdir().unwrap());
         tree.add_log_dir("d1", 1);
         tree.add_partition("d1", "t-0", 4);
         tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 3000\n");

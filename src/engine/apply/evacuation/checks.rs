@@ -88,13 +88,9 @@ pub(in crate::engine::apply) fn lock_targets(
         .filter(|it| it.stamps.is_empty())
         .filter(is_used)
     {
-        // The broker's user must be able to pass through new parents too.
-        let parents = dir.path.ancestors().skip(1).take_while(|it| !it.exists());
-        let new: Vec<&Path> = parents.chain([dir.path.as_path()]).collect();
-        storage.create_dir(&dir.path).map_err(|it| it.message())?;
-        for dir in new {
-            storage.set_owner(dir, &owner).map_err(|it| it.message())?;
-        }
+        let created = storage.create_dir(&dir.path);
+        let created = created.and_then(|()| storage.set_owner(&dir.path, &owner));
+        created.map_err(|it| it.message())?;
     }
     let changed = plan
         .others
