@@ -274,7 +274,7 @@ fn unchecked_text(unchecked: Unchecked) -> &'static str {
         Unchecked::Transactions => "Whether a transaction loses its marker and hangs.",
         Unchecked::Leader => "Where replicas will truncate to their leaders.",
         Unchecked::Retention => "What retention deletes from topics with unknown settings.",
-        Unchecked::Config => "How much the new config deletes. It may delete nothing.",
+        Unchecked::Config => "How much the new config deletes in total.",
         Unchecked::RecordSizes => {
             "The exact offsets. Kafka deletes more records if the oldest are smaller than average."
         }
