@@ -111,7 +111,9 @@ fn repeat(dir: &Path, name: &str, count: u32) {
         copy_tree(&dir.join(name), &copy);
         File::open(copy)
             .unwrap()
-            .set_modified(std::time::SystemTime::now())
+            .set_modified(
+                fs::metadata(dir).unwrap().modified().unwrap() + std::time::Duration::from_nanos(1),
+            )
             .unwrap();
     }
 }

@@ -95,9 +95,9 @@ impl Client {
     /// all. A client that cannot list the ACLs tries only the latter.
     pub(crate) async fn topics_may_be_hidden(&self) -> Result<bool, ClientError> {
         let acls = self.topic_acls().await.ok().flatten().unwrap_or_default();
-        let named = acls.into_iter().filter(|it| it.topic != "*");
-        let named = named.map(|it| it.topic + if it.prefixed { PROBE_TOPIC } else { "" });
-        let names: BTreeSet<_> = named.chain([PROBE_TOPIC.to_owned()]).collect();
+        let literal = acls.into_iter().filter(|it| it.topic != "*");
+        let literal = literal.map(|it| it.topic + if it.prefixed { PROBE_TOPIC } else { "" });
+        let names: BTreeSet<_> = literal.chain([PROBE_TOPIC.to_owned()]).collect();
         let denied = self.denied_topics(&Vec::from_iter(names)).await?;
         Ok(!denied.is_empty())
     }

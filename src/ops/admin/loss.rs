@@ -31,6 +31,7 @@ pub(crate) type DeletedRanges = BTreeMap<TopicPartition, (Offset, Offset)>;
 
 /// What a change deletes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct Loss {
     /// The most that each replica loses.
     pub(crate) amount: LiveLoss,

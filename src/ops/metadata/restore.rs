@@ -63,7 +63,7 @@ fn newest_backup(
         match backups_in(&dir, &node.cluster_id()) {
             Ok(found) => files.extend(found),
             Err(error) if error.kind() == ErrorKind::PermissionDenied && dir.exists() => {
-                denied = Some(dir)
+                denied = Some(dir);
             }
             Err(_) => {}
         }

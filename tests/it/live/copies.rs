@@ -25,7 +25,7 @@ const DOUBTS: [fn(&Scripted); 7] = [
     // This replica led in an epoch that the leader never saw.
     |it| {
         it.tree
-            .write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n")
+            .write("d1/t-0/leader-epoch-checkpoint", "0\n2\n0 0\n1 3500\n");
     },
 ];
 

@@ -185,7 +185,7 @@ impl Surface {
 fn released() -> Vec<String> {
     let mut items = Vec::new();
     let mut add = |(owner, names): (&str, &str)| {
-        items.extend(words(names).map(|it| format!("{owner}::{it}")))
+        items.extend(words(names).map(|it| format!("{owner}::{it}")));
     };
     for file in fs::read_dir(API).unwrap() {
         let text = fs::read_to_string(file.unwrap().path()).unwrap();

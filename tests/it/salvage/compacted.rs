@@ -73,7 +73,7 @@ fn no_header_is_rewritten_while_two_explanations_fit() {
     for (offsets, bit) in [([0, 1, 2, 70, 71], (2, 64)), ([0, 1, 3, 7, 9], (3, 4))] {
         let tree = follower(&offsets, true);
         tree.edit(&tree.t0(0, "log"), |it| {
-            it[bit.0 * batch(0).len() + 7] ^= bit.1
+            it[bit.0 * batch(0).len() + 7] ^= bit.1;
         });
         let before = read(&tree, 0);
         salvage(&tree, &["--no-other-copy"]).exits(4);

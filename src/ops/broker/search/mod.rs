@@ -166,7 +166,7 @@ fn search(launches: &Launches, read: ReadConfig) -> SearchResult {
         match launches.completed(launch.clone()).candidate(read) {
             Ok(it) if launch.standing == Standing::Intended || it.was_used() => found.add(it),
             Ok(it) if launch.standing == Standing::Alternative && !is_temporary(&it) => {
-                found.add(it)
+                found.add(it);
             }
             Ok(it) if launch.standing == Standing::Packaged => packaged.push(it),
             Ok(_) => {}

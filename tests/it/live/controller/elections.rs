@@ -154,7 +154,7 @@ impl State {
                     *leader = *replicas
                         .iter()
                         .find(|id| self.running.contains(id))
-                        .unwrap()
+                        .unwrap();
                 }
             }
             fields![entry[..4], short(code), [0]]
