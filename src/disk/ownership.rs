@@ -52,6 +52,20 @@ impl Ownership {
             .0)
     }
 
+    /// Makes a file lose the ACL that it inherits from its directory, so that a copy grants no more than its source.
+    pub(crate) fn for_copy(mut self) -> Self {
+        let acl = c"system.posix_acl_access";
+        if self
+            .attributes
+            .iter()
+            .all(|(name, _)| name.as_c_str() != acl)
+        {
+            // Setting an empty ACL removes it.
+            self.attributes.push((acl.to_owned(), Vec::new()));
+        }
+        self
+    }
+
     fn read(path: &Path, is_file: bool) -> io::Result<(Self, Metadata)> {
         let mut place = Place::of(path)?;
         let entry = File::from(place.follow(is_file)?.ok_or(Errno::NOENT)?);
@@ -86,7 +100,8 @@ impl Ownership {
         }
         for (name, value) in &self.attributes {
             let now = read_sized(|value| rustix::fs::fgetxattr(file, name.as_c_str(), value));
-            if now.as_ref() == Some(value) {
+            let is_no_acl = value.is_empty() && name.to_bytes().starts_with(b"system.");
+            if now.map_or(is_no_acl, |now| now == *value) {
                 continue;
             }
             let set = || rustix::fs::fsetxattr(file, name.as_c_str(), value, XattrFlags::empty());

@@ -26,7 +26,7 @@ use crate::engine::read::dir_facts::stamps;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::format::file_name::META_PROPERTIES;
 use crate::plan::{
-    DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, Verdict,
+    DirUndo, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Step, StepAction, Verdict,
 };
 
 /// The device of each existing partition directory that has steps, by log dir and directory name.
@@ -406,7 +406,10 @@ fn check_log(
     };
     let left: Vec<&Step> = done.pending(&plan.steps).collect();
     check_log_permissions(storage, &dir.path, &plan.dir_name, &left)?;
-    Ok((done, Some(stat.device)))
+    // Deleting a link changes only the volume of the log dir.
+    let is_link =
+        matches!(left[..], [step] if step.action == StepAction::RemoveDir) && path.is_symlink();
+    Ok((done, (!is_link).then_some(stat.device)))
 }
 
 fn with_replan_hint(text: &str) -> String {

@@ -85,7 +85,7 @@ fn copy_and_compare(
 ) -> Result<(), ApplyFailure> {
     let storage = shared.storage;
     let owner = Ownership::of(source).map_err(DiskError::of(DiskAction::Stat, source))?;
-    storage.write_file(temp, b"", &owner)?;
+    storage.write_file(temp, b"", &owner.for_copy())?;
     storage.set_len(temp, stat.len)?;
     let file = storage.open(source)?;
     let read = |error| DiskError::new(DiskAction::Read, source, error);

@@ -222,7 +222,7 @@ pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
             "it is unknown whether a broker is using these log dirs: {why}"
         ))
         .code(ErrorCode::BrokerStateUnknown)
-        .hint("Run krescue as root or as the broker's user.")),
+        .hint("If this user lacks the permission, run krescue as root or as the broker's user.")),
     }
 }
 

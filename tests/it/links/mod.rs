@@ -56,6 +56,18 @@ fn deleting_a_link_deletes_only_the_link() {
 }
 
 #[test]
+fn a_link_to_another_volume_is_deleted() {
+    as_root(|host| {
+        let other = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+        fs::write(other.path().join("note"), "kept").unwrap();
+        fs::remove_dir_all(host.path(DELETED)).unwrap();
+        host.link(DELETED, other.path().to_str().unwrap());
+        host.apply("cleanup --stale-files").exits(0);
+        assert!(!host.path(DELETED).is_symlink() && other.path().join("note").exists());
+    });
+}
+
+#[test]
 fn a_link_of_root_that_the_user_can_rename_has_the_users_rights() {
     as_root(|host| {
         host.sh(&format!("ln -sf ../../../vault/note {LOG}"));
@@ -149,6 +161,11 @@ fn copies_keep_their_modes_and_the_acls_of_their_directories() {
                 let len = getxattr(&copy, name, &mut found).unwrap();
                 assert_eq!(&found[..len], acl, "{command}");
             }
+            let segment = copy.join("00000000000000000000.log");
+            assert_eq!(
+                getxattr(segment, names[0], &mut [0; 100]),
+                Err(rustix::io::Errno::NODATA)
+            );
             assert_eq!(mode_of(&copy), 0o750);
             let wrong =
                 format!("find {to} disk2 ! -uid {USER} -o -type f ! -name .lock ! -perm 600");

@@ -136,7 +136,7 @@ impl<'a> Staging<'a> {
             };
             let owner = unless_hung(&source, |it| Ownership::of(it).ok()).flatten();
             self.files.push(StagedFile {
-                owner: owner.unwrap_or_else(|| owner_of(dir, dir.mode & 0o666)),
+                owner: owner.map_or_else(|| owner_of(dir, dir.mode & 0o666), Ownership::for_copy),
                 stamp,
                 source,
                 copy,
