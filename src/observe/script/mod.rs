@@ -27,12 +27,14 @@ pub(crate) struct Script {
     pub(crate) unreadable: Vec<(PathBuf, io::Error)>,
 }
 
-/// The variables that a unit gives its command.
+/// What a unit sets up for its command.
 #[derive(Clone, Copy)]
 pub(super) struct Environment<'a> {
     pub(super) variables: &'a BTreeMap<String, String>,
     /// Whether all files that can set one were read.
     pub(super) is_complete: bool,
+    /// The words of each `ExecStartPre=`.
+    pub(super) preparations: &'a [Vec<String>],
 }
 
 impl Script {
@@ -62,6 +64,9 @@ impl Script {
             reader
                 .variables
                 .set("PWD", cwd.and_then(Path::to_str).unwrap_or("/"));
+            for words in environment.preparations {
+                reader.prepare(file, words);
+            }
             reader.follow(file, words);
         })
     }

@@ -23,6 +23,8 @@ const INERT: &str = ": [ [[ test case echo printf grep pgrep pkill ls chmod chow
 const SETTERS: &str = "read unset let getopts mapfile readarray select";
 /// The programs that may change the files which they are given.
 const WRITERS: &str = "cp mv ln tee install rsync curl wget crudini";
+/// The programs that only read a configuration. Any other one that is given the file may rewrite it.
+const READERS: &str = "cat awk sed cut head tail egrep diff cmp stat logger kafka-storage kafka-storage.sh kafka-server-stop.sh";
 /// Bitnami's `run.sh` computes the names of its variables, so the command that it ends in is read in its place.
 const BITNAMI_SCRIPT: &str = "/opt/bitnami/scripts/kafka/run.sh";
 const BITNAMI_COMMAND: &str = "/opt/bitnami/kafka/bin/kafka-server-start.sh \
@@ -339,7 +341,7 @@ impl Reader {
     pub(super) fn follow(&mut self, file: &Path, words: &[String]) {
         let words: Vec<String> = words.iter().map(|it| best_guess(it)).collect();
         let outer = (self.variables.clone(), self.deferred.take());
-        let mut previous = "";
+        let (mut previous, found) = ("", self.script.found.len());
         for (at, word) in words.iter().enumerate() {
             let (name, rest) = (base_name(word), words.get(at + 1..).unwrap_or_default());
             if is_script_option(previous) && word.contains([' ', '$'])
@@ -379,7 +381,36 @@ impl Reader {
             self.is_guess |= is_in("xargs chroot", name);
             previous = word;
         }
+        if self.script.found.len() == found {
+            self.note_changes(&words);
+        }
         (self.variables, self.deferred) = outer;
+    }
+
+    /// Notes the files that a command may change, if it has not started the broker.
+    fn note_changes(&mut self, words: &[String]) {
+        let only_reads = |it: &String| {
+            is_start(it)
+                || [READERS, INERT]
+                    .iter()
+                    .any(|list| is_in(list, base_name(it)))
+        };
+        if matches!(words, [program, _, ..] if base_name(program) == "mount") {
+            self.written.push("/".into());
+        } else if !words.iter().any(only_reads) {
+            let names = words.iter().filter_map(|it| it.rsplit('=').next());
+            for name in names.filter(|it| it.ends_with(".properties")) {
+                self.written.push(self.absolute(name));
+            }
+        }
+    }
+
+    /// Reads a command that runs before the service's own, only for the files that it changes.
+    pub(super) fn prepare(&mut self, file: &Path, words: &[String]) {
+        let mut other = Self::new(&self.root, None);
+        other.variables = self.variables.clone();
+        other.follow(file, words);
+        self.written.append(&mut other.written);
     }
 
     fn record(&mut self, file: &Path, words: &[String], arguments: &[String]) {

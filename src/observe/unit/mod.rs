@@ -133,11 +133,20 @@ fn unit(root: &Path, name: String) -> Option<UnitStart> {
     let mut commands = Vec::new();
     let mut is_hidden = service.exec_start.is_none() && !service.unreadable.is_empty();
     if let Some(exec_start) = &service.exec_start {
-        let (words, cwd) = (service.words(), service.working_directory.clone());
+        let (words, cwd) = (
+            service.words(&exec_start.value),
+            service.working_directory.clone(),
+        );
         let variables: BTreeMap<String, String> = (service.environment.iter())
             .map(|(name, it)| (name.clone(), it.value.clone()))
             .collect();
+        let preparations: Vec<_> = service
+            .preparations
+            .iter()
+            .map(|it| service.words(it))
+            .collect();
         let environment = Environment {
+            preparations: &preparations,
             variables: &variables,
             is_complete: service.unreadable.is_empty(),
         };

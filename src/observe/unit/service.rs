@@ -22,6 +22,8 @@ pub(in crate::observe) struct Variable {
 pub(in crate::observe) struct Service {
     /// The last `ExecStart=`.
     pub(super) exec_start: Option<Assignment>,
+    /// The value of each `ExecStartPre=`.
+    pub(super) preparations: Vec<String>,
     pub(super) working_directory: Option<PathBuf>,
     pub(in crate::observe) environment: BTreeMap<String, Variable>,
     /// The drop-ins and environment files that exist but cannot be read, each with the error.
@@ -47,6 +49,8 @@ impl Service {
             match (assignment.key.as_str(), value.is_empty()) {
                 ("ExecStart", true) => service.exec_start = None,
                 ("ExecStart", false) => service.exec_start = Some(assignment.clone()),
+                ("ExecStartPre", true) => service.preparations.clear(),
+                ("ExecStartPre", false) => service.preparations.push(value.to_owned()),
                 ("WorkingDirectory", true) => service.working_directory = None,
                 ("WorkingDirectory", false) => service.working_directory = Some(value.into()),
                 ("Environment", true) => service.environment.clear(),
@@ -93,7 +97,8 @@ impl Service {
 
     /// Returns the words of the command with variables expanded. The script of a `sh -c` is split into words too.
     pub(in crate::observe) fn command(&self) -> Vec<String> {
-        self.split(|script| {
+        let line = self.exec_start.as_ref().map_or("", |it| it.value.as_str());
+        self.split(line, |script| {
             let words = split_words(&self.expand(&script.replace("$$", "$"))).into_iter();
             words
                 .map(|word| word.trim_end_matches(';').to_owned())
@@ -102,12 +107,12 @@ impl Service {
     }
 
     /// Returns the words as the program gets them. In the script of a `sh -c`, systemd replaces only `${NAME}` and `$$`.
-    pub(super) fn words(&self) -> Vec<String> {
+    pub(super) fn words(&self, line: &str) -> Vec<String> {
         let expand = |part: &str| match part.rfind("${").map(|at| part.split_at(at)) {
             Some((before, reference)) => before.to_owned() + &self.expand(reference),
             None => part.to_owned(),
         };
-        self.split(|script| {
+        self.split(line, |script| {
             let parts = script
                 .split("$$")
                 .map(|it| it.split_inclusive('}').map(expand).collect());
@@ -115,8 +120,7 @@ impl Service {
         })
     }
 
-    fn split(&self, script: impl Fn(&str) -> Vec<String>) -> Vec<String> {
-        let line = self.exec_start.as_ref().map_or("", |it| it.value.as_str());
+    fn split(&self, line: &str, script: impl Fn(&str) -> Vec<String>) -> Vec<String> {
         let mut words = Vec::new();
         let mut is_script = false;
         for word in split_words(line.trim_start_matches(['-', '@', ':', '+', '!'])) {

@@ -122,6 +122,21 @@ fn no_service_file_leads_to_the_stale_log_dir() {
         (
             false,
             UNIT,
+            "[Service]\nExecStartPre=/bin/cp NEW OLD\nExecStart=START OLD",
+        ),
+        (
+            false,
+            UNIT,
+            "[Service]\nExecStartPre=/bin/mount --bind DIR/real DIR/stale\nExecStart=START OLD",
+        ),
+        (
+            true,
+            UNIT,
+            "[Service]\nExecStartPre=DIR/bin/kafka-storage.sh format -g -c NEW\nExecStart=START NEW",
+        ),
+        (
+            false,
+            UNIT,
             "[Service]\nExecStart=DIR/my-kafka-server-start.sh OLD",
         ),
         (
