@@ -8,13 +8,18 @@ use crate::engine::{AuditAction, ClusterStore, CommitReset, read_audit_records};
 use crate::format::file_name::DirName;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{Cause, Copies, GroupEffect, LossEntry};
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, Timestamp, TopicPartition};
+
+/// Kafka's default `offsets.retention.minutes`.
+const COMMIT_RETENTION_MS: i64 = 7 * 24 * 3_600_000;
 
 /// The losses of applied plans, by partition and oldest first, each with its time.
 #[derive(Debug, Default)]
 pub(super) struct SavedCuts {
     losses: BTreeMap<TopicPartition, Vec<(String, LossEntry)>>,
     resets: Vec<CommitReset>,
+    /// The time before which the commit of an idle group has expired.
+    expired_before: String,
 }
 
 /// What the audit log says about one commit. Of several answers, the lowest one holds.
@@ -64,7 +69,12 @@ impl SavedCuts {
             }
         }
         let resets = ClusterStore::new(&dir.value).resets(cluster)?;
-        Ok(Self { losses, resets })
+        let expired_before = Timestamp(context.now.0.saturating_sub(COMMIT_RETENTION_MS)).rfc3339();
+        Ok(Self {
+            losses,
+            resets,
+            expired_before,
+        })
     }
 
     pub(super) fn has(&self, partition: &TopicPartition) -> bool {
@@ -108,6 +118,10 @@ impl SavedCuts {
                         .then_some(SavedCut::Before(cut)),
                     None if entry.groups_complete || is_inside == Some(false) => None,
                     None if committed > end => Some(SavedCut::Before(cut)),
+                    // Without a known end of the loss, any commit after the cut may be from before it.
+                    None if entry.cause == Cause::Plan && *at >= self.expired_before => {
+                        Some(SavedCut::Unknown)
+                    }
                     None => is_inside.map(|_| SavedCut::Unknown),
                 };
                 answer.map(|it| (is_inside == Some(false), it))

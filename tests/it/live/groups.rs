@@ -115,6 +115,19 @@ fn the_plan_of_an_election_shows_the_cut_in_a_log_that_has_grown_but_only_once()
 }
 
 #[test]
+fn a_commit_that_an_election_could_not_read_is_unknown_once_the_log_has_grown() {
+    let cluster = leaderless([50, 100]);
+    cluster.script().commits = vec![("billing", 250)];
+    cluster.script().group_kind = ("share", "Empty");
+    remote(&cluster, "elect --apply --yes-to-all").exits(0);
+    cluster.script().group_kind = ("consumer", "Empty");
+    cluster.script().commits = vec![("shipping", 250)];
+    cluster.script().ends = [400; 2];
+    control(&cluster, |it| it.epochs[1].push((1, 100)));
+    assert_eq!(cuts(&cluster), json!([["unknown", null, null]]));
+}
+
+#[test]
 fn a_group_with_members_or_with_a_newer_commit_is_not_reset() {
     let cluster = with_groups(100);
     let plan = remote(&cluster, "groups --reset --json").exits(3).summary();
