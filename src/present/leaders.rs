@@ -391,7 +391,7 @@ pub(crate) fn loss_notes(elections: &[Election], loss: &LossAccount) -> Vec<Stri
 }
 
 /// Returns the command that saves a partition's records from `first`. `options` are the global options.
-fn export_command(options: &str, partition: &str, first: Offset) -> String {
+pub(crate) fn export_command(options: &str, partition: &str, first: Offset) -> String {
     format!(
         "krescue{options} export {} --from-offset {first} > {}",
         shell::quote(shell::name_argument(partition)),

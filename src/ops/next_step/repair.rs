@@ -15,6 +15,7 @@ use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
 use crate::plan::{EvidenceSource, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
 use crate::present::findings::code_name;
+use crate::present::leaders::export_command;
 use crate::present::loss::{decision, names_text};
 use crate::present::next_step::NextStep;
 use crate::present::offline::compare::damaged;
@@ -106,7 +107,7 @@ impl Advisor<'_> {
                 RepairStep::Wait(Box::new(it.into()))
             }));
         }
-        let action = action(&base, &chosen);
+        let action = action(&base, &chosen) + &self.export_first(&repairs).unwrap_or_default();
         base.decisions.extend(
             chosen
                 .iter()
@@ -114,6 +115,20 @@ impl Advisor<'_> {
         );
         step.request = Request::Recover(base);
         Ok(RepairStep::Recover(Box::new(step), action))
+    }
+
+    /// Returns the advice to save the intact records of a diverged follower, which no repair can keep in the log.
+    fn export_first(&self, repairs: &[PartitionRepairs]) -> Option<String> {
+        let holders = self.inspection.holders();
+        let (name, first) = repairs.iter().find_map(|it| {
+            lost_by(it)
+                .find(|it| it.state != RecordState::Missing && it.other_copies == Copies::None)?;
+            Some((&it.dir_name, holders(&it.partition).proof?.same_until()))
+        })?;
+        let command = export_command(&repeated_options(&self.context), name, first);
+        Some(format!(
+            ", after you save the records that the leader lacks ({command})"
+        ))
     }
 
     /// Checks whether the last search found no option for any partition, although Kafka cannot load one.

@@ -109,7 +109,12 @@ impl<'a> LogLosses<'a> {
         if is_ordinary && log.findings.iter().all(Finding::is_quiet) {
             return None;
         }
-        let mut holders = holders(log.topic_partition.as_ref()?);
+        let mut holders = match (&log.topic_partition, &log.verdict) {
+            (Some(partition), _) => holders(partition),
+            // A stray dir may be of another topic with the same name.
+            (None, Verdict::Delete(deletion)) if deletion.lost_bytes > 0 => Holders::default(),
+            (None, _) => return None,
+        };
         if let (None, Verdict::Ask(ask)) = (&holders.evidence, &log.verdict) {
             holders.evidence = ask.replicas.as_deref().cloned();
         }

@@ -349,9 +349,16 @@ fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     } else {
         "Replicas"
     };
-    let refetched = sentence(&proved, |of| {
-        format!("Kafka fetches the records of {of} again from the leader.")
-    });
+    let partly_lost: BTreeSet<_> = none.iter().map(|it| &it.partition).collect();
+    let refetched = if proved.iter().any(|it| partly_lost.contains(&it.partition)) {
+        sentence(&proved, |of| {
+            format!("Kafka fetches only the other records of {of} again.")
+        })
+    } else {
+        sentence(&proved, |of| {
+            format!("Kafka fetches the records of {of} again from the leader.")
+        })
+    };
     let refetched = refetched.map(|text| line(label, Tone::Good, text));
     lossy.into_iter().chain(refetched).collect()
 }

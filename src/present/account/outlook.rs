@@ -31,7 +31,7 @@ pub(crate) fn outlook(account: &LossAccount, first: Option<&str>) -> Vec<String>
             format!("Kafka would delete and refetch {it}")
         }),
         statement(Cause::AlreadyLost, true, |it| {
-            format!("Kafka will fetch {it} again")
+            format!("Kafka will fetch {it} from the leader")
         }),
         may_hang(account).map(|text| ((true, true), text)),
         statement(Cause::StartupRetention, false, |it| {

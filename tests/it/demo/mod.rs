@@ -160,6 +160,8 @@ fn the_full_disk_demo_is_full_and_has_reclaimable_stale_files() {
     // The metadata identifies the stray partition, which needs a separate plan.
     let place = demo.tree.log_dirs[0].display().to_string();
     let strays = see(&["cleanup", "--strays", "--on", &place, "--json"]);
+    let account = strays.summary()["loss_account"].to_string();
+    assert!(account.contains("returns-0"), "{account}");
     let strays = texts("step", &strays);
     assert!(strays.contains("returns-0"), "{strays}");
     assert!(!strays.contains("old-clicks"), "{strays}");

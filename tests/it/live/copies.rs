@@ -93,6 +93,8 @@ fn setting_a_diverged_replica_aside_names_the_records_that_only_it_has() {
     cluster.script().epoch_end = Some(2500);
     let ranges = deleted(&cluster, "recover --decide t-0=set-aside");
     assert_eq!(ranges, [json!([0, "proved"]), json!([2500, "none"])]);
+    let next = cluster.run("preflight --json").summary()["next_text"].to_string();
+    assert!(next.contains("export t-0 --from-offset 2500"), "{next}");
 }
 
 #[test]
