@@ -13,7 +13,7 @@ pub(crate) use backup::{read_backup, save_backup};
 pub(crate) use image::committed_image;
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_request};
-pub(crate) use restore::better_backup;
+pub(crate) use restore::{better_backup, forgotten_topics};
 
 use super::{ErrorCode, OpError};
 use crate::plan::metadata::{Refusal, RefusalKind};

@@ -4,10 +4,16 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use super::backup::{backups_in, read_backup};
+use super::read_node;
 use crate::engine::backup_dirs;
+use crate::format::file_name::DirName;
+use crate::log::{FindingCode, Severity};
+use crate::ops::broker::Inspection;
 use crate::ops::offline::repeated_options;
+use crate::ops::preflight::Ports;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::metadata::{Advice, Backup, LocalNode};
+use crate::plan::metadata::{Advice, Backup, LocalNode, advise};
+use crate::plan::preflight::{Problem, StartupEffect, StartupFacts};
 use crate::terms::shell;
 
 /// The directory in `packaging/krescue-metadata-backup.service`.
@@ -30,6 +36,46 @@ pub(crate) fn better_backup(
         _ => None,
     };
     Ok(found.and_then(|(path, backup)| backup.improves_on(node, advice).then_some(path)))
+}
+
+/// Reports an only voter that has already started without its metadata log, so that its partitions are stray.
+///
+/// A healthy node can have strays of deleted topics, so only a backup that the log has forgotten proves the loss.
+pub(crate) fn forgotten_topics(
+    context: &Context,
+    inspection: &Inspection,
+    facts: &StartupFacts,
+) -> Option<Problem> {
+    let roles = inspection
+        .candidate
+        .broker
+        .properties
+        .get("process.roles")?;
+    let mut logs = facts.dirs.iter().flat_map(|it| &it.partitions);
+    if !roles.contains("controller") || !logs.any(|it| matches!(it.parsed, DirName::Stray(_))) {
+        return None;
+    }
+    let node = read_node(context, inspection, Ports::Leave)
+        .ok()
+        .filter(|it| advise(it) == Advice::Rebuild)?;
+    let backup = newest_backup(context, &node).ok().flatten();
+    let (severity, text) = match backup.filter(|(_, it)| it.is_forgotten_by(&node.records)) {
+        Some((path, _)) => (
+            Severity::Loss,
+            format!("The metadata log has none of the topics in the backup {}. Kafka has renamed their partitions to -stray.", path.display()),
+        ),
+        None if node.replicas.iter().all(|it| it.facts.is_stray) => (
+            Severity::Warning,
+            "Every partition dir is stray. Unless all topics were deleted, the metadata log was lost.".to_owned(),
+        ),
+        None => return None,
+    };
+    let problem = Problem::new(FindingCode::MetadataLog, StartupEffect::Nothing, text);
+    Some(
+        problem
+            .severity(severity)
+            .next("Run krescue metadata check."),
+    )
 }
 
 /// Names the backup in a refusal that asks for another node's log, which is more current if it still exists.

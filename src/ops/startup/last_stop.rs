@@ -12,6 +12,7 @@ use crate::ops::broker::Inspection;
 use crate::ops::broker::candidate::real_path;
 use crate::ops::broker::launch::DAEMON_OUTPUTS;
 use crate::ops::broker::launch::Launch;
+use crate::ops::metadata::forgotten_topics;
 use crate::ops::preflight::split::half_splits;
 use crate::ops::preflight::startup_problems;
 use crate::ops::{Context, DataOrigin};
@@ -34,6 +35,12 @@ pub(crate) fn problems_and_last_stop(
     let mut problems = startup_problems(inspection, facts);
     if inspection.presence.is_down() {
         problems.splice(0..0, half_splits(context, inspection).unwrap_or_default());
+        let is_reported = problems.iter().any(|it| {
+            it.finding.code == FindingCode::MetadataLog && it.finding.severity >= Severity::Loss
+        });
+        if !is_reported {
+            problems.extend(forgotten_topics(context, inspection, facts));
+        }
     }
     // Neither a demo nor log dirs that krescue never saw in use have a server log.
     let is_known =

@@ -233,7 +233,7 @@ impl Backup {
     }
 
     /// Checks whether the backup has topics, and `records` know none of them.
-    fn is_forgotten_by(&self, records: &ReadableRecords) -> bool {
+    pub(crate) fn is_forgotten_by(&self, records: &ReadableRecords) -> bool {
         let mut topics = self.records.image.topics().peekable();
         let is_known =
             |id| records.image.topic_name(id).is_some() || records.deleted_topics.contains(&id);

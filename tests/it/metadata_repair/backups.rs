@@ -370,3 +370,24 @@ fn the_last_backup_before_each_rebuild_outlives_the_rotation() {
     let kept: Vec<bool> = files.iter().map(|it| it.exists()).collect();
     assert_eq!(kept, [false, true, false, true, false, true, true]);
 }
+
+#[test]
+fn the_backup_is_proposed_after_kafka_has_started_without_its_metadata() {
+    let node = Node::small();
+    let backup = backup_of(&node);
+    node.log.end_before("orders");
+    for dir in ["data1/orders-0", "data2/orders-1", "data1/orders-2"] {
+        node.make_stray(dir);
+    }
+    let summary = node.run(&["preflight"]).summary();
+    assert_eq!(summary["verdict"], "do_not_start");
+    assert!(
+        summary["next_command"].to_string().contains(&backup),
+        "{summary}"
+    );
+    fs::remove_file(backup).unwrap();
+    assert_eq!(
+        node.run(&["preflight"]).finding("metadata_log")["severity"],
+        "warning"
+    );
+}
