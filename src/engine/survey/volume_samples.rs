@@ -70,6 +70,7 @@ fn line(sample: &UsedSample) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::fs::File;
 
     #[test]
     fn a_volume_is_sampled_once_a_minute_and_torn_lines_are_skipped() {
