@@ -140,10 +140,35 @@ fn no_record_is_invented_no_outcome_changes_and_each_loss_is_reported() {
 /// A wrong base offset among the batches before other damage, and foreign files that almost fit.
 #[test]
 fn one_coincidence_does_not_decide_whose_batches_a_segment_has() {
-    for seed in [222, 521_564, 521_212, 521_875, 530_517] {
-        let (outcome, text) = judge(seed);
-        assert!(outcome <= Outcome::Refused, "{text}");
-    }
+    assert_right(&[222, 521_564, 521_212, 521_875, 530_517]);
+}
+
+#[test]
+fn epochs_timestamps_and_a_late_start_reveal_a_foreign_start_of_a_segment() {
+    assert_right(&[
+        541_674, 541_693, 541_784, 541_989, 1_017_821, 1_027_318, 1_029_244, 1_040_635, 1_022_950,
+        1_034_846, 1_058_687,
+    ]);
+}
+
+#[test]
+fn batches_beside_a_foreign_sector_or_before_a_wrong_base_offset_stay() {
+    assert_right(&[
+        540_615, 541_703, 541_740, 541_851, 1_000_996, 1_025_633, 1_055_506, 1_067_313,
+    ]);
+}
+
+#[test]
+fn values_and_foreign_batches_that_fit_by_chance_are_not_accepted() {
+    assert_right(&[
+        1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653,
+    ]);
+}
+
+fn assert_right(seeds: &[u64]) {
+    let results = seeds.iter().map(|seed| judge(*seed));
+    let wrong: Vec<_> = results.filter(|it| it.0 > Outcome::Refused).collect();
+    assert!(wrong.is_empty(), "{wrong:#?}");
 }
 
 #[test]

@@ -413,7 +413,8 @@ impl<'a> Reader<'a> {
         } else {
             SkipReason::Corrupt
         };
-        let has_intact = range.doubt.is_some() || range.defect != Defect::Invalid;
+        let has_intact =
+            range.doubt.is_some() || range.last_intact.is_some() || range.defect != Defect::Invalid;
         let cause = if range.gave_up {
             Some("the search for the next valid batch reached its limit".to_owned())
         } else if has_intact && self.misfits.is_some() {

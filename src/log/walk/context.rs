@@ -58,6 +58,13 @@ impl SegmentContext {
         self.epochs.get(after.checked_sub(1)?).copied()
     }
 
+    /// Checks whether a batch has the segment's base offset, and no other epoch is listed for that.
+    pub(super) fn starts_with(&self, header: &BatchHeader) -> bool {
+        let listed = self.epoch_at(self.base_offset);
+        header.base_offset == self.base_offset
+            && listed.is_none_or(|it| it.epoch == header.partition_leader_epoch)
+    }
+
     pub(super) fn lists_epoch(&self, epoch: LeaderEpoch) -> bool {
         let found = self.epochs.binary_search_by_key(&epoch, |it| it.epoch);
         found.is_ok()

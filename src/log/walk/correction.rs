@@ -195,6 +195,15 @@ fn base_offset(
         let is_only_fit = is_gapless || others == [first];
         return (ends_log || is_one_bit && is_only_fit).then_some(first);
     }
+    // A late start, a damaged batch and more damage after it are three faults. A foreign sector explains two of them.
+    if is_gapless
+        && range.position == 0
+        && segment.previous_epoch.is_some()
+        && stored > first
+        && end < range.end()
+    {
+        return None;
+    }
     if matches!(placement, Placement::Ambiguous { .. }) && !segment.keeps_ambiguous {
         return None;
     }

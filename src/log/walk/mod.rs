@@ -26,7 +26,7 @@ pub(crate) use range::{DamagedRange, Defect, Doubt, Found};
 pub(crate) use source::{SegmentSource, header_at, valid_at};
 pub(crate) use witnesses::Witnesses;
 
-use self::origin::SECTOR;
+use self::origin::{SECTOR, is_spliced};
 use self::placement::{Placed, Placement, shift};
 use self::search::{Floor, Search, next_legacy};
 use self::source::legacy_at;
@@ -97,8 +97,14 @@ impl<'a> BatchWalk<'a> {
         if position == 0 && legacy_at(source, 0, len).is_none() {
             self.search.survey(source, 0, self.next_offset);
         }
-        let is_excluded = position == 0 && self.search.is_excluded(0);
-        let Some(header) = valid_at(source, position, len).filter(|_| !is_excluded) else {
+        let header = valid_at(source, position, len);
+        let may_be_foreign = header
+            .is_some_and(|it| is_spliced(source, self.segment, position, &it, self.next_offset));
+        if may_be_foreign {
+            self.search.survey(source, position, self.next_offset);
+        }
+        let is_excluded = (position == 0 || may_be_foreign) && self.search.is_excluded(position);
+        let Some(header) = header.filter(|_| !is_excluded) else {
             return Some(self.not_a_batch(source));
         };
         let end = position + header.size();
@@ -131,7 +137,7 @@ impl<'a> BatchWalk<'a> {
     /// Returns the positions in `range` at which runs of intact batches start that may be this log's.
     pub(crate) fn intact_runs(&self, range: &DamagedRange) -> Vec<u64> {
         let first = (range.defect != Defect::Invalid).then_some(range.position);
-        let later = self.search.ambiguous_starts(range.position..range.end());
+        let later = self.search.intact_starts(range.position..range.end());
         first.into_iter().chain(later).collect()
     }
 
@@ -209,7 +215,7 @@ impl<'a> BatchWalk<'a> {
             && let Some((found, offset)) = next_legacy(source, self.segment, &range)
         {
             (range.len, range.resume_offset) = (found - position, Some(offset));
-            (range.after, range.doubt) = (None, None);
+            (range.after, range.doubt, range.last_intact) = (None, None, None);
             (self.position, self.next_offset) = (found, floor.offset);
         }
         Found::Damaged(range)
@@ -248,6 +254,7 @@ impl<'a> BatchWalk<'a> {
             gave_up: self.search.gave_up(),
             is_unreadable: !source.is_readable(self.position..end),
             foreign_from,
+            last_intact: self.search.intact_starts(self.position..end).last(),
             doubt: doubt.or(ambiguous.map(Doubt::Origin)),
             is_dense: self.is_dense,
             shift_before: first.and_then(|it| self.placed(self.position, &it).shift_before),

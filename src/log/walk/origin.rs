@@ -6,7 +6,7 @@
 //!
 //! | The other files | A seam beside the run is unexplained | Both are explained |
 //! |---|---|---|
-//! | Speak for the run | Kept | Kept |
+//! | Speak for the run | Kept. Between such a seam and more damage, only the index counts | Kept |
 //! | Are silent | Ambiguous, unless the run is long, or starts or ends exactly as the segment does | Kept |
 //! | Speak against it | Foreign | Ambiguous |
 //!
@@ -17,11 +17,11 @@ use std::ops::Range;
 use super::correction::{checked_size, flipped_bit};
 use super::search::{lengths_before, next_header};
 use super::source::{SegmentSource, crc_of, fits, header_at, valid_at};
-use super::witnesses::Votes;
-use super::{SegmentContext, span};
+use super::witnesses::{Votes, differ_in_one_bit};
+use super::{SegmentContext, shows_compaction, span};
 use crate::format::Cursor;
 use crate::format::compression::Compression;
-use crate::format::record_batch::{BatchHeader, CHECKED_FROM, HEADER_LEN, MAGIC};
+use crate::format::record_batch::{BatchHeader, CHECKED_FROM, CRC_OFFSET, HEADER_LEN, MAGIC};
 use crate::format::zeros::are_zeros;
 use crate::terms::{Offset, Order, limits};
 
@@ -47,6 +47,8 @@ pub(super) struct Origins {
     pub(super) excluded: Vec<Excluded>,
     /// The first and the last offset of each ambiguous run that is kept by a decision.
     pub(super) kept: Vec<[Offset; 2]>,
+    /// The positions at which valid batches resume that are not foreign, in ascending order.
+    pub(super) starts: Vec<u64>,
 }
 
 /// Whose batches a run has.
@@ -73,8 +75,23 @@ struct Seam {
     is_garbled: bool,
 }
 
+impl Seam {
+    /// Returns a seam without bytes, before a batch that does not continue the run.
+    fn abrupt(end: u64, next: BatchHeader) -> Self {
+        Self {
+            end,
+            next: Some(next),
+            is_bridge: false,
+            is_explained: false,
+            is_garbled: false,
+        }
+    }
+}
+
 struct Run {
     range: Range<u64>,
+    /// The positions of its first valid batch, and of the one after each bridge.
+    starts: Vec<u64>,
     first: BatchHeader,
     next_offset: Offset,
     votes: Votes,
@@ -107,22 +124,31 @@ impl<'a> Survey<'a> {
         expected: Offset,
     ) -> Option<Origins> {
         let mut left = self.seam(source, position, expected);
+        if let Some(next) = left.next.filter(|it| {
+            left.end == position && is_spliced(source, self.segment, position, it, expected)
+        }) {
+            left = Seam::abrupt(position, next);
+        }
         let mut continues_log = position > 0 && left.is_bridge;
         let mut runs = Vec::new();
         while let Some(first) = left.next {
             let mut run = Run {
                 range: left.end..left.end,
+                starts: vec![left.end],
                 first,
                 next_offset: first.base_offset,
                 votes: Votes::default(),
             };
             let right = self.follow(source, &mut run)?;
-            let is_suspect = !(left.is_explained && (right.is_explained || right.is_garbled));
             let origin = if std::mem::take(&mut continues_log) {
                 Origin::Own
             } else {
-                self.judge(source, &run, &right, is_suspect)
+                self.judge(source, &run, &left, &right)
             };
+            // A damaged first batch has the origin of the run that it leads to.
+            if left.is_bridge {
+                run.range.start = position;
+            }
             runs.push((run, origin));
             left = right;
         }
@@ -159,16 +185,41 @@ impl<'a> Survey<'a> {
         excluded.order_by_key(|it| it.range.start);
         // An excluded run absorbs its bridges.
         excluded.dedup_by(|inner, outer| inner.range.start < outer.range.end);
-        Origins { excluded, kept }
+        let possible = runs.iter().filter(|it| it.1 != Origin::Foreign);
+        let starts = possible.flat_map(|it| &it.0.starts).copied().collect();
+        Origins {
+            excluded,
+            kept,
+            starts,
+        }
     }
 
     /// Extends a run across its bridges, and returns the seam after it. Returns `None` to end the pass early.
     fn follow(&mut self, source: &mut impl SegmentSource, run: &mut Run) -> Option<Seam> {
         let mut is_unbroken = run.range.start == 0;
         loop {
+            // Where the last batch ends if a flipped bit has raised its base offset.
+            let mut moved_end = None;
             while let Some(header) = valid_at(source, run.range.end, self.segment.len) {
+                if !run.range.is_empty()
+                    && is_spliced(
+                        source,
+                        self.segment,
+                        run.range.end,
+                        &header,
+                        run.next_offset,
+                    )
+                {
+                    return Some(Seam::abrupt(run.range.end, header));
+                }
                 run.votes.add(self.segment, run.range.end, &header);
                 run.range.end += header.size();
+                let is_moved = self.segment.is_gapless
+                    && header.base_offset > run.next_offset
+                    && differ_in_one_bit(header.base_offset.0, run.next_offset.0)
+                    && run.range.end < self.segment.len
+                    && header.records_count > 0;
+                moved_end = is_moved.then(|| run.next_offset.plus(span(&header)));
                 run.next_offset = header.next_offset();
                 let (pro, contra) = run.votes.result();
                 let is_long = run.range.end > LONG_RUN;
@@ -177,42 +228,56 @@ impl<'a> Survey<'a> {
                 }
             }
             is_unbroken = false;
-            let seam = self.seam(source, run.range.end, run.next_offset);
+            let seam = match self.overlapping(source, run.range.end) {
+                Some(seam) => seam,
+                None => self.seam(source, run.range.end, run.next_offset),
+            };
+            run.range.end = run.range.end.min(seam.end);
             if seam.is_bridge && run.range.end < seam.end {
                 run.range.end = seam.end;
+                run.starts.extend(seam.next.map(|_| seam.end));
                 run.votes.skip();
             }
             if !seam.is_bridge || seam.next.is_none() {
+                run.next_offset = moved_end.unwrap_or(run.next_offset);
                 run.votes.end(self.segment, run.range.end);
                 return Some(seam);
             }
         }
     }
 
+    /// Finds a batch that starts just before `end`. Zeros can both end a foreign batch and start a base offset.
+    fn overlapping(&mut self, source: &mut impl SegmentSource, end: u64) -> Option<Seam> {
+        (end.saturating_sub(size_of::<i64>() as u64)..end).find_map(|at| {
+            header_at(source, at).filter(|it| it.magic == MAGIC && self.segment.can_hold(it))?;
+            Some(Seam::abrupt(at, self.checked(source, at)?))
+        })
+    }
+
     fn judge(
         &self,
         source: &mut impl SegmentSource,
         run: &Run,
+        left: &Seam,
         right: &Seam,
-        is_suspect: bool,
     ) -> Origin {
         let (segment, Range { start, end }) = (self.segment, run.range.clone());
-        // A wrong first base offset and a damaged end are two faults, unless the batches are foreign.
-        let starts_early = start == 0
-            && segment.previous_epoch.is_some()
-            && run.first.base_offset < segment.base_offset;
+        // Garbled bytes also follow a batch that is a record's value.
+        let is_explained =
+            left.is_explained && (right.is_explained || right.is_garbled && left.is_bridge);
         let is_suspect =
-            (is_suspect || starts_early && end < segment.len) && end - start <= LONG_RUN;
+            (!is_explained || self.has_two_faults(run, right)) && end - start <= LONG_RUN;
+        // Partitions with the same producer can share timestamps, offsets and sequence numbers.
+        let needs_index = is_suspect && !left.is_explained && end < segment.len;
         let ends_exactly = end == segment.len
             && (!segment.is_dense_at(segment.base_offset)
                 || segment.next_base.is_none_or(|it| it == run.next_offset));
         let is_cut_file = start == 0 && right.next.is_none() && segment.next_base.is_some();
-        let listed = segment.epoch_at(run.first.base_offset);
-        let starts_exactly = start == 0
-            && run.first.base_offset == segment.base_offset
-            && listed.is_none_or(|it| it.epoch == run.first.partition_leader_epoch);
+        let starts_exactly = start == 0 && segment.starts_with(&run.first);
         match run.votes.result() {
-            (pro, contra) if pro > contra => Origin::Own,
+            (pro, contra) if pro > contra && (!needs_index || run.votes.is_indexed()) => {
+                Origin::Own
+            }
             // A file that also ends at another offset than the segment can be a whole foreign one.
             (pro, contra)
                 if pro == contra
@@ -227,6 +292,23 @@ impl<'a> Survey<'a> {
             (0, contra) if is_suspect && contra > usize::from(starts_exactly) => Origin::Foreign,
             _ => Origin::Ambiguous,
         }
+    }
+
+    /// Checks whether a run starts the segment at another offset and ends in damage. Foreign bytes would explain both.
+    fn has_two_faults(&self, run: &Run, right: &Seam) -> bool {
+        let (segment, first) = (self.segment, &run.first);
+        // A follower can copy a gap into an empty segment, and crash.
+        let may_be_torn = right.next.is_none()
+            && segment.next_base.is_none()
+            && !segment.continued_after(run.next_offset);
+        let is_late = first.base_offset > segment.base_offset
+            && shows_compaction(first, segment.base_offset)
+            && segment.is_dense_at(segment.base_offset)
+            && (segment.is_gapless || !may_be_torn);
+        run.range.start == 0
+            && run.range.end < segment.len
+            && segment.previous_epoch.is_some()
+            && (first.base_offset < segment.base_offset || is_late)
     }
 
     /// Returns the seam that starts at `start`, after a batch that ends with `expected`. It can be empty.
@@ -298,12 +380,15 @@ impl<'a> Survey<'a> {
                 continue;
             };
             let mut end = found + first.size();
+            let mut is_tied = self.segment.indexes(found, &first);
             while end <= records_end
                 && let Some(header) = valid_at(source, end, len)
             {
+                is_tied |= self.segment.indexes(end, &header);
                 end += header.size();
+                is_tied |= end == len && self.segment.next_base == Some(header.next_offset());
             }
-            if end > records_end || self.segment.indexes(found, &first) {
+            if end > records_end || is_tied {
                 return (found, Some(first));
             }
             self.exclude(found..end);
@@ -327,6 +412,32 @@ impl<'a> Survey<'a> {
         let ambiguous = None;
         self.excluded.push(Excluded { range, ambiguous });
     }
+}
+
+/// Checks whether a valid batch may have its base offset from this log and its records from another one.
+///
+/// A sector then starts before its checksum. The next two batches agree on lower offsets, or its leader epoch is too low
+/// and no batch follows.
+pub(super) fn is_spliced(
+    source: &mut impl SegmentSource,
+    segment: &SegmentContext,
+    position: u64,
+    header: &BatchHeader,
+    expected: Offset,
+) -> bool {
+    if position % SECTOR + (CRC_OFFSET as u64) < SECTOR || header.base_offset != expected {
+        return false;
+    }
+    let end = position + header.size();
+    header_at(source, end).is_some_and(|next| {
+        if next.magic != MAGIC {
+            let listed = segment.epoch_at(expected);
+            return listed.is_some_and(|it| header.partition_leader_epoch < it.epoch);
+        }
+        next.base_offset < header.next_offset()
+            && header_at(source, end + next.size())
+                .is_some_and(|it| it.base_offset == next.next_offset())
+    })
 }
 
 /// Returns the position up to which the records of the damaged batch at `start` still parse. The last can be torn.

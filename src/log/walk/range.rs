@@ -97,6 +97,8 @@ pub(crate) struct DamagedRange {
     pub(crate) is_unreadable: bool,
     /// The position from which the range has batches that are not part of the log, or may not be.
     pub(crate) foreign_from: Option<u64>,
+    /// The last position in the range at which valid batches resume that may be this log's.
+    pub(crate) last_intact: Option<u64>,
     pub(crate) doubt: Option<Doubt>,
     /// Whether nothing before the range shows compaction.
     pub(crate) is_dense: bool,
@@ -122,6 +124,7 @@ impl DamagedRange {
             gave_up: false,
             is_unreadable: false,
             foreign_from: None,
+            last_intact: None,
             doubt: None,
             is_dense: segment.is_dense_at(first_offset),
             shift_before: None,

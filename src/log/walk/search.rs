@@ -99,11 +99,11 @@ impl<'a> Search<'a> {
         )
     }
 
-    /// Returns the position of each ambiguous run in `range`.
-    pub(super) fn ambiguous_starts(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
-        let later = self.excluded_from(range.start);
-        let inside = later.take_while(move |it| it.range.start < range.end);
-        inside.filter_map(|it| it.ambiguous.map(|_| it.range.start))
+    /// Returns each position in `range` at which valid batches resume that may be this log's.
+    pub(super) fn intact_starts(&self, range: Range<u64>) -> impl Iterator<Item = u64> {
+        let all = self.origins.as_ref().map_or(&[][..], |it| &it.starts);
+        let later = all.iter().skip(all.partition_point(|it| *it < range.start));
+        later.copied().take_while(move |it| *it < range.end)
     }
 
     /// Returns the doubts about the runs that are kept by a decision.
@@ -167,7 +167,14 @@ impl<'a> Search<'a> {
             runs.push(run);
         }
         let first = runs.into_iter().rev().reduce(|later, run| {
-            if run.contiguous_end <= later.first.base_offset {
+            // Where the later run follows directly, its first base offset can be the wrong one. The walk decides that.
+            let is_lowered = run.end == later.position
+                && later.contiguous_end == later.first.next_offset()
+                && (run.end > run.position + run.first.size()
+                    || header_at(source, later.position + later.first.size()).is_some_and(|it| {
+                        it.base_offset == run.contiguous_end.plus(super::span(&later.first))
+                    }));
+            if run.contiguous_end <= later.first.base_offset || is_lowered {
                 run
             } else {
                 later

@@ -8,7 +8,7 @@ use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record_batch::BatchHeader;
 use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
-use crate::terms::Offset;
+use crate::terms::{Offset, Timestamp};
 
 /// The files that describe a segment, other than its `.index`.
 #[derive(Debug, Clone, Default)]
@@ -90,11 +90,17 @@ pub(super) struct Votes {
     index: Count,
     times: Count,
     snapshot: Count,
-    /// Whether the offsets contradict the names of the segments in a way that one wrong base offset cannot.
+    /// Whether the batches contradict the segment names or the leader epochs in a way that one wrong field cannot.
     is_out_of_place: bool,
     /// The offset of the latest index entry. It can be that of a later batch of the same append.
     indexed: Option<Offset>,
     previous: Option<(u64, BatchHeader)>,
+    /// The highest offset and the largest timestamp so far.
+    highest: Option<(Offset, Timestamp)>,
+    /// The batch at the start of the segment.
+    first: Option<BatchHeader>,
+    /// How many batches have a leader epoch that is listed for other offsets.
+    other_epochs: u32,
 }
 
 impl Votes {
@@ -107,6 +113,10 @@ impl Votes {
         let misses = [self.index, self.times, self.snapshot].map(|it| it.misses);
         self.add_index(segment, position, header);
         self.add_times(segment, after.min(header.base_offset), header);
+        self.add_epoch(segment, position, header);
+        let own = (header.last_offset(), header.max_timestamp);
+        let (offset, time) = self.highest.unwrap_or(own);
+        self.highest = Some((offset.max(own.0), time.max(own.1)));
         let is_data = header.records_count > 0 && !header.attributes.is_control();
         for entry in segment.last_batches(header.base_offset, header.last_offset()) {
             let ends_here = entry.last_offset == header.last_offset();
@@ -168,6 +178,24 @@ impl Votes {
         (self.previous, self.indexed) = (None, None);
     }
 
+    /// Counts wrong leader epochs in batches that do not start as the segment does.
+    fn add_epoch(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
+        self.first = self.first.or((position == 0).then_some(*header));
+        let epoch = header.partition_leader_epoch;
+        if let Some(first) = self.first.filter(|it| !segment.starts_with(it))
+            && let Some(listed) = segment.epoch_at(header.base_offset)
+            && listed.epoch != epoch
+            && segment.lists_epoch(epoch)
+        {
+            // A startup that has read a wrong epoch lists the true one too late.
+            let may_be_true = first.base_offset == segment.base_offset
+                && epoch > listed.epoch
+                && segment.next_epoch.is_none_or(|it| epoch <= it);
+            self.other_epochs += u32::from(!may_be_true);
+            self.is_out_of_place |= self.other_epochs > 1;
+        }
+    }
+
     fn add_index(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         if let Some((at, offset)) = entry_from(segment, position) {
             if at == position {
@@ -210,6 +238,17 @@ impl Votes {
         if let Some(((_, offset), (_, last))) = entry_from(segment, position).zip(self.previous) {
             self.index.misses += u32::from(offset <= last.last_offset());
         }
+        // A time index entry has the largest timestamp up to its offset.
+        if let Some((offset, time)) = self.highest {
+            let times = &segment.witnesses.times;
+            let later = times.partition_point(|it| segment.absolute(it.relative_offset) <= offset);
+            self.times.misses += u32::from(times.get(later).is_some_and(|it| it.timestamp < time));
+        }
+    }
+
+    /// Checks whether the index speaks for the batches. It is the only file that knows their positions.
+    pub(super) fn is_indexed(&self) -> bool {
+        self.index.hits > self.index.misses
     }
 
     /// Returns how many files speak for the batches, and how many against them.

@@ -129,8 +129,7 @@ pub(crate) fn check_large_correction(corrected: &Corrected) -> Option<Refusal> {
     })
 }
 
-/// Refuses to drop intact batches that may be right. So are those for which there is no room, because their neighbor may
-/// be the wrong one. `would_keep` says that the operator keeps all batches that fit.
+/// Refuses to drop intact batches that may be this log's. `would_keep` says that the operator keeps all batches that fit.
 pub(crate) fn check_ambiguous(
     source: &mut impl SegmentSource,
     range: &DamagedRange,
@@ -151,6 +150,40 @@ pub(crate) fn check_ambiguous(
         let or = format!("{keep} {DROP_AMBIGUOUS}");
         return Some(Refusal::without_donor(cause, &or).about(range));
     }
+    check_overlap(source, range, file).or_else(|| check_misplaced(source, range, file))
+}
+
+/// Refuses to drop intact records because of a header field that cannot be corrected.
+fn check_misplaced(
+    source: &mut impl SegmentSource,
+    range: &DamagedRange,
+    file: &str,
+) -> Option<Refusal> {
+    let first = (!range.starts_foreign()).then_some(range.position);
+    let last = range.last_intact.filter(|it| *it >= range.position);
+    let (position, header) = first.into_iter().chain(last).find_map(|mut position| {
+        loop {
+            let header = valid_at(source, position, range.end())?;
+            if header.records_count > 0 && !header.attributes.is_control() {
+                return Some((position, header));
+            }
+            position += header.size();
+        }
+    })?;
+    let cause = format!(
+        "the batch at byte {position} of {file} has intact records, but does not fit the log with base offset {} and \
+         leader epoch {}, and no file shows the right values",
+        header.base_offset, header.partition_leader_epoch
+    );
+    Some(Refusal::without_donor(cause, DROP_AMBIGUOUS).about(range))
+}
+
+/// Refuses to drop batches for which there is no room, because their neighbor may be the wrong one.
+fn check_overlap(
+    source: &mut impl SegmentSource,
+    range: &DamagedRange,
+    file: &str,
+) -> Option<Refusal> {
     if range.starts_foreign() {
         return None;
     }

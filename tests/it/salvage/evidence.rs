@@ -70,6 +70,22 @@ fn batches_at_the_base_offset_of_their_segment_need_no_decision() {
 }
 
 #[test]
+fn a_batch_whose_base_offset_cannot_be_corrected_needs_a_decision() {
+    for wiped in [49, 51] {
+        let tree = Tree::t4();
+        tree.edit(&tree.t0(1000, "log"), |it| {
+            it[50 * BATCH..][..8].copy_from_slice(&7_i64.to_be_bytes());
+            it[wiped * BATCH..][..BATCH].fill(0);
+        });
+        let ran = salvage(&tree, &["--no-other-copy"]).exits(4);
+        assert!(ran.err.contains("base offset 7 "), "{}", ran.err);
+        let exported = krescue(&tree, &["export", "t-0", "--keep-ambiguous"]).exits(3);
+        assert_eq!(exported.lines().len(), 3990);
+        salvage(&tree, &["--no-other-copy", "--drop-ambiguous"]).exits(3);
+    }
+}
+
+#[test]
 fn the_next_step_keeps_ambiguous_batches_and_export_prints_them_on_request() {
     let home = tempfile::tempdir().unwrap();
     let broker = krescue::demo::write_crashed(home.path()).unwrap();
