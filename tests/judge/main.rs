@@ -165,6 +165,11 @@ fn values_and_foreign_batches_that_fit_by_chance_are_not_accepted() {
     ]);
 }
 
+#[test]
+fn a_donor_replaces_all_of_a_longer_foreign_file() {
+    assert_right(&[611_363, 611_366, 611_599]);
+}
+
 fn assert_right(seeds: &[u64]) {
     let results = seeds.iter().map(|seed| judge(*seed));
     let wrong: Vec<_> = results.filter(|it| it.0 > Outcome::Refused).collect();

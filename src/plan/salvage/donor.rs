@@ -255,9 +255,14 @@ impl<'a> DonorCheck<'a> {
         Ok(size)
     }
 
-    /// Returns the length of the torn tail after the copied batches.
+    /// Returns the length of the torn tail after the copied batches. The rest of a foreign file is no tail.
     pub(crate) fn tail(&self) -> u64 {
-        if self.is_at_tail() { self.left() } else { 0 }
+        let is_foreign = self.range.starts_foreign() && !self.has_checksum;
+        if self.is_at_tail() && !is_foreign {
+            self.left()
+        } else {
+            0
+        }
     }
 
     /// Ends the comparison. Returns whether a damaged header still had the checksum of the donor's batch.
