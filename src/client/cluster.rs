@@ -247,6 +247,14 @@ impl Client {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Waits until a broker whose last request has failed may be tried again.
+    pub(crate) async fn wait_for_backoff(&self, broker: i32) {
+        let end = self.node(Key::Broker(broker)).lock().await.backoff_end();
+        if let Some(end) = end {
+            tokio::time::sleep(end.saturating_duration_since(Instant::now())).await;
+        }
+    }
+
     fn address(&self, id: i32) -> Option<Address> {
         self.known().brokers.get(&id).cloned()
     }

@@ -51,6 +51,10 @@ impl Node {
         (failure.address == *address && ago < failure.wait).then(|| (ago, failure.cause.clone()))
     }
 
+    pub(super) fn backoff_end(&self) -> Option<Instant> {
+        self.failure.as_ref().map(|it| it.at + it.wait)
+    }
+
     /// Checks whether the last attempt to reach the broker has failed.
     pub(super) fn has_failed(&self) -> bool {
         self.failure.is_some()

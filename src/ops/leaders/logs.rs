@@ -36,6 +36,8 @@ pub(super) async fn replica_logs(
             .iter()
             .filter(|it| assigned(it, broker).is_some());
         let held: Vec<_> = held.cloned().collect();
+        // A request that this broker failed to forward says nothing about its replicas.
+        client.wait_for_backoff(broker).await;
         for (partition, log, error) in with_epochs(client, metadata, broker, &held).await {
             let replicas = found.entry(partition).or_default();
             replicas.logs.push((broker, log));
