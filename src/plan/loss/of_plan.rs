@@ -424,8 +424,11 @@ impl<'a> LogLosses<'a> {
 
     /// Returns the entry for the other replicas, if they follow the plan's change once this broker leads.
     fn spread(&self, entry: &LossEntry) -> Option<LossEntry> {
-        let moves_an_end = matches!(self.log.verdict, Verdict::Delete(_))
-            || entry.first_offset >= self.log.log_end_offset && self.log.log_end_offset.is_some();
+        // No other replica deletes a tail that only this one has.
+        let shares_tail = entry.other_copies != Copies::None
+            && self.log.log_end_offset.is_some()
+            && entry.first_offset >= self.log.log_end_offset;
+        let moves_an_end = shares_tail || matches!(self.log.verdict, Verdict::Delete(_));
         let spreads = entry.cause == Cause::Plan
             && matches!(entry.state, RecordState::Valid | RecordState::Damaged)
             && entry.other_copies != Copies::Proved
