@@ -18,12 +18,12 @@
 //! - A **step** is one change to one file, a **plan** is an ordered list of steps, and a **job** applies a plan.
 //! - The **journal** records a job's progress. The **quarantine** keeps the removed data, for undo.
 
+mod io_failure;
 mod kafka_version;
 pub(crate) mod limits;
 mod offset;
 mod order;
 mod partition;
-mod permission;
 pub(crate) mod printable;
 mod producer;
 pub(crate) mod shell;
@@ -33,7 +33,7 @@ pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};
 pub(crate) use order::Order;
 pub use partition::{TopicPartition, Uuid};
-pub(crate) use permission::{
+pub(crate) use io_failure::{IoFailure, lead_in,
     DISK_HANGS, permission_denied, reports_bad_sector, reports_disk_failure,
 };
 pub use producer::{ProducerEpoch, ProducerId};

@@ -1,4 +1,4 @@
-//! Valid topic names that look like an option, a partition or an ordinary word.
+//! Valid names that look like an option, a partition, an error or an ordinary word.
 
 use std::fs;
 use std::process::Command;
@@ -134,5 +134,33 @@ fn a_name_at_the_start_of_a_finding_gets_no_capital() {
             ran.out.contains(right) && !ran.out.contains(wrong),
             "{ran:?}"
         );
+    }
+}
+
+#[test]
+fn a_folder_that_is_named_like_an_error_changes_no_verdict() {
+    if !crate::support::skip::needs_root() {
+        return;
+    }
+    let check = |name: &str| {
+        let tree = Tree::t4();
+        fs::create_dir(tree.path(&format!("d1/{name}"))).unwrap();
+        // A denied read is excused only if the broker has another user.
+        let mut chown = Command::new("chown");
+        chown.args(["-R", "65534:65534"]).arg(tree.path("d1"));
+        assert!(chown.status().unwrap().success());
+        let words = ["--log-dirs=d1", "--kafka-version=4.4.0", "preflight", "--json"];
+        let ran = run(&tree.path("."), &words);
+        assert_eq!(ran.summary()["verdict"], "do_not_start", "{name}");
+        (ran.exit, ran.codes())
+    };
+    let plain = check("x");
+    for name in [
+        "x (os error 13)",
+        "x (os error 5)",
+        "cannot list x: Permission denied (os error 13). x",
+        "cannot read x: the disk hangs (no answer within 7 s)",
+    ] {
+        assert_eq!(check(name), plain, "{name}");
     }
 }

@@ -14,7 +14,7 @@ use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index
 use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{PartitionPlan, SegmentSummary};
-use crate::terms::{Offset, Position, Timestamp, limits};
+use crate::terms::{Offset, Position, Timestamp, limits, lead_in};
 
 const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
@@ -229,7 +229,7 @@ fn index_findings(
                 Finding::new(
                     FindingCode::IndexCorrupt,
                     Severity::Warning,
-                    format!("Corrupt index: {text}. Kafka does not check it at startup."),
+                    format!("{}{text}. Kafka does not check it at startup.", lead_in::INDEX),
                 )
                 .file(name)
                 .at(Position(position))

@@ -39,7 +39,7 @@ const STORED_SENTENCES: &[&str] = &[
     "present/mirror/mod.rs",
     "present/replicas/facts.rs",
     "present/startup/crash_loop.rs",
-    "terms/permission.rs",
+    "terms/io_failure.rs",
     "tui/theme.rs",
 ];
 

@@ -13,7 +13,7 @@ use crate::ops::broker::{Candidate, Inspection};
 use crate::plan::preflight::{
     DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts,
 };
-use crate::terms::permission_denied;
+use crate::terms::{permission_denied, lead_in};
 
 /// The rule name of the problems that stand for unreadable files.
 const RULE: &str = "permissions";
@@ -135,7 +135,7 @@ fn unknown(error: &str, others: usize) -> Finding {
         0 => String::new(),
         count => format!(", and {count} more"),
     };
-    let text = format!("unknown, because this user cannot read it: {error}{others}");
+    let text = format!("{}{error}{others}", lead_in::UNKNOWN);
     Finding::new(FindingCode::Unreadable, Severity::Warning, text)
         .next("Run krescue as root or as the broker's user.")
 }

@@ -14,7 +14,7 @@ use crate::cluster::replay::ReplayFault;
 use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
 use crate::format::quantity::counted;
 use crate::plan::preflight::PartitionFacts;
-use crate::terms::KafkaVersion;
+use crate::terms::{KafkaVersion, lead_in};
 
 /// The most topics or partitions that one message names.
 const MAX_NAMES: usize = 6;
@@ -83,7 +83,7 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
             "The metadata log was not checked because the broker may be running.".to_owned()
         }
         Cause::Unreadable { message } => {
-            format!("The metadata log was not checked in full: {message}.")
+            format!("{}{message}.", lead_in::METADATA_LOG)
         }
         Cause::Interrupted => "A repair of the metadata log has not finished.".to_owned(),
         Cause::NoRecords if node.dir.is_none() => {
