@@ -48,6 +48,7 @@ prepare_machine() {
   need ip iproute2
   need chattr e2fsprogs
   need python3 python3
+  need strace strace
 }
 
 step() {

@@ -210,7 +210,6 @@ fn between(from: &Path, to: &Path, call: fn(&Place, &Place) -> nix::Result<()>) 
 
 /// Creates `to` as a symbolic link with the target and the owner of the link `from`.
 pub(crate) fn copy_link(from: &Path, to: &Path) -> io::Result<()> {
-    super::read_once::before_change(to);
     let old = Place::of(from)?.open(OFlag::O_PATH | OFlag::O_NOFOLLOW, 0)?;
     let (owner, target) = (fstat(&old)?, nix::fcntl::readlinkat(&old, "")?);
     let place = Place::of(to)?;

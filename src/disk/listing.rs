@@ -1,6 +1,6 @@
 //! Lists directories and reads file metadata.
 //!
-//! This uses raw system calls. A recovery lists each of thousands of directories three times, and `opendir` costs an
+//! This uses raw system calls. A broker has thousands of directories, and `opendir` costs an
 //! extra system call and a heap buffer each time.
 
 use std::ffi::{CStr, OsStr};
@@ -62,6 +62,7 @@ pub(super) fn list(
             }
         }
     }
+    super::activity::DIRS_LISTED.add(1);
     entries.order_by(|a, b| a.name.cmp(&b.name));
     Ok((entries, skipped))
 }

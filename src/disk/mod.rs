@@ -2,6 +2,7 @@
 //!
 //! This is the only layer that opens Kafka's files, and it changes them only through [`Storage`].
 
+pub(crate) mod activity;
 mod allocator;
 mod compat;
 mod direct;
@@ -16,14 +17,15 @@ mod log_dir;
 mod mounts;
 mod open_files;
 mod ownership;
+mod packed_listing;
 mod page_cache;
 mod plain_file;
 mod private_mount;
 mod rate_limit;
-mod read_once;
 mod reclaimable;
 mod segment_bytes;
 mod session;
+mod snapshot;
 mod storage;
 mod superblock;
 mod tree_usage;
@@ -38,7 +40,7 @@ pub(crate) use allocator::share_malloc_arenas;
 pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};
 pub(crate) use hang::{
-    first_contact, has_stuck_call, is_answering_dir, report_hangs_to, unless_hung,
+    first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals, unless_hung,
     watch_failing_dir, watch_log_dirs,
 };
 pub use io_priority::become_idle_reader;
@@ -52,11 +54,11 @@ pub use ownership::{Inheritance, Ownership};
 pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use rate_limit::ReadRateLimiter;
-pub(crate) use read_once::ReadOnce;
 pub use reclaimable::reclaimable_files;
 pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};
 pub use session::{changes_forbidden, forbid_changes};
+pub(crate) use snapshot::Snapshot;
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
 pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};

@@ -21,7 +21,6 @@ pub fn changes_forbidden() -> Option<&'static str> {
 
 /// Refuses a change if all are forbidden.
 pub(super) fn check_writable(action: DiskAction, path: &Path) -> Result<(), DiskError> {
-    super::read_once::before_change(path);
     match changes_forbidden() {
         None => Ok(()),
         Some(why) => {

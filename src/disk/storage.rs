@@ -16,7 +16,7 @@ use super::hang::{Care, guarded};
 use super::ownership::Ownership;
 use super::plain_file::PlainFile;
 use super::session::check_writable;
-use super::{files, listing, read_once};
+use super::{files, listing};
 
 /// The type of a directory entry. Symlinks are followed, as Java's `File` does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -175,10 +175,6 @@ pub trait Storage: Send + Sync {
 pub struct RealStorage;
 
 impl Storage for RealStorage {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
-        read_once::list(dir, || Ok(self.list_sparing(dir, |_| false)?.0))
-    }
-
     fn list_sparing(
         &self,
         dir: &Path,
@@ -196,7 +192,8 @@ impl Storage for RealStorage {
     }
 
     fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
-        read_once::open(path).map_err(DiskError::of(DiskAction::Open, path))
+        let file = PlainFile::open(path).map_err(DiskError::of(DiskAction::Open, path))?;
+        Ok(Box::new(file))
     }
 
     fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {

@@ -11,7 +11,7 @@ use super::repair_options::write_options;
 use super::status::write_log_dirs;
 use crate::cli::args::ScanArgs;
 use crate::cli::output::{self, Style};
-use crate::cli::planning::{ScanProgress, make_plan};
+use crate::cli::planning::{ScanProgress, follow};
 use crate::cli::report::{
     Detail, JsonReport, Line, PartitionState, Parts, Report, RunLine, Summary, write_plan,
 };
@@ -38,12 +38,13 @@ pub(in crate::cli) fn scan(
         (false, false) => ReadBatches::IfStopped,
     };
     let (inspection, spec) = prepare(context, batches, &args.partition)?;
+    inspection.take_snapshot();
     let reading = spec.reading;
     let run = inspection.run_line(context, "scan", reading);
     if args.json {
         JsonReport::new(out).run(&run)?;
     }
-    let made = make_plan(spec, |line| {
+    let made = follow(inspection.start_plan(spec)?, |line| {
         if args.json {
             JsonReport::new(out).line(&Line::Progress(line))?;
         }
@@ -84,7 +85,7 @@ impl Scanned<'_> {
             ..Summary::empty()
         };
         report.summary(plan, &summary)?;
-        if let Some(danger) = start_warning(plan) {
+        if let Some(danger) = start_warning(plan, &inspection.holders()) {
             report.note(&danger)?;
         }
         Ok(())
@@ -99,7 +100,7 @@ impl Scanned<'_> {
     ) -> Result<(), OpError> {
         let (inspection, plan) = (self.inspection, self.plan);
         let found = problems(inspection, plan);
-        let danger = start_warning(plan);
+        let danger = start_warning(plan, &inspection.holders());
         if let Some(danger) = &danger {
             write_answer(out, Style::Danger, danger)?;
         }

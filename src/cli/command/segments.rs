@@ -29,6 +29,7 @@ pub(in crate::cli) fn segments(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
+    inspection.take_snapshot();
     let selection = (!args.partition.is_empty()).then(|| args.partition.iter().cloned().collect());
     let mut read = read_logs_with_cluster(context, &inspection, selection)?;
     check_selection(args, &read)?;

@@ -47,11 +47,23 @@ pub(in crate::engine) fn each_batch(
     buffer: &mut WindowBuffer,
     on_batch: &mut OnBatch<'_>,
 ) -> Result<Vec<String>, DiskError> {
+    each_batch_from(storage, path, 0, manner, buffer, on_batch)
+}
+
+/// Works like [`each_batch`], from the batch at `start`.
+pub(super) fn each_batch_from(
+    storage: &dyn Storage,
+    path: &Path,
+    start: u64,
+    manner: ReadOptions<'_>,
+    buffer: &mut WindowBuffer,
+    on_batch: &mut OnBatch<'_>,
+) -> Result<Vec<String>, DiskError> {
     let len = storage.stat(path)?.len;
     let file = storage.open(path)?;
     let mut bytes = SegmentBytes::new(file, path, len, buffer, manner);
     let mut skipped = vec![];
-    let mut position = 0;
+    let mut position = start.min(len);
     let mut needed = HEADER_UP_TO_MAGIC;
     loop {
         // Requesting a window moves bytes in the buffer, so consume all batches of one window first.

@@ -1,11 +1,50 @@
 //! Reads consumer group commits from the local `__consumer_offsets` partitions.
 
+use std::path::PathBuf;
+
+use super::batches::segments_in;
 use super::read::{FactsRequest, read_facts};
-use crate::disk::{Storage, SubDir};
+use crate::disk::{LogDirListing, Storage, SubDir};
 use crate::format::file_name::DirName;
 use crate::mirror::GROUPS_TOPIC;
 use crate::plan::cleanup::GroupCommits;
 use crate::terms::TopicPartition;
+
+/// [`CommitReach::Recent`] reads the whole topic up to this size, and half as much of a larger one.
+const MAX_RECENT_BYTES: u64 = 64 << 20;
+
+/// How much of `__consumer_offsets` is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CommitReach {
+    All,
+    /// Of a large topic, only the end of each partition is read. It has the groups that were consuming.
+    Recent,
+}
+
+impl CommitReach {
+    /// Returns how many bytes to read at the end of each partition, or `None` for all.
+    pub(crate) fn tail_bytes(self, storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<u64> {
+        let (mut partitions, mut bytes) = (0, 0_u64);
+        for dir in log_dirs.iter().filter(|_| self == Self::Recent) {
+            for sub in LogDirListing::read(storage, dir)
+                .ok()?
+                .sub_dirs()
+                .filter(has_groups)
+            {
+                let segments = segments_in(storage, &dir.join(sub.name)).unwrap_or_default();
+                bytes = segments
+                    .iter()
+                    .fold(bytes, |sum, (.., len)| sum.saturating_add(*len));
+                partitions += 1;
+            }
+        }
+        (bytes > MAX_RECENT_BYTES).then(|| MAX_RECENT_BYTES / 2 / partitions)
+    }
+}
+
+fn has_groups(sub: &SubDir) -> bool {
+    matches!(&sub.parsed, DirName::Normal(partition) if partition.topic == GROUPS_TOPIC)
+}
 
 /// Reads the commits of all groups stored in these log dirs. `partitions` is the partition count of
 /// `__consumer_offsets`, if known. The result lists what could not be read.
@@ -14,12 +53,21 @@ pub fn read_group_commits(
     request: FactsRequest<'_>,
     partitions: Option<i32>,
 ) -> GroupCommits {
+    read_commits(storage, request, partitions, None)
+}
+
+/// Works like [`read_group_commits`]. With `tail`, it reads about that many bytes at the end of each partition.
+pub(crate) fn read_commits(
+    storage: &dyn Storage,
+    request: FactsRequest<'_>,
+    partitions: Option<i32>,
+    tail: Option<u64>,
+) -> GroupCommits {
     let mut commits = GroupCommits {
         partitions,
         ..GroupCommits::default()
     };
-    let of_groups = |sub: &SubDir| matches!(&sub.parsed, DirName::Normal(partition) if partition.topic == GROUPS_TOPIC);
-    let facts = match read_facts(storage, request, &of_groups) {
+    let facts = match read_facts(storage, request, &has_groups, tail) {
         Ok(facts) => facts,
         Err(error) => {
             commits.unread.push(error.message());
@@ -35,6 +83,9 @@ pub fn read_group_commits(
     commits.unread = of_logs
         .map(|of| format!("{}: {}", of.place, of.text))
         .collect();
+    commits
+        .unread
+        .extend(tail.map(|_| "only its newest commits were read".to_owned()));
     for (group, known) in facts.groups().unwrap_or_default() {
         for (topic, partitions) in &known.commits {
             for (number, commit) in partitions {

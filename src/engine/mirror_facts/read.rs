@@ -58,7 +58,7 @@ pub fn read_cluster_facts(
     storage: &dyn Storage,
     request: FactsRequest<'_>,
 ) -> Result<ClusterFacts, DiskError> {
-    read_facts(storage, request, &|_| true)
+    read_facts(storage, request, &|_| true, None)
 }
 
 /// Reads only the topics that [`crate::mirror::copied_to`] needs to determine how far mirrors have copied the cluster.
@@ -72,7 +72,7 @@ pub fn read_copied_facts(
     image: Option<&MetadataImage>,
 ) -> Result<ClusterFacts, DiskError> {
     let is_needed = |sub: &SubDir| matches!(&sub.parsed, DirName::Normal(partition) if records_copy_progress(&partition.topic));
-    let mut facts = read_facts(storage, request, &is_needed)?;
+    let mut facts = read_facts(storage, request, &is_needed, None)?;
     facts.metadata = image.map(metadata);
     Ok(facts)
 }
@@ -82,6 +82,7 @@ pub(super) fn read_facts(
     storage: &dyn Storage,
     request: FactsRequest<'_>,
     is_wanted: &dyn Fn(&SubDir) -> bool,
+    tail: Option<u64>,
 ) -> Result<ClusterFacts, DiskError> {
     let is_live = request.log_dirs.iter().any(|dir| is_locked(dir));
     let pace = ReadRateLimiter::limited(is_live.then_some(LIVE_RATE));
@@ -115,6 +116,7 @@ pub(super) fn read_facts(
             log_starts: checkpoint(storage, &path.join(LOG_START_CHECKPOINT)),
             first_dirty: checkpoint(storage, &path.join(CLEANER_CHECKPOINT)),
             facts: &mut facts,
+            tail,
         };
         dir.meta_properties();
         for sub in listing.sub_dirs().filter(is_wanted) {
@@ -143,6 +145,8 @@ struct Dir<'a> {
     log_starts: OffsetCheckpoint,
     first_dirty: OffsetCheckpoint,
     facts: &'a mut ClusterFacts,
+    /// How many bytes are read at the end of each partition; `None` for all.
+    tail: Option<u64>,
 }
 
 impl Dir<'_> {
@@ -270,7 +274,7 @@ impl Dir<'_> {
             buffer: self.buffer,
             records: CommittedRecords::on_disk(aborted, first_dirty),
         }
-        .read(path, segments, &mut |record| {
+        .read(path, segments, self.tail, &mut |record| {
             if record.offset >= start {
                 content.push(record);
             }

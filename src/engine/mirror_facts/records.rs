@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use super::batches::each_batch;
+use super::batches::each_batch_from;
 use crate::disk::{DiskError, ReadOptions, Storage, WindowBuffer};
+use crate::engine::segments::last_position_before;
 use crate::mirror::{CommittedRecords, InternalRecord};
 use crate::terms::{Offset, Timestamp};
 
@@ -29,17 +30,22 @@ pub(super) struct RecordReader<'a> {
 impl RecordReader<'_> {
     /// Reads the segments of `dir` in order, and passes each committed record that has a key to `on_record`.
     ///
-    /// A corrupt batch is skipped and reported. Bytes that cannot be framed as a batch end their segment.
+    /// A corrupt batch is skipped and reported. Bytes that cannot be framed as a batch end their segment. With
+    /// `tail`, only about that many bytes at the end of the log are read.
     pub(super) fn read(
         &mut self,
         dir: &Path,
         segments: &[(Offset, String)],
+        tail: Option<u64>,
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<ReadLog, DiskError> {
         let mut read = ReadLog::default();
-        for (base, name) in segments {
+        let start = tail.and_then(|bytes| self.start_of_tail(dir, segments, bytes));
+        let (first, mut position) = start.unwrap_or_default();
+        for (base, name) in segments.iter().skip(first) {
             self.records.reaches(*base);
-            self.segment(&dir.join(name), name, &mut read, on_record)?;
+            self.segment(&dir.join(name), name, position, &mut read, on_record)?;
+            position = 0;
         }
         read.log_end_offset = self.records.log_end_offset();
         read.newest_timestamp = self.records.newest_timestamp();
@@ -53,17 +59,40 @@ impl RecordReader<'_> {
         Ok(read)
     }
 
+    /// Returns the number of the segment and the position of a batch that at least `bytes` follow.
+    fn start_of_tail(
+        &self,
+        dir: &Path,
+        segments: &[(Offset, String)],
+        mut bytes: u64,
+    ) -> Option<(usize, u64)> {
+        for (number, (_, name)) in segments.iter().enumerate().rev() {
+            let path = dir.join(name);
+            let len = self.storage.stat(&path).ok()?.len;
+            if let Some(limit) = len.checked_sub(bytes) {
+                let index = self.storage.open(&path.with_extension("index")).ok();
+                let found = index
+                    .and_then(|it| last_position_before(&*it, it.file_len().ok()?, limit).ok());
+                return Some((number, found.map_or(0, |it| it.0)));
+            }
+            bytes -= len;
+        }
+        None
+    }
+
     fn segment(
         &mut self,
         path: &Path,
         name: &str,
+        position: u64,
         read: &mut ReadLog,
         on_record: &mut dyn FnMut(&InternalRecord<'_>),
     ) -> Result<(), DiskError> {
         let records = &mut self.records;
-        let skipped = each_batch(
+        let skipped = each_batch_from(
             self.storage,
             path,
+            position,
             self.manner,
             self.buffer,
             &mut |framed, batch| records.push(framed, batch, on_record),

@@ -10,7 +10,8 @@ use super::dir_facts::read_whole;
 use crate::disk::{
     EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
 };
-use crate::engine::segments::{compacted_gaps, offset_gaps};
+use crate::engine::Reading;
+use crate::engine::segments::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 use crate::engine::store::parallel::parallel_map;
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, HIGH_WATERMARK_CHECKPOINT, LEADER_EPOCH_CHECKPOINT, LOCK,
@@ -72,25 +73,50 @@ pub fn read_startup_facts(
     metadata_dir: Option<&Path>,
     read: &StartupReadProgress,
 ) -> Vec<LogDirFacts> {
-    let mut dirs: Vec<(PathBuf, bool)> = log_dirs.iter().map(|dir| (dir.clone(), true)).collect();
-    if let Some(dir) = metadata_dir.filter(|dir| !log_dirs.iter().any(|of| of == dir)) {
-        dirs.push((dir.to_owned(), false));
-    }
-    std::thread::scope(|scope| {
-        let readers: Vec<_> = dirs
-            .iter()
-            .map(|(path, has_logs)| scope.spawn(move || read_dir(storage, path, *has_logs, read)))
-            .collect();
-        let readers = readers.into_iter().zip(&dirs);
-        readers
-            .map(|(reader, (path, has_logs))| {
-                reader.join().unwrap_or_else(|_| {
-                    let why = "it could not be read".to_owned();
-                    empty(path, *has_logs, DirState::Unreadable(why))
+    let reader = StartupReader {
+        storage,
+        reading: Reading::AsBoot,
+        progress: read,
+    };
+    reader.read(log_dirs, metadata_dir)
+}
+
+/// Reads what [`read_startup_facts`] reads. With [`Reading::Structure`] it reads only the last headers before
+/// a suspected gap of a log that is not compacted, because nothing else proves that a segment is missing.
+#[derive(Clone, Copy)]
+pub(crate) struct StartupReader<'a> {
+    pub(crate) storage: &'a dyn Storage,
+    pub(crate) reading: Reading,
+    pub(crate) progress: &'a StartupReadProgress,
+}
+
+impl StartupReader<'_> {
+    pub(crate) fn read(
+        self,
+        log_dirs: &[PathBuf],
+        metadata_dir: Option<&Path>,
+    ) -> Vec<LogDirFacts> {
+        let mut dirs: Vec<(PathBuf, bool)> =
+            log_dirs.iter().map(|dir| (dir.clone(), true)).collect();
+        if let Some(dir) = metadata_dir.filter(|dir| !log_dirs.iter().any(|of| of == dir)) {
+            dirs.push((dir.to_owned(), false));
+        }
+        std::thread::scope(|scope| {
+            let readers: Vec<_> = dirs
+                .iter()
+                .map(|(path, has_logs)| scope.spawn(move || read_dir(self, path, *has_logs)))
+                .collect();
+            let readers = readers.into_iter().zip(&dirs);
+            readers
+                .map(|(reader, (path, has_logs))| {
+                    reader.join().unwrap_or_else(|_| {
+                        let why = "it could not be read".to_owned();
+                        empty(path, *has_logs, DirState::Unreadable(why))
+                    })
                 })
-            })
-            .collect()
-    })
+                .collect()
+        })
+    }
 }
 
 fn empty(path: &Path, has_logs: bool, state: DirState) -> LogDirFacts {
@@ -109,12 +135,8 @@ fn empty(path: &Path, has_logs: bool, state: DirState) -> LogDirFacts {
     }
 }
 
-fn read_dir(
-    storage: &dyn Storage,
-    path: &Path,
-    has_logs: bool,
-    read: &StartupReadProgress,
-) -> LogDirFacts {
+fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFacts {
+    let (storage, read) = (reader.storage, reader.progress);
     let stat = match storage.stat(path) {
         Ok(stat) if stat.kind == EntryKind::Dir => stat,
         Ok(_) => return empty(path, has_logs, DirState::NotADir),
@@ -186,7 +208,7 @@ fn read_dir(
         let point = parsed.partition().and_then(|it| points.get(it));
         let point = point.unwrap_or(Offset::ZERO);
         let gaps = Gaps::of(parsed, cleaned.as_ref());
-        let log = read_partition(storage, path, entry, parsed.clone(), point, gaps, read);
+        let log = read_partition(reader, path, entry, parsed.clone(), point, gaps);
         read.logs_done.fetch_add(1, Ordering::Relaxed);
         Some(log)
     };
@@ -244,14 +266,14 @@ impl Gaps {
 }
 
 fn read_partition(
-    storage: &dyn Storage,
+    reader: StartupReader<'_>,
     log_dir: &Path,
     entry: &Listed,
     parsed: DirName,
     recovery_point: Offset,
     gaps: Gaps,
-    read: &StartupReadProgress,
 ) -> PartitionFacts {
+    let (storage, reads_batches) = (reader.storage, reader.reading != Reading::Structure);
     let path = log_dir.join(&entry.name);
     let mut facts = PartitionFacts {
         dir_name: entry.name.clone(),
@@ -268,9 +290,14 @@ fn read_partition(
     match storage.list(&path) {
         Ok(listed) => {
             facts.entries = listed.iter().map(entry_facts).collect();
-            let is_wanted = || !read.is_stopped();
+            let is_wanted = || !reader.progress.is_stopped();
             facts.gaps = match gaps {
                 Gaps::None => GapSearch::default(),
+                // Every compacted segment is a suspect.
+                Gaps::NotByCleaner(_) if !reads_batches => listed_gaps(&listed),
+                Gaps::Any if !reads_batches && !indexes_end_early(storage, &path, &listed) => {
+                    listed_gaps(&listed)
+                }
                 Gaps::Any => offset_gaps(storage, &path, &listed, &is_wanted),
                 Gaps::NotByCleaner(until) => {
                     compacted_gaps(storage, &path, (&listed, until), &is_wanted)
@@ -295,7 +322,7 @@ fn read_partition(
         read(PARTITION_METADATA, limits::SMALL_FILE),
         read(LEADER_EPOCH_CHECKPOINT, limits::LEADER_EPOCHS),
     );
-    if needs_log_epochs(&facts.epochs) {
+    if reads_batches && needs_log_epochs(&facts.epochs) {
         facts.epochs_in_log = epochs_in_log(storage, &path, &facts);
     }
     facts

@@ -22,7 +22,7 @@ pub(in crate::engine) fn last_written_time(
     file: &dyn ReadAt,
     len: u64,
 ) -> io::Result<Option<Timestamp>> {
-    let slots = len / time_index::ENTRY_LEN as u64;
+    let slots = data_len(file, len) / time_index::ENTRY_LEN as u64;
     let written = written(slots, |slot| {
         Ok(time_entry(file, slot)?.is_some_and(|entry| entry != (Timestamp(0), 0)))
     })?;
@@ -34,19 +34,42 @@ pub(in crate::engine) fn last_written_time(
 
 /// Returns the position in an offset index's last non-zero entry, or 0 if there is none.
 pub(super) fn last_written_position(file: &dyn ReadAt, len: u64) -> io::Result<Position> {
-    let slots = len / offset_index::ENTRY_LEN as u64;
+    last_position_before(file, len, u64::MAX)
+}
+
+/// Returns the largest position below `limit` in an offset index, or 0 if there is none.
+pub(in crate::engine) fn last_position_before(
+    file: &dyn ReadAt,
+    len: u64,
+    limit: u64,
+) -> io::Result<Position> {
+    let slots = data_len(file, len) / offset_index::ENTRY_LEN as u64;
     let entry = |slot: u64| -> io::Result<(i32, i32)> {
         let mut bytes = [0; offset_index::ENTRY_LEN];
         file.fill(&mut bytes, slot * offset_index::ENTRY_LEN as u64)?;
         let entry = offset_index::decode(&bytes).next();
         Ok(entry.map_or((0, 0), |entry| (entry.relative_offset, entry.position)))
     };
-    let written = written(slots, |slot| Ok(entry(slot)? != (0, 0)))?;
+    let written = written(slots, |slot| {
+        let entry = entry(slot)?;
+        Ok(entry != (0, 0) && i128::from(entry.1) < i128::from(limit))
+    })?;
     let position = match written.checked_sub(1) {
         Some(slot) => u64::try_from(entry(slot)?.1).unwrap_or(0),
         None => 0,
     };
     Ok(Position(position))
+}
+
+/// Returns the length of an index without its preallocated hole, in which a search would fill the page cache with zeros.
+fn data_len(file: &dyn ReadAt, len: u64) -> u64 {
+    match file.data_end(0) {
+        // The last entry can reach into the hole.
+        Ok(end) if end < len && matches!(file.next_data(end), Ok(None)) => {
+            len.min(end + time_index::ENTRY_LEN as u64)
+        }
+        _ => len,
+    }
 }
 
 fn time_entry(file: &dyn ReadAt, slot: u64) -> io::Result<Option<(Timestamp, i32)>> {

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::atomic::AtomicU64;
 
+use super::frontier::Frontier;
 use super::index_end::{last_time, last_written_position, last_written_time};
 use crate::disk::{
     DiskAction, DiskError, EntryKind, FileStat, Listed, ReadOptions, ReadRateLimiter, SegmentBytes,
@@ -66,9 +67,9 @@ pub(in crate::engine) struct LogFiles<'a> {
 pub(super) struct Files {
     pub(super) base_offset: Offset,
     pub(super) log: Option<FileStat>,
-    index: Option<FileStat>,
-    time_index: Option<FileStat>,
-    allocated: u64,
+    pub(super) index: Option<FileStat>,
+    pub(super) time_index: Option<FileStat>,
+    pub(super) allocated: u64,
 }
 
 /// Reads the facts that retention depends on, and the modification time of each segment. `listed` is the partition directory's listing.
@@ -78,6 +79,7 @@ pub(in crate::engine) fn log_facts(
     dir_name: &str,
     listed: &[Listed],
     context: LogContext,
+    frontier: Option<Frontier<'_>>,
 ) -> (LogFacts, Vec<Timestamp>) {
     let dir = log_dir.join(dir_name);
     let mut reader = LogRead::new(files, &dir);
@@ -89,9 +91,15 @@ pub(in crate::engine) fn log_facts(
         .log_start_offset
         .unwrap_or(first_base)
         .max(first_base);
-    let (segments, end) = reader.segments(&groups, context.recovered_from);
-    let gaps = reader.gaps(listed, &groups, context.gaps);
-    reader.findings.extend(gaps.findings());
+    let (segments, end) = if let Some(mut frontier) = frontier {
+        frontier.log_start = frontier.log_start.max(log_start_offset);
+        reader.segments_up_to(frontier, &groups, context.recovered_from)
+    } else {
+        let read = reader.segments(&groups, context.recovered_from);
+        let gaps = reader.gaps(listed, &groups, context.gaps);
+        reader.findings.extend(gaps.findings());
+        read
+    };
     let log_end_offset = match (end, groups.last()) {
         (Some(end), Some(active)) => Some(end.next_offset.unwrap_or(active.base_offset)),
         (None, Some(_)) => None,
@@ -109,9 +117,13 @@ pub(in crate::engine) fn log_facts(
         _ => HighWatermark::Unknown,
     };
     let active_since = end
+        .filter(|_| frontier.is_none())
         .and_then(|_| groups.last())
         .and_then(|active| reader.first_timestamp(active));
-    let open_transaction = reader.open_transaction(listed, &groups, log_end_offset, &context);
+    let open_transaction = match frontier {
+        Some(_) => None,
+        None => reader.open_transaction(listed, &groups, log_end_offset, &context),
+    };
     let written = groups.iter().filter_map(|group| group.log);
     let written = written.map(|log| Timestamp(log.mtime_ns.div_euclid(1_000_000)));
     let facts = LogFacts {
@@ -213,6 +225,18 @@ pub(super) enum TimestampMethod {
     Headers,
 }
 
+impl TimestampMethod {
+    /// Returns the method for the segment that is followed by the one at `next`.
+    pub(super) fn of(group: &Files, next: Option<Offset>, recovered_from: Option<Offset>) -> Self {
+        let is_recovered = recovered_from.is_some_and(|point| next.is_none_or(|next| next > point));
+        match (group.index.is_some(), is_recovered) {
+            (false, _) => Self::Headers,
+            (true, true) => Self::Tail,
+            (true, false) => Self::TimeIndex,
+        }
+    }
+}
+
 impl<'a> LogRead<'a> {
     /// Returns a reader of the files of `dir`.
     pub(super) fn new(files: &'a LogFiles<'a>, dir: &'a Path) -> Self {
@@ -235,13 +259,7 @@ impl<'a> LogRead<'a> {
         let mut end = None;
         for (number, group) in groups.iter().enumerate() {
             let next = groups.get(number + 1).map(|next| next.base_offset);
-            let is_recovered =
-                recovered_from.is_some_and(|point| next.is_none_or(|next| next > point));
-            let way = match (group.index.is_some(), is_recovered) {
-                (false, _) => TimestampMethod::Headers,
-                (true, true) => TimestampMethod::Tail,
-                (true, false) => TimestampMethod::TimeIndex,
-            };
+            let way = TimestampMethod::of(group, next, recovered_from);
             let tail = (way != TimestampMethod::TimeIndex || next.is_none())
                 .then(|| self.tail(group, way))
                 .flatten();
@@ -253,7 +271,7 @@ impl<'a> LogRead<'a> {
         (segments, end)
     }
 
-    fn segment(
+    pub(super) fn segment(
         &mut self,
         group: &Files,
         way: TimestampMethod,
@@ -342,7 +360,7 @@ impl<'a> LogRead<'a> {
     }
 
     /// Walks a segment's batch headers: all of them, or those after the last index entry.
-    fn tail(&mut self, group: &Files, way: TimestampMethod) -> Option<HeaderTimes> {
+    pub(super) fn tail(&mut self, group: &Files, way: TimestampMethod) -> Option<HeaderTimes> {
         let start = self.walk_from(group, way)?;
         let len = group.log.map_or(0, |stat| stat.len);
         let times = self.walk(group, TimeWalk::new(start, len))?;
@@ -353,7 +371,7 @@ impl<'a> LogRead<'a> {
         Some(times)
     }
 
-    fn first_timestamp(&mut self, active: &Files) -> Option<Timestamp> {
+    pub(super) fn first_timestamp(&mut self, active: &Files) -> Option<Timestamp> {
         let len = active.log.map_or(0, |stat| stat.len);
         self.walk(active, TimeWalk::first_batch(len))?
             .first_timestamp
@@ -391,7 +409,7 @@ impl<'a> LogRead<'a> {
         }
     }
 
-    fn path(&self, base_offset: Offset, kind: FileKind) -> std::path::PathBuf {
+    pub(super) fn path(&self, base_offset: Offset, kind: FileKind) -> std::path::PathBuf {
         self.dir.join(crate::format::file_name::segment_file_name(
             base_offset,
             kind,

@@ -3,13 +3,17 @@
 //! This is cheap enough for a running broker. It reads each segment's last time index entry, and the headers after each
 //! active segment's last index entry. Segments that startup would scan are judged by their headers, without checksums.
 
+mod frontier;
 mod index_end;
 mod log_facts;
 mod offset_gaps;
 mod open_transactions;
 mod read_logs;
 
-pub(in crate::engine) use index_end::last_written_time;
-pub(in crate::engine) use offset_gaps::{compacted_gaps, offset_gaps};
+pub(crate) use frontier::{Frontier, read_segment_time};
+pub(in crate::engine) use index_end::{last_position_before, last_written_time};
+pub(in crate::engine) use offset_gaps::{
+    compacted_gaps, indexes_end_early, listed_gaps, offset_gaps,
+};
 pub(crate) use read_logs::read_retention_with_times;
 pub use read_logs::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};

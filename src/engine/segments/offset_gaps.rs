@@ -7,7 +7,8 @@ use super::log_facts::{Files, Gaps, LogFiles, LogRead, TimestampMethod, group};
 use crate::disk::{Listed, ReadRateLimiter, Storage};
 use crate::engine::read::evidence::{has_lost_end, is_compaction_gap, leftovers};
 use crate::engine::read::segment_file::segment_context;
-use crate::format::file_name::PartitionFile;
+use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
+use crate::format::{offset_index, time_index};
 use crate::log::{GapSearch, HeaderTimes, OffsetGap, SegmentContext, TimeWalk, gap_suspects};
 use crate::terms::{Offset, Position};
 
@@ -30,6 +31,61 @@ pub(in crate::engine) fn offset_gaps(
             .retain(|it| !is_compaction_gap(storage, dir, &segments, &left, it.from));
     }
     search
+}
+
+/// Returns the gap that names and sizes prove. Any other takes the end of a segment to prove.
+pub(in crate::engine) fn listed_gaps(listed: &[Listed]) -> GapSearch {
+    let gap = gap_at_start(listed, &group(listed).0).filter(|_| !listed.iter().any(is_swap));
+    GapSearch {
+        gaps: gap.into_iter().collect(),
+        unread: 0,
+    }
+}
+
+/// Checks, without reading a batch, whether the indexes of a suspect segment end too far before the next segment.
+pub(in crate::engine) fn indexes_end_early(
+    storage: &dyn Storage,
+    dir: &Path,
+    listed: &[Listed],
+) -> bool {
+    let (groups, _) = group(listed);
+    let sizes: Vec<(Offset, u64)> = groups
+        .iter()
+        .map(|it| (it.base_offset, it.log.map_or(0, |stat| stat.len)))
+        .collect();
+    let reaches_next = |number: usize| -> Option<bool> {
+        let ((base, len), (next, _)) = (*sizes.get(number)?, *sizes.get(number + 1)?);
+        let last_entry = |kind: FileKind, entry_len: usize| -> Option<Vec<u8>> {
+            let file = storage
+                .open(&dir.join(segment_file_name(base, kind)))
+                .ok()?;
+            let mut bytes = vec![0; entry_len];
+            let position = file.opened_len().ok()?.checked_sub(entry_len as u64)?;
+            file.fill(&mut bytes, position).ok()?;
+            Some(bytes)
+        };
+        let last = i128::from(next.0) - i128::from(base.0) - 1;
+        let times = last_entry(FileKind::TimeIndex, time_index::ENTRY_LEN).unwrap_or_default();
+        if time_index::decode(&times).any(|it| i128::from(it.relative_offset) == last) {
+            return Some(true);
+        }
+        let bytes = last_entry(FileKind::Index, offset_index::ENTRY_LEN)?;
+        let entry = offset_index::decode(&bytes).next()?;
+        let (offset, position) = (
+            i128::from(entry.relative_offset),
+            i128::from(entry.position),
+        );
+        // The bytes after the entry may hold twice as many offsets as the same number of bytes before it.
+        Some(
+            position > 0 && (last - offset) * position <= 2 * (i128::from(len) - position) * offset,
+        )
+    };
+    let mut suspects = with_orphans(listed, &groups).chain(gap_suspects(&sizes));
+    suspects.any(|number| reaches_next(number) != Some(true))
+}
+
+fn is_swap(file: &Listed) -> bool {
+    matches!(PartitionFile::parse(&file.name), PartitionFile::Swap { .. })
 }
 
 fn suspect_gaps(
@@ -69,8 +125,6 @@ pub(in crate::engine) fn compacted_gaps(
         let log = at.ok().and_then(|at| groups.get(at)?.log);
         (base, log.map_or(0, |it| it.len))
     };
-    let is_swap =
-        |it: &Listed| matches!(PartitionFile::parse(&it.name), PartitionFile::Swap { .. });
     if listed.iter().any(is_swap) {
         return GapSearch::default();
     }

@@ -6,6 +6,7 @@ use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use super::frontier::Frontier;
 use super::log_facts::{Gaps, LogContext, LogFiles, log_facts};
 use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::job::volumes::Volumes;
@@ -80,13 +81,16 @@ pub fn read_retention(
     spec: &RetentionSpec,
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<RetentionReading, EngineError> {
-    read_retention_with_times(storage, spec, is_wanted).map(|(reading, _)| reading)
+    read_retention_with_times(storage, spec, &|_, _| None, is_wanted).map(|(reading, _)| reading)
 }
 
 /// Like [`read_retention`], but also returns the modification times of the segments of each partition.
-pub(crate) fn read_retention_with_times(
+///
+/// `frontier` takes a partition and its dir name, and returns how far to read; `None` reads everything.
+pub(crate) fn read_retention_with_times<'a>(
     storage: &dyn Storage,
     spec: &RetentionSpec,
+    frontier: &(dyn Fn(&TopicPartition, &str) -> Option<Frontier<'a>> + Sync),
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<(RetentionReading, Vec<Vec<Timestamp>>), EngineError> {
     let (mut reading, mut write_times) = (RetentionReading::default(), Vec::new());
@@ -151,7 +155,9 @@ pub(crate) fn read_retention_with_times(
             Ok(listed) => {
                 let newest = listed.iter().map(|entry| entry.stat.mtime_ns).max();
                 let context = target.context.clone();
-                let log = log_facts(&files, &target.log_dir, &target.dir_name, &listed, context);
+                let (dir, name) = (&target.log_dir, &target.dir_name);
+                let frontier = frontier(&context.topic_partition, name);
+                let log = log_facts(&files, dir, name, &listed, context, frontier);
                 Ok((log, newest.map(of_ns)))
             }
             Err(error) => Err(error),

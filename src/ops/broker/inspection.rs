@@ -6,10 +6,12 @@ use std::sync::Arc;
 use super::hung_dirs::check_answering;
 use super::launch::{Launch, Launches};
 use super::old_listeners::derive_listeners;
+use super::shared::SharedFacts;
 use super::{
     Candidate, Identity, Presence, TopicSettings, VersionBasis, VersionChoice, choose_version,
-    cluster_topic_settings, find_candidates, only_candidate, presence_of, topic_settings,
+    find_candidates, only_candidate, presence_of, topic_settings,
 };
+use crate::disk::Storage;
 use crate::engine::{
     AcknowledgedCut, JobSummary, PlanSpec, Reading, Replicas, interrupted_clock, list_jobs,
 };
@@ -49,9 +51,11 @@ pub struct Inspection {
     /// How the broker is started.
     pub(crate) launch: Launch,
     /// The running cluster's answer, after [`Self::ask_cluster`].
-    cluster: Option<Arc<ClusterEvidence>>,
+    pub(super) cluster: Option<Arc<ClusterEvidence>>,
     /// Why the running cluster did not answer.
-    cluster_error: Option<Finding>,
+    pub(super) cluster_error: Option<Finding>,
+    /// What was read since [`Self::take_snapshot`].
+    pub(super) shared: Arc<SharedFacts>,
 }
 
 /// Whether batches may be read while the broker is running.
@@ -129,7 +133,7 @@ impl Inspection {
             version,
             topics,
             cluster: None,
-            cluster_error: None,
+            cluster_error: None, shared: Arc::default(),
         })
     }
 
@@ -142,7 +146,7 @@ impl Inspection {
     pub fn read_metadata(&mut self, context: &Context) -> Result<(), OpError> {
         if self.topics.image.is_none() {
             self.topics =
-                cluster_topic_settings(&context.settings, &self.candidate, &self.log_dirs)?;
+                self.cluster_topics(context)?;
         }
         Ok(())
     }
@@ -161,7 +165,7 @@ impl Inspection {
     /// asks the other brokers that the metadata log or ZooKeeper names.
     pub fn ask_cluster(&mut self, context: &Context) -> Option<&Finding> {
         self.read_zookeeper(context);
-        match self.query_cluster(context) {
+        match self.query_cluster(context, self.disk()) {
             Ok(cluster) => self.cluster = cluster.map(Arc::new),
             Err(mut finding) => {
                 let config = self.candidate.broker.path.as_ref();
@@ -182,16 +186,15 @@ impl Inspection {
     }
 
     /// Returns a new answer of the running cluster, and leaves the inspection as it is.
-    pub(crate) fn query_cluster(
-        &self,
-        context: &Context,
+    pub(crate) fn query_cluster(&self, context: &Context, disk: &dyn Storage,
     ) -> Result<Option<ClusterEvidence>, Box<Finding>> {
-        let asked = LocalBroker {
+        let asked = LocalBroker { disk,
             identity: &self.identity,
             node_id: self.node_id(),
             log_dirs: &self.log_dirs,
             is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
             image: self.topics.image.as_deref(),
+from_controllers: &|| crate::ops::metadata::image_if_lost(context, self),
             image_source: if self.topics.is_zookeeper {
                 "ZooKeeper"
             } else {

@@ -4,6 +4,8 @@ pub(crate) mod candidate;
 pub(crate) mod encoding;
 pub(crate) mod facts;
 pub(crate) mod hung_dirs;
+#[cfg(feature = "tui")]
+mod duplicate;
 pub(crate) mod identity;
 pub(crate) mod inspection;
 pub(crate) mod launch;
@@ -11,6 +13,7 @@ pub(crate) mod old_listeners;
 pub(crate) mod partition_paths;
 pub(crate) mod presence;
 pub(crate) mod search;
+mod shared;
 pub(crate) mod topic_file;
 pub(crate) mod topics;
 pub(crate) mod version;

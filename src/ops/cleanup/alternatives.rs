@@ -21,12 +21,7 @@ pub(super) fn without_data_loss(
     inspection: &Inspection,
     dir: &Path,
 ) -> Vec<Finding> {
-    let report = VolumeReport::of(
-        usage::inspect_volumes(inspection, None),
-        &[],
-        context.now,
-        100,
-    );
+    let report = VolumeReport::of(usage::with_failures(inspection, &[]), &[], context.now, 100);
     let is_dir = |row: &&VolumeRow| dir.canonicalize().ok() == row.facts.dir.canonicalize().ok();
     let rows = report.rows.iter().filter(is_dir);
     rows.flat_map(file_system_advice).collect()

@@ -3,32 +3,29 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::AtomicU64;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use super::deletable::{Deletable, deletable_logs};
 use super::space::{followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
 use super::ways::{WayFinder, add_deleted_by_leader};
-use crate::disk::RealStorage;
-use crate::engine::{
-    CleanupFiles, CleanupSpec, FactsRequest, GroupsLookup, moves_a_log_start, read_group_commits,
-};
+use crate::disk::{ReadRateLimiter, Snapshot};
+use crate::engine::{CleanupFiles, CleanupSpec, CommitReach, moves_a_log_start};
 use crate::log::{Finding, UsageKind};
-use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::offline::account::{DiskReading, known_commits};
+use crate::ops::offline::account::{DiskReading, commits_within};
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
-use crate::ops::retention::host_logs::read_logs_with_cluster;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::ask_and_read;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::{
     Also, Candidates, Choices, CleanupGoal, GroupCommits, Marks, OtherWays, RowName, Selection,
     StaleProof, Way,
 };
 use crate::plan::preflight::SpaceNeed;
-use crate::plan::retention::RetainedLog;
+use crate::plan::retention::{RetainedLog, WhatIf};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 use crate::terms::TopicPartition;
 
@@ -82,6 +79,11 @@ pub(crate) struct CleanupInspection {
     pub(crate) findings: Vec<(Option<PathBuf>, Finding)>,
     /// The partitions whose retention could be shortened. It is empty if the request deletes no segments.
     pub(super) logs: Vec<RetainedLog>,
+    /// The other partitions.
+    pub(super) unlisted: Vec<RetainedLog>,
+    pub(super) disk: Snapshot,
+    /// The rate limit while a broker is running.
+    pub(super) live_pace: Option<ReadRateLimiter>,
 }
 
 impl CleanupInspection {
@@ -104,19 +106,20 @@ impl CleanupInspection {
         (request, choices): (&CleanupRequest, &Choices),
         beside_broker: bool,
     ) -> Result<(Self, DiskReading), OpError> {
-        let mut from_files = None;
+        let (mut from_files, mut unlisted) = (None, Vec::new());
         let mut spec = cleanup_spec(context, inspection, request, beside_broker)?;
-        let may_read = inspection.presence == Presence::Down || beside_broker;
+        let may_read =
+            (inspection.presence.is_down() || beside_broker) && !inspection.skips_batches();
         let (mut deletable, mut findings, mut logs) =
             (Deletable::default(), Vec::new(), Vec::new());
         if let CleanupGoal::Free(_) | CleanupGoal::PastRetention = spec.wish {
-            let read = read_logs_with_cluster(context, inspection, None)?;
+            let read = ask_and_read(context, inspection, None, extent_of(&request.ask))?;
             deletable =
                 deletable_logs(context, inspection, &request.ask, &spec.on, &read, may_read)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
             findings = read.findings;
-            logs = read.host.logs;
-            logs.retain(|RetainedLog { facts, .. }| {
+            let all = read.host.logs.into_iter();
+            (logs, unlisted) = all.partition(|RetainedLog { facts, .. }| {
                 read.unsure.get(&facts.topic_partition.topic) != Some(&Unsure::Unknown)
                     && device_of(&facts.log_dir.join(&facts.dir_name)) == device_of(&facts.log_dir)
             });
@@ -137,7 +140,7 @@ impl CleanupInspection {
         } else {
             BTreeSet::new()
         };
-        let files = CleanupFiles::read(&RealStorage, &spec)?;
+        let files = CleanupFiles::read(inspection.disk(), &spec)?;
         let mut others = OtherWays::default();
         if is_listed {
             let finder = WayFinder {
@@ -150,6 +153,7 @@ impl CleanupInspection {
             };
             others = finder.find(deleted_by_leader);
         }
+        let pace = || ReadRateLimiter::limited(Some(context.settings.live_read_rate.value));
         let mut read = Self {
             spec,
             files,
@@ -162,34 +166,63 @@ impl CleanupInspection {
             has_unknown_retention: deletable.has_unknown_retention,
             findings,
             logs,
+            unlisted,
+            disk: inspection.disk().clone(),
+            live_pace: (!inspection.presence.is_down()).then(pace),
         };
-        read.selection = read.select(request, choices)?;
-        if moves_a_log_start(&read.selection.plan) {
-            read.read_groups(context, inspection);
-            read.selection = read.select(request, choices)?;
-        }
+        read.choose(context, inspection, request, choices)?;
         let logs = from_files;
         Ok((read, DiskReading { inventory, logs }))
     }
 
-    /// Reads the commits of the consumer groups if the proposal for this volume needs them.
+    /// Makes the selection, and reads the commits and the timestamps that it depends on.
+    fn choose(
+        &mut self,
+        context: &Context,
+        inspection: &Inspection,
+        request: &CleanupRequest,
+        choices: &Choices,
+    ) -> Result<(), OpError> {
+        self.selection = self.select(request, choices)?;
+        if inspection.skips_batches() {
+            return Ok(());
+        }
+        if self.selection.deletes_records() {
+            self.read_groups(context, inspection, CommitReach::All);
+            let lossless = Choices {
+                is_lossless: true,
+                ..choices.clone()
+            };
+            self.read_ages_beyond(&self.select(request, &lossless)?);
+            self.selection = self.select(request, choices)?;
+        } else if moves_a_log_start(&self.selection.plan) {
+            self.read_groups(context, inspection, CommitReach::Recent);
+        }
+        let counts = self.selection.plan.segments();
+        self.read_ages(|log| counts.get(&log).map_or(0, |(count, _)| *count));
+        Ok(())
+    }
+
+    /// Reads what the dashboard needs to select any amount: all timestamps, and the commits if its proposal loses records.
     #[cfg(feature = "tui")]
     pub(crate) fn read_groups_for_proposal(&mut self, context: &Context, inspection: &Inspection) {
         let missing = self.needs.iter().map(SpaceNeed::missing).sum();
         let proposal = self.list().propose(missing, 0, &Choices::all(true));
-        if self.groups.is_unasked && !proposal.choices.is_lossless {
-            self.read_groups(context, inspection);
+        if !self.selection.deletes_records() && !proposal.choices.is_lossless {
+            self.read_groups(context, inspection, CommitReach::All);
         }
+        self.read_ages(|_| usize::MAX);
     }
 
     /// Reads the commits of the consumer groups, which decide the order of the valid records.
-    fn read_groups(&mut self, context: &Context, inspection: &Inspection) {
+    fn read_groups(&mut self, context: &Context, inspection: &Inspection, reach: CommitReach) {
         let logs = self.files.logs.iter();
         let partitions: Vec<_> = logs.map(|it| it.topic_partition.clone()).collect();
         self.groups = if inspection.has_cluster_answer() {
-            known_commits(context, inspection, &partitions).0
+            commits_within(context, inspection, &partitions, reach).0
         } else {
-            (self.spec.groups)()
+            let may_read = inspection.presence.is_down() || self.spec.beside_broker;
+            inspection.commit_reader(context, may_read.then_some(reach))()
         };
     }
 
@@ -243,6 +276,13 @@ impl CleanupInspection {
     }
 }
 
+fn extent_of(ask: &CleanupAsk) -> Extent<'_> {
+    match ask {
+        CleanupAsk::Shorten(shorten) => Extent::Cleanup(&shorten.names, shorten.limits),
+        _ => Extent::Cleanup(&[], WhatIf::default()),
+    }
+}
+
 /// Returns the planner's input for `request`, without any segments.
 pub(super) fn cleanup_spec(
     context: &Context,
@@ -271,7 +311,7 @@ pub(super) fn cleanup_spec(
         beside_broker,
         replicas: inspection.replicas(),
         proof: Arc::new(move |dir, name, topic_id| judge.proof(dir, name, topic_id)),
-        groups: group_reader(context, inspection, may_read),
+        groups: inspection.commit_reader(context, may_read.then_some(CommitReach::All)),
     })
 }
 
@@ -304,38 +344,4 @@ fn add_marks(list: &Candidates<'_>, marked: &[FreeChoice], marks: &mut Marks) {
         let count = counts.get(&(&it.log_dir, &it.dir_name));
         marks.segments.extend(count.map(|count| (at, *count)));
     }
-}
-
-/// Returns a function that reads the offsets of the consumer groups on its first call, if batches may be read.
-pub(crate) fn group_reader(
-    context: &Context,
-    inspection: &Inspection,
-    may_read: bool,
-) -> GroupsLookup {
-    let image = inspection.topics.image.as_ref();
-    let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
-    let partitions = topic.and_then(|topic| i32::try_from(topic.partitions.numbered().len()).ok());
-    let log_dirs = inspection.log_dirs.clone();
-    let (host, now) = (context.host.clone(), context.now);
-    let answer = OnceLock::new();
-    Arc::new(move || {
-        let read = || {
-            if !may_read {
-                return GroupCommits {
-                    partitions,
-                    unread: vec!["batches are not read while the broker is running".to_owned()],
-                    ..GroupCommits::default()
-                };
-            }
-            let request = FactsRequest {
-                log_dirs: &log_dirs,
-                host: &host,
-                now,
-                thinning: Thinning::default(),
-                counter: &AtomicU64::new(0),
-            };
-            read_group_commits(&RealStorage, request, partitions)
-        };
-        answer.get_or_init(read).clone()
-    })
 }

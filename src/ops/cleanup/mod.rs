@@ -3,6 +3,7 @@
 //! Both front ends build a [`CleanupRequest`](crate::present::cleanup::request::CleanupRequest), pass it to
 //! [`CleanupInspection::read`], and get a plan from [`CleanupInspection::plan`].
 
+mod ages;
 mod alternatives;
 mod deletable;
 mod inspection;
@@ -14,7 +15,7 @@ mod space;
 mod stale_files;
 mod ways;
 
-pub(crate) use inspection::{CleanupInspection, dirs_of_volume, group_reader};
+pub(crate) use inspection::{CleanupInspection, dirs_of_volume};
 pub(crate) use offer::shortfall_text;
 #[cfg(feature = "tui")]
 pub(crate) use planning::{backup_space, reclaimable};

@@ -9,9 +9,7 @@ use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::offline::planning_options;
-use crate::plan::cleanup::{
-    Alternative, CleanupGoal, StaleProof, move_alternatives, retention_alternatives,
-};
+use crate::plan::cleanup::{Alternative, CleanupGoal, StaleProof, move_alternatives};
 use crate::plan::preflight::SpaceNeed;
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
@@ -72,7 +70,7 @@ impl CleanupInspection {
     ) {
         if let CleanupGoal::Free(target @ 1..) = self.spec.wish {
             offer.costless = without_data_loss(context, inspection, &offer.dir);
-            offer.ways = retention_alternatives(&self.logs, &self.spec.on, context.now, target);
+            offer.ways = self.shorter_retention(target);
         }
     }
 

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use super::inspection::{CleanupInspection, device_of};
 use super::ways::plan_moves;
-use crate::disk::RealStorage;
 use crate::engine::{CleanupDraft, EngineError, add_moves, moves_a_log_start};
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, DataOrigin, OpError};
@@ -67,7 +66,7 @@ impl CleanupInspection {
     /// Returns the plan without its moves, and without checking where the backup goes. The result is for display only.
     pub(crate) fn preview(&self) -> Result<CleanupDraft, EngineError> {
         let groups = self.groups.clone();
-        (self.files).draft(&RealStorage, &self.spec, &self.selection, groups)
+        (self.files).draft(&self.disk, &self.spec, &self.selection, groups)
     }
 
     /// Makes the plan.
@@ -183,7 +182,7 @@ pub(crate) fn reclaimable(
         let mut spec = cleanup_spec(context, inspection, &request, false).ok()?;
         spec.on = vec![facts.dir.clone()];
         spec.log_dirs = vec![facts.dir.clone()];
-        let made = make_cleanup(&RealStorage, &spec).ok()?;
+        let made = make_cleanup(inspection.disk(), &spec).ok()?;
         let elsewhere = facts.usage.logs.iter().filter(|log| log.elsewhere);
         let elsewhere: BTreeSet<&String> = elsewhere.map(|log| &log.name).collect();
         let chosen = made

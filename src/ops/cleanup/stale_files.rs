@@ -40,7 +40,7 @@ impl StaleDirCheck {
         };
         let listings = inspection.log_dirs.iter();
         let knows_any = listings
-            .filter_map(|dir| LogDirListing::read(&RealStorage, dir).ok())
+            .filter_map(|dir| LogDirListing::read(inspection.disk(), dir).ok())
             .any(|listing| {
                 listing.sub_dirs().any(|sub_dir| match &sub_dir.parsed {
                     DirName::Normal(partition) => knows(partition),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::other_files::{backups, files};
 use super::space::Followers;
-use crate::disk::{RealStorage, VolumeSpace};
+use crate::disk::VolumeSpace;
 use crate::engine::{
     CleanupFiles, CleanupSpec, EngineError, PartitionOnDisk, RelocationSpec, make_relocations,
     read_follower_logs,
@@ -78,7 +78,9 @@ pub(super) fn plan_moves<'a>(
     let Some((first, others)) = specs.split_first() else {
         return Ok(None);
     };
-    Ok(Some(make_relocations(&RealStorage, first, others)?.plan))
+    Ok(Some(
+        make_relocations(inspection.disk(), first, others)?.plan,
+    ))
 }
 
 /// The facts from which the ways of one volume are found.
@@ -101,7 +103,7 @@ impl WayFinder<'_> {
             ways.extend(backups(context, dir));
             ways.extend(files(context, self.inspection, dir));
         }
-        let on_disk = LazyCell::new(|| read_follower_logs(&RealStorage, &spec.on));
+        let on_disk = LazyCell::new(|| read_follower_logs(self.inspection.disk(), &spec.on));
         let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);
         let replicas = self.partitions().filter_map(|it| self.replica(it, log_end));
         for mut of_kind in [self.moves(&rooms), replicas.collect()] {

@@ -2,17 +2,19 @@
 
 use std::collections::{BTreeSet, HashMap};
 
+use crate::engine::CommitReach;
 use crate::format::file_name::DirName;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
-use crate::ops::cleanup::group_reader;
 use crate::ops::preflight::{Ports, startup_facts};
-use crate::ops::retention::{HostLogs, Unsure, read_host_logs};
+use crate::ops::retention::{HostLogs, Unsure};
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::read_logs;
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked};
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::plan::{RecoveryPlan, StopState};
+use crate::plan::{PlanKind, RecoveryPlan, StopState};
 use crate::terms::{Offset, TopicPartition};
 
 use super::cluster_losses::{self, Truncations};
@@ -24,9 +26,9 @@ const SHARE_STATE_TOPIC: &str = "__share_group_state";
 /// How much an account may read beyond the plan and the facts that it is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effort {
-    /// It reads nothing, so retention and consumer groups stay unknown.
+    /// It reads nothing, so retention stays unknown.
     Given,
-    /// It also reads the ends of the indexes and the commits of consumer groups, and asks a cluster that has answered.
+    /// It also reads the ends of the indexes, and asks a cluster that has answered.
     Full,
 }
 
@@ -58,7 +60,9 @@ impl DiskReading {
             inspection,
             inventory: self.inventory,
         };
-        books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs)
+        let mut account = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
+books.name_groups(&mut account, Some(plan));
+account
     }
 }
 
@@ -70,7 +74,7 @@ pub(crate) struct Books<'a> {
 }
 
 impl Books<'_> {
-    /// Returns the account. Without `plan`, no log dir could be read.
+    /// Returns the account, without the consumer groups. Without `plan`, no log dir could be read.
     pub(crate) fn account(
         &self,
         plan: Option<&RecoveryPlan>,
@@ -107,34 +111,41 @@ impl Books<'_> {
             return account;
         }
         let Truncations {
-            entries,
-            leader_ends,
-            is_complete,
-        } = cluster_losses::truncations(self.inspection, plan, &replicated);
+            entries, is_complete, ..} = cluster_losses::truncations(self.inspection, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
         }
-        // Reading the commits is too slow to do it for retention alone, which is due at most startups.
-        let needs_groups = !account.entries.is_empty();
-        match read.map_or_else(
-            || read_host_logs(self.context, self.inspection, None, &|| true),
-            Ok,
-        ) {
-            Ok(read) => add_retention(&mut account, plan, &read),
-            Err(_) => account.unchecked.extend([Unchecked::Retention]),
-        }
-        if needs_groups {
-            let (commits, is_complete) = self.commits(&account);
-            let ends = offsets_of(plan, |log| log.log_end_offset);
-            let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
-            account.name_groups(&commits, is_complete, end_of);
-        }
-        account
-    }
+        let extent = Extent::NextPass(plan);
+let read_now = || read_logs(self.context, self.inspection, (None, None), extent, &|| true);
+match read.map_or_else(read_now, Ok) { Ok(read) => add_retention(&mut account, plan, &read), Err(_) => account.unchecked.extend([Unchecked::Retention]), }
+account
+}
 
-    /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
-    fn commits(&self, account: &LossAccount) -> (GroupCommits, bool) {
+/// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
+/// retention alone, which is due at most startups.
+pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
+let is_noticed = |it: &LossEntry| it.cause != Cause::StartupRetention && it.other_copies != Copies::Proved;
+let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
+// A truncation deletes the end of a log, where the groups are that were consuming.
+let needs_all = account.deleted_by_plan().next().is_some() && plan.is_some_and(|it| it.act != PlanKind::Truncate);
+self.commits(account, if needs_all { CommitReach::All } else { CommitReach::Recent })
+} else {
+(GroupCommits::skipped(), false)
+};
+let truncated = account.of_cause(Cause::StartupTruncation).filter_map(|it| {
+let name = DirName::parse(&it.partition);
+let compared = self.inspection.cluster()?.comparisons.get(name.partition()?)?;
+Some((it.partition.clone(), compared.leader_log.log_end))
+});
+let leader_ends: HashMap<String, Offset> = truncated.collect();
+let ends = offsets_of(plan, |log| log.log_end_offset);
+let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
+account.name_groups(&commits, is_complete, end_of);
+}
+
+/// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
+    fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
         let inspection = self.inspection;
         let names = account
             .entries
@@ -144,7 +155,7 @@ impl Books<'_> {
             .filter_map(|it| it.partition().cloned())
             .collect::<BTreeSet<_>>();
         let partitions = partitions.into_iter().collect::<Vec<_>>();
-        let (commits, source) = known_commits(self.context, inspection, &partitions);
+        let (commits, source) = commits_within(self.context, inspection, &partitions, reach);
         let is_damaged = |it: &LossEntry| {
             let name = DirName::parse(&it.partition);
             it.is_data_loss() && name.partition().is_some_and(|it| it.topic == GROUPS_TOPIC)
@@ -208,11 +219,16 @@ pub(crate) fn known_commits(
     inspection: &Inspection,
     partitions: &[TopicPartition],
 ) -> (GroupCommits, CommitSource) {
-    let asked = match cluster_losses::commits(context, inspection, partitions) {
+    commits_within(context, inspection, partitions, CommitReach::All)
+}
+
+/// Works like [`known_commits`], and reads from the disk as far as `reach` says.
+pub(crate) fn commits_within(context: &Context, inspection: &Inspection, partitions: &[TopicPartition], reach: CommitReach) -> (GroupCommits, CommitSource) {
+let asked = match cluster_losses::commits(context, inspection, partitions) {
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };
-    let mut commits = group_reader(context, inspection, inspection.presence.is_down())();
+    let mut commits = inspection.commit_reader(context, inspection.presence.is_down().then_some(reach))();
     for (partition, groups) in asked.committed {
         let known = commits.committed.entry(partition).or_default();
         known.extend(groups);

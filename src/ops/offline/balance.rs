@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use super::relocation::relocation_spec;
-use crate::disk::RealStorage;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocations};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
@@ -28,7 +27,7 @@ pub(crate) fn plan_balance(
     tolerance: u8,
 ) -> Result<(BalanceReport, Option<DraftPlan>), OpError> {
     let mut walk = Walk::new(context, inspect_volumes(inspection, None));
-    walk.run(|_| ControlFlow::Continue(()));
+    walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
     let volumes = walk.report(100);
     let (mut loads, mut left_out) = loads(inspection, &volumes);
     let mut rows = volumes.rows.iter();
@@ -54,7 +53,7 @@ pub(crate) fn plan_balance(
         let Some((first, others)) = specs.split_first() else {
             break (balance, None);
         };
-        let made = make_relocations(&RealStorage, first, others)?;
+        let made = make_relocations(inspection.disk(), first, others)?;
         let known = refused.len();
         refused.extend(made.plan.partitions().filter_map(|log| match &log.verdict {
             Verdict::Refused { cause } => Some((log.dir_name.clone(), cause.clone())),

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use super::spec::check_not_refused;
-use crate::disk::RealStorage;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocation};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
@@ -54,7 +53,7 @@ pub(crate) fn plan_move(
             .any(|dir| dir.join(&name).is_dir())
     })?;
     let spec = relocation_spec(context, inspection, partition, to);
-    let made = make_relocation(&RealStorage, &spec)?;
+    let made = make_relocation(inspection.disk(), &spec)?;
     check_not_refused(&made.plan, "move", partition)?;
     Ok(made)
 }

@@ -5,18 +5,18 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::evidence::assess;
+use super::extent::Extent;
 use super::hanging::report_hanging;
 use super::uploads::add_uploads;
 use super::{EffectiveConfig, Unsure};
 use crate::cluster::{LogConfig, MetadataImage, SettingsTable};
-use crate::disk::RealStorage;
 use crate::engine::{BrokerActivity, RetentionSpec, read_retention_with_times};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::server_log::CleanerLog;
 use crate::observe::{ProcessIdentity, log_file_of};
 use crate::ops::broker::topic_file::overruled;
 use crate::ops::broker::zookeeper::ZooKeeperReading;
-use crate::ops::broker::{Inspection, Presence, cluster_topic_settings};
+use crate::ops::broker::{Inspection, Presence};
 use crate::ops::cluster::ReportedLogs;
 use crate::ops::{Context, OpError};
 use crate::plan::retention::surprise::LateWrite;
@@ -163,9 +163,19 @@ pub(crate) fn read_logs_with_cluster(
     inspection: &Inspection,
     selection: Option<BTreeSet<TopicPartition>>,
 ) -> Result<HostLogs, OpError> {
+    ask_and_read(context, inspection, selection, Extent::Everything)
+}
+
+/// Works like [`read_logs_with_cluster`], but reads only what `extent` needs.
+pub(crate) fn ask_and_read(
+    context: &Context,
+    inspection: &Inspection,
+    selection: Option<BTreeSet<TopicPartition>>,
+    extent: Extent<'_>,
+) -> Result<HostLogs, OpError> {
     let answer = ReportedLogs::ask(context, inspection);
     let live = answer.as_ref().and_then(|answer| answer.as_ref().ok());
-    let mut read = read_logs_with_answers(context, inspection, (selection, live), &|| true)?;
+    let mut read = read_logs(context, inspection, (selection, live), extent, &|| true)?;
     if let Some(Err(error)) = answer {
         let why = error.in_one_line();
         read.findings.push((None, cluster_unreachable(&why)));
@@ -197,11 +207,24 @@ pub fn read_logs_with_answers(
     (selection, live): (Option<BTreeSet<TopicPartition>>, Option<&ReportedLogs>),
     is_wanted: &(dyn Fn() -> bool + Sync),
 ) -> Result<HostLogs, OpError> {
-    let topics = cluster_topic_settings(
-        &context.settings,
-        &inspection.candidate,
-        &inspection.log_dirs,
-    )?;
+    read_logs(
+        context,
+        inspection,
+        (selection, live),
+        Extent::Everything,
+        is_wanted,
+    )
+}
+
+/// Works like [`read_logs_with_answers`], but reads only what `extent` needs.
+pub(crate) fn read_logs(
+    context: &Context,
+    inspection: &Inspection,
+    (selection, live): (Option<BTreeSet<TopicPartition>>, Option<&ReportedLogs>),
+    extent: Extent<'_>,
+    is_wanted: &(dyn Fn() -> bool + Sync),
+) -> Result<HostLogs, OpError> {
+    let topics = inspection.cluster_topics(context)?;
     let broker_id = inspection.node_id();
     let version = inspection.version.version;
     let config = EffectiveConfig::new(&inspection.candidate, &topics, broker_id, version)
@@ -212,7 +235,9 @@ pub fn read_logs_with_answers(
         None => config,
     });
     let spec = retention_spec(context, inspection, &config, selection);
-    let (reading, write_times) = read_retention_with_times(&RealStorage, &spec, is_wanted)?;
+    let frontiers = extent.frontiers(&config, live, context.now, inspection.skips_batches());
+    let (reading, write_times) =
+        read_retention_with_times(inspection.disk(), &spec, &frontiers, is_wanted)?;
     let cleaner = cleaner_log(inspection);
     let broker = config.broker_rules();
     let mut by_topic: BTreeMap<String, Arc<LogConfig>> = BTreeMap::new();

@@ -2,6 +2,7 @@
 
 pub(crate) mod effective;
 pub(crate) mod evidence;
+pub(crate) mod extent;
 pub(crate) mod hanging;
 pub(crate) mod host_logs;
 pub(crate) mod tiering;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
 use crate::cluster::ConfigKey;
-use crate::disk::RealStorage;
 use crate::engine::{RemoteLogsRequest, read_lineage, read_remote_logs};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
@@ -34,7 +33,7 @@ pub(super) fn add_uploads(
         let reported = live.and_then(|live| live.uploads.get(&facts.topic_partition));
         log.limits.evidence.uploaded_until = reported.copied();
         let dir = facts.log_dir.join(&facts.dir_name);
-        let lineage = read_lineage(&RealStorage, &dir).filter(|_| reported.is_none());
+        let lineage = read_lineage(inspection.disk(), &dir).filter(|_| reported.is_none());
         let first = facts.segments.first().map(|it| it.base_offset);
         let local_start = first.unwrap_or(Offset::ZERO).max(facts.log_start_offset);
         if let Some(lineage) = &lineage {
@@ -53,7 +52,7 @@ pub(super) fn add_uploads(
         bytes_per_second: (!inspection.presence.is_down()).then_some(rate),
         is_wanted,
     };
-    let remote = read_remote_logs(&RealStorage, &request);
+    let remote = read_remote_logs(inspection.disk(), &request);
     for (log, lineage, local_start) in tiered {
         let partition = &log.facts.topic_partition;
         if let Some(lineage) = lineage {
@@ -114,7 +113,7 @@ fn local_replicas(
     for (partition, known) in &metadata.partitions {
         let mut dirs = inspection.log_dirs.iter();
         let local =
-            dirs.find_map(|dir| read_lineage(&RealStorage, &dir.join(partition.to_string())));
+            dirs.find_map(|dir| read_lineage(inspection.disk(), &dir.join(partition.to_string())));
         let local =
             local.filter(|it| metadata.topic_ids.get(&partition.topic) == Some(&it.topic_id));
         if let Some((leader, local)) = known.leader.zip(local) {

@@ -83,7 +83,7 @@ fn log_new_problems(volumes: &[VolumeFacts], logged: &mut Vec<String>) {
     }
 }
 
-fn with_failures(
+pub(crate) fn with_failures(
     inspection: &Inspection,
     failures: &[(DirFailure, Timestamp)],
 ) -> Vec<VolumeFacts> {

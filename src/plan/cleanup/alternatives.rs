@@ -8,7 +8,7 @@ use crate::plan::retention::{LogRole, RetainedLog, WhatIf, is_internal, plan_ret
 use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// The maximum number of suggestions of each kind.
-const MAX_SUGGESTIONS: usize = 3;
+pub(crate) const MAX_SUGGESTIONS: usize = 3;
 const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 
@@ -52,17 +52,7 @@ pub fn retention_alternatives(
     now: Timestamp,
     target: u64,
 ) -> Vec<Alternative> {
-    let is_eligible = |log: &&RetainedLog| {
-        let topic = &log.facts.topic_partition.topic;
-        on.contains(&log.facts.log_dir)
-            && log.facts.role == LogRole::Current
-            && !is_internal(topic)
-            && !topic.starts_with("__")
-            && log.limits.policy.deletes()
-            && !log.limits.policy.compacts()
-            && !log.limits.may_be_tiered()
-    };
-    let mut logs: Vec<&RetainedLog> = logs.iter().filter(is_eligible).collect();
+    let mut logs: Vec<&RetainedLog> = logs.iter().filter(|it| can_shorten(it, on)).collect();
     let topic = |log: &RetainedLog| log.facts.topic_partition.topic.clone();
     logs.order_by_key(|log| topic(log));
     let by_topic = logs.chunk_by(|a, b| topic(a) == topic(b));
@@ -72,6 +62,18 @@ pub fn retention_alternatives(
     ways.order_by_key(|way| std::cmp::Reverse(way.freed.min(target)));
     ways.truncate(MAX_SUGGESTIONS);
     ways
+}
+
+/// Checks whether a shorter retention of `log` may be suggested to free the log dirs `on`.
+pub(crate) fn can_shorten(log: &RetainedLog, on: &[PathBuf]) -> bool {
+    let topic = &log.facts.topic_partition.topic;
+    on.contains(&log.facts.log_dir)
+        && log.facts.role == LogRole::Current
+        && !is_internal(topic)
+        && !topic.starts_with("__")
+        && log.limits.policy.deletes()
+        && !log.limits.policy.compacts()
+        && !log.limits.may_be_tiered()
 }
 
 fn shorten(logs: &[&RetainedLog], now: Timestamp, target: u64) -> Option<Alternative> {

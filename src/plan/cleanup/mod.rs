@@ -29,6 +29,7 @@ pub use alternatives::{
     Alternative, AlternativeAction, MoveDestination, PartitionBytes, move_alternatives,
     retention_alternatives,
 };
+pub(crate) use alternatives::{MAX_SUGGESTIONS, can_shorten};
 pub use choose::{CleanupChoice, CleanupPlan, plan_cleanup};
 pub use deletion::{Deletion, DeletionCost};
 pub use freeable::{freeable, past_retention};

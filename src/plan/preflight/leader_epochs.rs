@@ -105,7 +105,7 @@ fn with_rebuild(
 ) -> Problem {
     match &log.epochs_in_log {
         None => problem.next(format!(
-            "The file cannot be rebuilt because the partition's batches could not be read. \
+            "krescue preflight --fix rebuilds the file if it can read the partition's batches. \
              {NOT_EMPTIED}"
         )),
         Some(in_log) => {

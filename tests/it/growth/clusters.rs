@@ -142,7 +142,7 @@ impl Shape {
 }
 
 /// Returns the directory of a partition, in whichever log dir of `broker` it is.
-fn find(broker: &Path, name: &str) -> PathBuf {
+pub(super) fn find(broker: &Path, name: &str) -> PathBuf {
     let dirs = ["data1", "data2"].map(|dir| broker.join(dir).join(name));
     dirs.into_iter().find(|dir| dir.is_dir()).unwrap()
 }
@@ -190,7 +190,7 @@ fn append(dir: &Path, records: &[Pair]) {
     }
 }
 
-fn batch(base: Offset, epoch: LeaderEpoch, time: Timestamp, pairs: &[Pair]) -> Vec<u8> {
+pub(super) fn batch(base: Offset, epoch: LeaderEpoch, time: Timestamp, pairs: &[Pair]) -> Vec<u8> {
     let mut records = Vec::new();
     for (offset_delta, (key, value)) in (0..).zip(pairs) {
         let record = NewRecord {
@@ -219,7 +219,7 @@ fn batch(base: Offset, epoch: LeaderEpoch, time: Timestamp, pairs: &[Pair]) -> V
 }
 
 /// Encodes a commit of offset 1: version 1 of the key and version 3 of the value.
-fn commit(group: &str, topic: &str, partition: i32) -> Pair {
+pub(super) fn commit(group: &str, topic: &str, partition: i32) -> Pair {
     let string = |text: &str| {
         [
             &i16::try_from(text.len()).unwrap().to_be_bytes(),

@@ -1,7 +1,10 @@
 //! Ten times the input must not cost much more than ten times the operations. `benches/growth.rs` measures the time.
 
+mod budgets;
 mod cases;
 pub(crate) mod clusters;
+mod node;
+mod reads;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -16,7 +16,6 @@ use crate::cli::planning::ScanProgress;
 use crate::cli::report::balance::end_without_moves;
 use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
-use crate::disk::ReadOnce;
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
 use crate::ops::broker::{Candidate, Inspection};
 use crate::ops::next_step::Advisor;
@@ -26,7 +25,7 @@ use crate::ops::offline::prepare::{self, Planner, Prepared, Purpose};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::offline::stored::{check_stored, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
-use crate::ops::preflight::start::check_structure;
+use crate::ops::check::check_structure;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
@@ -152,9 +151,8 @@ impl<'a> PlanRun<'a> {
             earlier: None,
             observer: &mut printer,
         };
-        let once = ReadOnce::of(&inspection.log_dirs);
+        inspection.take_snapshot();
         let prepared = planner.prepare(&request);
-        drop(once);
         match (prepared, printer.balance) {
             (Ok(Some(prepared)), _) => self.show(inspection, &prepared),
             (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),
@@ -236,7 +234,7 @@ impl<'a> PlanRun<'a> {
         is_applied: bool,
     ) -> Result<Option<NextStep>, OpError> {
         let (Request::Recover(recovery), Some(warning)) =
-            (&self.request, start_warning(shown.plan))
+            (&self.request, start_warning(shown.plan, &shown.inspection.holders()))
         else {
             return Ok(None);
         };
@@ -402,7 +400,8 @@ impl<'a> PlanRun<'a> {
 
     /// Ends `preflight --fix` with the verdict on the files as they are now.
     fn add_verdict(&mut self, shown: Shown<'_>, summary: &mut Summary) -> Result<(), OpError> {
-        let (result, next) = check_structure(self.context, shown.inspection)?;
+        let result = check_structure(self.context, shown.inspection)?;
+        let next = result.next_step().clone();
         let is_blocked = result.assessment.verdict == StartVerdict::DoNotStart;
         if is_blocked && summary.exit == Exit::Ok {
             summary.exit = Exit::Findings;

@@ -4,7 +4,7 @@ mod permissions;
 
 use super::identity::read_meta;
 use super::{Inspection, VersionBasis};
-use crate::engine::{EngineError, JobState, JobSummary, start_plan};
+use crate::engine::{EngineError, JobState, JobSummary};
 use crate::log::Severity;
 use crate::observe::UnitCommands;
 use crate::ops::Context;
@@ -21,7 +21,7 @@ pub(crate) fn list_log_dirs(
     context: &Context,
     inspection: &Inspection,
 ) -> Result<Vec<LogDirFacts>, EngineError> {
-    let made = start_plan(inspection.structure_spec(context))?.join()?;
+    let made = inspection.start_plan(inspection.structure_spec(context))?.join()?;
     Ok(listed_facts(&made.plan, inspection))
 }
 

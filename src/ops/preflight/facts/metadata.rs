@@ -51,7 +51,7 @@ pub(crate) fn metadata_log_facts(
         quorum: quorum_config(&inspection.candidate.broker),
         is_release_certain: is_release_certain(inspection),
         bootstrap: home
-            .map(|home| read_bootstrap_file(&RealStorage, home))
+            .map(|home| read_bootstrap_file(inspection.disk(), home))
             .unwrap_or_default(),
         contents: home.map_or(LogContents::Absent, |home| {
             contents(inspection, &home.join(METADATA_LOG_DIR), while_running)
@@ -92,7 +92,7 @@ fn contents(inspection: &Inspection, dir: &Path, while_running: WhileRunning) ->
         (None, Presence::Unknown { .. }, WhileRunning::Skip) => {
             return LogContents::BrokerStateUnknown;
         }
-        (None, ..) => inspect_metadata_dir(&RealStorage, dir).0.result,
+        (None, ..) => inspect_metadata_dir(inspection.disk(), dir).0.result,
     };
     result.map_or_else(LogContents::Unreadable, LogContents::Inspected)
 }

@@ -5,8 +5,8 @@ mod metadata;
 
 use std::path::{Path, PathBuf};
 
-use crate::disk::{RealStorage, read_mounts};
-use crate::engine::{StartupReadProgress, read_startup_facts};
+use crate::disk::read_mounts;
+use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{FindingCode, Severity};
@@ -47,13 +47,15 @@ pub fn startup_facts_with_progress(
     ports: Ports,
     read: &StartupReadProgress,
 ) -> StartupFacts {
-    let dirs = read_startup_facts(
-        &RealStorage,
-        &inspection.candidate.broker.log_dirs.value,
-        configured_metadata_dir(inspection).as_deref(),
-        read,
-    );
+    let dirs = read_dirs(inspection, read);
     startup_facts_of_dirs(context, inspection, ports, dirs)
+}
+
+fn read_dirs(inspection: &Inspection, progress: &StartupReadProgress) -> Vec<LogDirFacts> {
+let reading = if inspection.skips_batches() { Reading::Structure } else { Reading::AsBoot };
+let reader = StartupReader { storage: inspection.disk(), reading, progress };
+    let log_dirs = &inspection.candidate.broker.log_dirs.value;
+    reader.read(log_dirs, configured_metadata_dir(inspection).as_deref())
 }
 
 /// Works like [`startup_facts`], with log dirs that were read already.

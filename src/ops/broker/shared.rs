@@ -1,0 +1,134 @@
+//! Shares what was read among all users of one inspection: the check, the trial plans, the panes and the forms.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use super::{Inspection, TopicSettings, cluster_topic_settings};
+use crate::disk::Snapshot;
+use crate::engine::{
+    CommitReach, EngineError, FactsRequest, GroupsLookup, PlanHandle, PlanSources, PlanSpec,
+    PlanUse, ScanCache, read_commits, start_plan_from,
+};
+use crate::mirror::{GROUPS_TOPIC, Thinning};
+use crate::ops::{Context, OpError};
+use crate::plan::cleanup::GroupCommits;
+
+#[derive(Debug, Default)]
+pub(super) struct SharedFacts {
+    disk: Snapshot,
+    skips_batches: AtomicBool,
+    /// This is `None` while no snapshot is taken.
+    decoded: Mutex<Option<Arc<Decoded>>>,
+}
+
+/// What was read from batches, each part on first use.
+#[derive(Debug, Default)]
+struct Decoded {
+    scans: Arc<ScanCache>,
+    topics: Mutex<Option<TopicSettings>>,
+    all_commits: OnceLock<GroupCommits>,
+    recent_commits: OnceLock<GroupCommits>,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Inspection {
+    /// From now on, listings, small files, the metadata log and the group commits are read once. Code that waits for a
+    /// change needs an inspection without a snapshot.
+    pub(crate) fn take_snapshot(&self) {
+        self.shared.disk.begin();
+        lock(&self.shared.decoded).get_or_insert_default();
+    }
+
+    /// Keeps the preflight facts and the trial plans from reading batches, apart from the headers before a suspected gap.
+    pub(crate) fn skip_batches(&mut self) {
+        self.shared.skips_batches.store(true, Ordering::Relaxed);
+    }
+
+    pub(crate) fn skips_batches(&self) -> bool {
+        self.shared.skips_batches.load(Ordering::Relaxed)
+    }
+
+    /// Frees the snapshot. Every later read goes to the disk.
+    pub(crate) fn drop_snapshot(&self) {
+        self.shared.disk.end();
+        lock(&self.shared.decoded).take();
+    }
+
+    /// Returns the storage through which the log dirs are read.
+    pub(crate) fn disk(&self) -> &Snapshot {
+        &self.shared.disk
+    }
+
+    /// Returns what a plan reads through.
+    pub(crate) fn plan_sources(&self, usage: PlanUse) -> PlanSources {
+        let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
+        PlanSources {
+            storage: Arc::new(self.disk().clone()),
+            cache: Arc::clone(&decoded.scans),
+            earlier: None,
+            usage,
+        }
+    }
+
+    /// Starts a plan that is only reported, and never stored.
+    pub(crate) fn start_plan(&self, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
+        start_plan_from(spec, self.plan_sources(PlanUse::Report))
+    }
+
+    /// Returns the topic settings with the cluster metadata, even while the broker is running.
+    pub(crate) fn cluster_topics(&self, context: &Context) -> Result<TopicSettings, OpError> {
+        let read = || cluster_topic_settings(&context.settings, &self.candidate, &self.log_dirs);
+        let Some(decoded) = lock(&self.shared.decoded).clone() else {
+            return read();
+        };
+        if self.topics.inspected.is_some() || self.topics.zookeeper.is_some() {
+            return Ok(self.topics.clone());
+        }
+        let mut known = lock(&decoded.topics);
+        let topics = known.take().map_or_else(read, Ok)?;
+        Ok(known.insert(topics).clone())
+    }
+
+    /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may
+    /// be read.
+    pub(crate) fn commit_reader(
+        &self,
+        context: &Context,
+        reach: Option<CommitReach>,
+    ) -> GroupsLookup {
+        let reach = reach.filter(|_| !self.skips_batches());
+        let image = self.topics.image.as_ref();
+        let topic = image.and_then(|image| image.topic(GROUPS_TOPIC));
+        let partitions = topic.and_then(|it| i32::try_from(it.partitions.numbered().len()).ok());
+        let (disk, log_dirs) = (self.disk().clone(), self.log_dirs.clone());
+        let (host, now) = (context.host.clone(), context.now);
+        let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
+        Arc::new(move || {
+            let Some(reach) = reach else {
+                return GroupCommits {
+                    partitions,
+                    unread: vec!["batches are not read while the broker is running".to_owned()],
+                    ..GroupCommits::default()
+                };
+            };
+            let request = FactsRequest {
+                log_dirs: &log_dirs,
+                host: &host,
+                now,
+                thinning: Thinning::default(),
+                counter: &AtomicU64::new(0),
+            };
+            let tail = reach.tail_bytes(&disk, &log_dirs);
+            let known = match (tail, decoded.all_commits.get()) {
+                (Some(_), None) => &decoded.recent_commits,
+                _ => &decoded.all_commits,
+            };
+            known
+                .get_or_init(|| read_commits(&disk, request, partitions, tail))
+                .clone()
+        })
+    }
+}

@@ -1,0 +1,138 @@
+//! Reads the timestamps of the segments that retention keeps, as far as a cleanup depends on them.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
+
+use super::CleanupInspection;
+use crate::engine::read_segment_time;
+use crate::plan::cleanup::{
+    Alternative, MAX_SUGGESTIONS, Selection, Way, can_shorten, retention_alternatives,
+};
+use crate::plan::retention::{RetainedLog, plan_retention};
+use crate::terms::{Order, Timestamp};
+
+impl CleanupInspection {
+    /// Returns for each candidate log its index in `logs` followed by `unlisted`.
+    fn sources(&self) -> Vec<Option<usize>> {
+        let all = self.logs.iter().chain(&self.unlisted).enumerate();
+        let all: HashMap<_, _> = all
+            .map(|(at, it)| ((&it.facts.log_dir, &it.facts.dir_name), at))
+            .collect();
+        let candidates = self.files.logs.iter();
+        candidates
+            .map(|it| all.get(&(&it.log_dir, &it.dir_name)).copied())
+            .collect()
+    }
+
+    /// Reads the timestamp of one segment of a candidate log. Returns `None` after its last segment.
+    fn read_age(
+        &mut self,
+        sources: &[Option<usize>],
+        log: usize,
+        index: usize,
+    ) -> Option<Timestamp> {
+        let segment = self.files.logs.get_mut(log)?.segments.get_mut(index)?;
+        let source = self
+            .logs
+            .iter_mut()
+            .chain(&mut self.unlisted)
+            .nth((*sources.get(log)?)?)?;
+        let read = read_segment_time(
+            &self.disk,
+            self.live_pace.as_ref(),
+            &mut source.facts,
+            index,
+        );
+        if let Some(read) = read {
+            (segment.largest_timestamp, segment.bytes) = (read.largest_timestamp, read.bytes);
+        }
+        Some(segment.largest_timestamp)
+    }
+
+    /// Reads the timestamps of the `count` oldest segments of each candidate log.
+    pub(super) fn read_ages(&mut self, count: impl Fn(usize) -> usize) {
+        let sources = self.sources();
+        for log in 0..sources.len() {
+            (0..count(log))
+                .map_while(|index| self.read_age(&sources, log, index))
+                .for_each(drop);
+        }
+    }
+
+    /// Reads timestamps in the order in which valid records are deleted, until they cover what `lossless` lacks.
+    pub(super) fn read_ages_beyond(&mut self, lossless: &Selection) {
+        let (sources, taken) = (self.sources(), lossless.plan.segments());
+        let whole = lossless.marked().filter_map(Way::partition);
+        let whole: BTreeSet<_> = whole.map(|(_, partition)| partition).collect();
+        let mut rank = |log: usize, index: usize, before: Timestamp| {
+            let newest = before.max(self.read_age(&sources, log, index)?);
+            let of_log = self
+                .files
+                .logs
+                .get(log)
+                .filter(|it| !whole.contains(&it.topic_partition))?;
+            let segment = of_log.segments.get(index)?;
+            let risk = self
+                .list()
+                .risk(&of_log.topic_partition, segment.next_offset);
+            Some(Reverse((risk, newest, log, index, segment.freed)))
+        };
+        let mut missing = lossless.plan.missing;
+        let logs = (0..sources.len()).filter(|_| missing > 0);
+        let mut next: BinaryHeap<_> = logs
+            .filter_map(|log| rank(log, 0, Timestamp(i64::MIN)))
+            .collect();
+        while missing > 0
+            && let Some(Reverse((_, newest, log, index, freed))) = next.pop()
+        {
+            if taken.get(&log).is_none_or(|(count, _)| index >= *count) {
+                missing = missing.saturating_sub(freed);
+            }
+            next.extend(rank(log, index + 1, newest));
+        }
+    }
+
+    /// Returns the topics whose shorter retention frees the most. A topic is read only while it can be among them.
+    pub(super) fn shorter_retention(&self, target: u64) -> Vec<Alternative> {
+        let (on, now) = (&self.spec.on, self.spec.now);
+        let mut by_topic: BTreeMap<&str, Vec<&RetainedLog>> = BTreeMap::new();
+        for log in self.logs.iter().filter(|it| can_shorten(it, on)) {
+            by_topic
+                .entry(&log.facts.topic_partition.topic)
+                .or_default()
+                .push(log);
+        }
+        let kept_bytes = |log: &&RetainedLog| {
+            let expired = plan_retention(&log.facts, &log.limits, now).deleted();
+            let closed = log.facts.segments.iter().skip(expired).rev().skip(1);
+            closed.map(|it| it.freed).sum::<u64>()
+        };
+        let at_most = |logs: &[&RetainedLog]| target.min(logs.iter().map(kept_bytes).sum());
+        let mut topics: Vec<_> = by_topic
+            .iter()
+            .map(|(topic, logs)| ((Reverse(at_most(logs)), *topic), logs))
+            .collect();
+        topics.order_by_key(|(rank, _)| *rank);
+        let mut best: BTreeMap<(Reverse<u64>, &str), Alternative> = BTreeMap::new();
+        for (rank @ (Reverse(bytes), topic), logs) in topics {
+            if bytes == 0
+                || best
+                    .keys()
+                    .nth(MAX_SUGGESTIONS - 1)
+                    .is_some_and(|last| *last < rank)
+            {
+                break;
+            }
+            let mut logs: Vec<RetainedLog> = logs.iter().copied().cloned().collect();
+            for RetainedLog { facts, .. } in &mut logs {
+                for index in 0..facts.segments.len() {
+                    read_segment_time(&self.disk, self.live_pace.as_ref(), facts, index);
+                }
+            }
+            for way in retention_alternatives(&logs, on, now, target) {
+                best.insert((Reverse(way.freed.min(target)), topic), way);
+            }
+        }
+        best.into_values().take(MAX_SUGGESTIONS).collect()
+    }
+}

@@ -1,0 +1,259 @@
+//! What a command may list, open and read. On a cold disk, these counts are its cost.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use super::clusters::Shape;
+use super::node::Node;
+use super::reads::{Reads, sum};
+use crate::support::skip::skip;
+use crate::support::volumes::fast_tempdir;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_krescue");
+const MIB: u64 = 1 << 20;
+const TRUNCATE: &str = "truncate t0-0 --to-offset 0";
+const FREE: &str = "cleanup --free 1 --on primary/data1 --quarantine none";
+const PAST_RETENTION: &str = "cleanup --past-retention --quarantine none";
+
+/// A broker with the partitions `t0-0` to `t7-0`, of 12 segments each.
+struct Host {
+    folder: TempDir,
+    node: Node,
+}
+
+impl Host {
+    fn new() -> Option<Self> {
+        let traced = Command::new("strace").arg("true").output();
+        if !traced.is_ok_and(|it| it.status.success()) {
+            skip("strace");
+            return None;
+        }
+        let (folder, shape) = (
+            fast_tempdir(),
+            Shape {
+                segments: 12,
+                ..Shape::of("topics", 8)
+            },
+        );
+        let node = Node::write(folder.path(), &shape);
+        // A cleanup would take these stale files first.
+        let files = fs::read_dir(node.dir("compacted-0"))
+            .unwrap()
+            .map(|it| it.unwrap().path());
+        for path in files.filter(|path| path.extension().is_some_and(|it| it == "deleted")) {
+            fs::remove_file(path).unwrap();
+        }
+        Some(Self { folder, node })
+    }
+
+    fn run(&self, words: &str) -> (Reads, String) {
+        Reads::of(Path::new(BINARY), self.folder.path(), words)
+    }
+
+    fn set_time(&self, partition: &str, segment: i32, ms: i64) {
+        let path = self
+            .node
+            .dir(partition)
+            .join(format!("{segment:020}.timeindex"));
+        fs::write(path, [&ms.to_be_bytes()[..], &[0; 4]].concat()).unwrap();
+    }
+
+    #[track_caller]
+    fn assert_read_once(&self, what: &str, reads: &Reads) {
+        for partition in ["/t0-0", "/t7-0", "/__consumer_offsets-0"] {
+            assert_eq!(
+                sum(&reads.listings, "", partition),
+                1,
+                "{what}: {partition}"
+            );
+        }
+        let log = "__cluster_metadata-0/00000000000000000000.log";
+        let len = fs::metadata(self.folder.path().join("primary/data1").join(log))
+            .unwrap()
+            .len();
+        let read = sum(&reads.bytes, "", log);
+        assert!(
+            (len..2 * len).contains(&read),
+            "{what}: {read} of {len} bytes"
+        );
+    }
+}
+
+/// Returns the objects at any depth of the JSON lines whose `key` has `value`.
+fn objects(output: &str, key: &str, value: &str) -> Vec<Value> {
+    let mut open: Vec<Value> = output
+        .lines()
+        .map(|it| serde_json::from_str(it).unwrap())
+        .collect();
+    let mut found = Vec::new();
+    while let Some(next) = open.pop() {
+        match next {
+            _ if next[key] == value => found.push(next),
+            Value::Array(items) => open.extend(items),
+            Value::Object(fields) => open.extend(fields.into_values()),
+            _ => {}
+        }
+    }
+    found
+}
+
+/// Returns the last offset of each partition's loss by `cause`.
+fn losses(output: &str, cause: &str) -> Vec<String> {
+    let entries = objects(output, "cause", cause).into_iter();
+    let mut all: Vec<_> = entries
+        .map(|it| {
+            format!(
+                "{} {}",
+                it["partition"].as_str().unwrap(),
+                it["last_offset"]
+            )
+        })
+        .collect();
+    all.sort();
+    all.dedup();
+    all
+}
+
+#[test]
+fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
+    let Some(host) = Host::new() else { return };
+    host.node.add_records("t0-0", &[2 * MIB]);
+    host.node.damage("t0-0");
+    let inspections = [
+        "preflight",
+        "status",
+        "status --json",
+        "scan",
+        "verify",
+        "segments",
+        "volumes",
+    ];
+    let plans = [
+        "recover",
+        "salvage t0-0",
+        "truncate t7-0 --to-offset 5",
+        FREE,
+        PAST_RETENTION,
+    ];
+    for words in inspections.into_iter().chain(plans) {
+        host.assert_read_once(words, &host.run(words).0);
+    }
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
+    let Some(host) = Host::new() else { return };
+    let mut command = portable_pty::CommandBuilder::new("strace");
+    command.args(Reads::tracer(Path::new(BINARY), host.folder.path()).get_args());
+    command.cwd(host.folder.path());
+    let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
+    terminal.wait_for("verdict", super::reads::shows_verdict);
+    terminal.type_keys("q");
+    assert!(terminal.end());
+    host.assert_read_once("the dashboard", &Reads::collect(host.folder.path()));
+}
+
+#[test]
+fn status_reads_no_batch_unless_a_segment_seems_to_be_missing() {
+    let Some(host) = Host::new() else { return };
+    host.node.add_records("t0-0", &[2 * MIB]);
+    host.node.damage("t0-0");
+    assert!(sum(&host.run("preflight").0.bytes, "/t0-0/", ".log") > MIB);
+    let assert_no_batch = || {
+        let bytes = host.run("status").0.bytes;
+        assert_eq!(
+            sum(&bytes, "", ".log"),
+            sum(&bytes, "__cluster_metadata", ".log"),
+            "{bytes:?}"
+        );
+    };
+    assert_no_batch();
+    fs::write(
+        host.node.dir("t1-0").join("leader-epoch-checkpoint"),
+        "0\n2\nx\n",
+    )
+    .unwrap();
+    assert_no_batch();
+    fs::remove_file(host.node.dir("t2-0").join(format!("{:020}.log", 5))).unwrap();
+    assert_eq!(sum(&host.run("status").0.opens, "/t2-0/", "04.log"), 1);
+}
+
+#[test]
+fn time_indexes_are_opened_up_to_the_first_kept_segment() {
+    let Some(host) = Host::new() else { return };
+    // Records from before 2005 have expired. Segment 3 is kept, and so shields segment 4.
+    host.node.configure("log.retention.ms=700000000000");
+    for segment in [0, 1, 2, 4] {
+        host.set_time("t6-0", segment, 1_000);
+    }
+    for words in ["preflight", "recover", TRUNCATE, PAST_RETENTION, FREE] {
+        let (reads, output) = host.run(&format!("{words} --json"));
+        let opened = |partition| {
+            (0..11)
+                .filter(|it| sum(&reads.opens, partition, &format!("{it:020}.timeindex")) > 0)
+                .count()
+        };
+        assert_eq!((opened("/t6-0/"), opened("/t7-0/")), (4, 1), "{words}");
+        let cause = if words == PAST_RETENTION {
+            "plan"
+        } else {
+            "startup_retention"
+        };
+        assert!(
+            losses(&output, cause).contains(&"t6-0 2".to_owned()),
+            "{words}: {output}"
+        );
+    }
+}
+
+#[test]
+fn a_cleanup_finds_the_oldest_records_without_reading_every_time_index() {
+    let Some(host) = Host::new() else { return };
+    for (partition, first_ms) in [("t5-0", 1_000), ("t6-0", 1_015)] {
+        for segment in 0..11 {
+            host.set_time(partition, segment, first_ms + i64::from(segment) * 10);
+        }
+    }
+    // Without commits, age alone decides.
+    for number in 0..4 {
+        fs::remove_dir_all(host.node.dir(&format!("__consumer_offsets-{number}"))).unwrap();
+    }
+    // A first segment takes two blocks, and a later one a third for its snapshot.
+    let (reads, output) = host.run(&FREE.replace("--free 1", "--json --free 53248"));
+    assert_eq!(losses(&output, "plan"), ["t5-0 2", "t6-0 1"]);
+    let opens = ["/t5-0/", "/t6-0/", "/t7-0/"].map(|it| sum(&reads.opens, it, ".timeindex"));
+    assert_eq!(opens, [4, 3, 1]);
+}
+
+#[test]
+fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
+    let Some(host) = Host::new() else { return };
+    host.node.add_commits(8 * MIB);
+    let passes = |words| sum(&host.run(words).0.bytes, "/__consumer_offsets-", ".log") / (8 * MIB);
+    assert_eq!(
+        ["preflight", "recover", TRUNCATE, FREE].map(passes),
+        [0, 0, 1, 1]
+    );
+    host.node.add_records("t1-0", &[2 * MIB]);
+    host.node.damage("t1-0");
+    assert_eq!(["preflight", "salvage t1-0"].map(passes), [0, 1]);
+}
+
+#[test]
+fn a_truncation_reads_its_partition_and_the_newest_commits() {
+    let Some(host) = Host::new() else { return };
+    host.node.add_commits(65 * MIB);
+    let (reads, output) = host.run(&format!("{TRUNCATE} --json"));
+    assert_eq!(sum(&reads.opens, "/t7-0/", ".log"), 0);
+    assert!(sum(&reads.bytes, "", "") < 10 * MIB, "{:?}", reads.bytes);
+    assert_eq!(objects(&output, "group", "busy")[0]["committed"], 1);
+    assert_eq!(
+        objects(&output, "cause", "plan")[0]["groups_complete"],
+        false
+    );
+}
