@@ -8,7 +8,7 @@ use super::plan_line::{PlanLine, Tone, line};
 use super::replicas::ids;
 use super::text::{offset, plural, sentence};
 use crate::plan::election::RankedReplica;
-use crate::plan::loss::{GroupEffect, LossAccount};
+use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount};
 use crate::plan::{Class, ClusterAction, ClusterPlan, Election, Reassignment};
 use crate::terms::{Offset, TopicPartition, shell};
 
@@ -16,6 +16,9 @@ use crate::terms::{Offset, TopicPartition, shell};
 const MAX_EXPORT_NOTES: usize = 5;
 /// The rule that reports a running replica which is better than this broker's.
 pub(crate) const OUTRANKED: &str = "better_replica";
+
+/// The rule that reports a replica whose oldest segments are missing.
+pub(crate) const REMOVED_HEAD: &str = "removed_head";
 pub(crate) const BETTER_HERE: &str = "waiting loses less, because this host's stopped broker has the best replica. Run krescue \
     preflight, and start it. If it cannot start, name the partition in krescue elect";
 pub(crate) const UNREGISTERED: &str = "Kafka cannot reorder its replicas, because one is on a broker that was unregistered. \
@@ -32,6 +35,17 @@ pub(crate) fn brokers(all: impl IntoIterator<Item = i32>) -> String {
 /// Returns a few partitions by name, or the number of many.
 pub(crate) fn names(partitions: &[String]) -> String {
     names_text(&partitions.iter().map(String::as_str).collect::<Vec<_>>())
+}
+
+/// Describes the oldest records that the other replicas delete once this broker leads.
+pub(crate) fn spreading_text(loss: &LossAccount) -> String {
+    let entries = loss.of_cause(Cause::OtherBrokers);
+    let partitions: Vec<_> = entries.clone().map(|it| it.partition.as_str()).collect();
+    format!(
+        "the oldest segments of {} are missing. Once this broker leads, all replicas lose {}",
+        names_text(&partitions),
+        super::account::count_text(Count::total(entries))
+    )
 }
 
 fn names_of<'a>(partitions: impl Iterator<Item = &'a TopicPartition>) -> String {

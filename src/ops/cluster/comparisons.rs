@@ -9,7 +9,6 @@ use tokio::time::timeout;
 
 use super::running::LocalBroker;
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
-use crate::disk::RealStorage;
 use crate::engine::read_histories;
 use crate::plan::copy_proof::{LeaderComparison, LeaderFacts, ReplicaHistory};
 use crate::plan::{LeaderAnswer, LeaderLog};
@@ -40,7 +39,7 @@ pub(super) async fn compare_with_leaders(
     let Some(broker) = by.node_id.filter(|_| by.is_down) else {
         return Comparisons::new();
     };
-    let history_of = read_histories(&RealStorage, by.log_dirs);
+    let history_of = read_histories(by.disk, by.log_dirs);
     let mut by_leader: BTreeMap<i32, BTreeMap<_, _>> = BTreeMap::new();
     for (partition, ends) in ends {
         if let Some(known) = metadata.partitions.get(partition)

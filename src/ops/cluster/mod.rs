@@ -5,6 +5,7 @@ pub(crate) mod connection;
 mod corrupt_leader;
 pub(crate) mod forecast;
 mod leader_copies;
+pub(crate) mod missing;
 pub(crate) mod next_step;
 pub(crate) mod replicas;
 pub(crate) mod running;

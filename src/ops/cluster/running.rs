@@ -12,6 +12,7 @@ use super::connection::{BlockingClient, client_of, runtime};
 use super::leader_copies::leader_copies;
 use crate::client::{Address, Client, ClientError, ClusterMetadata, OffsetSpec, network};
 use crate::cluster::MetadataImage;
+use crate::disk::Storage;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Identity;
 use crate::ops::{Context, OpError, clock};
@@ -45,17 +46,43 @@ pub(crate) struct LocalBroker<'a> {
     /// The ids in its log dirs.
     pub(crate) identity: &'a Identity,
     pub(crate) node_id: Option<i32>,
+    pub(crate) disk: &'a dyn Storage,
     pub(crate) log_dirs: &'a [PathBuf],
     /// Whether the broker is stopped, or has taken a log dir offline.
     pub(crate) is_down: bool,
     /// The cluster metadata that it has, and a name for its source.
     pub(crate) image: Option<&'a MetadataImage>,
     pub(crate) image_source: &'static str,
+    /// Fetches the cluster metadata from the controllers, if the broker's own is lost.
+    pub(crate) from_controllers: &'a (dyn Fn() -> Option<MetadataImage> + Sync),
+}
+
+impl LocalBroker<'_> {
+    /// Returns the addresses of the other brokers, and where they are from.
+    fn way_in(&self, context: &Context, id: i32) -> (Vec<Address>, &'static str) {
+        let of = |image: Option<&MetadataImage>| {
+            image.map_or_else(Vec::new, |it| peers(context, it, id))
+        };
+        let listed = context.command_config.as_ref().and_then(|path| {
+            let properties = read_client_properties(path).ok()?;
+            Address::parse_list(properties.get("bootstrap.servers")?).ok()
+        });
+        match (listed, of(self.image)) {
+            (Some(listed), known) => (
+                [listed, known].concat(),
+                "bootstrap.servers and the metadata",
+            ),
+            (None, known) if known.is_empty() => {
+                (of((self.from_controllers)().as_ref()), "the controllers")
+            }
+            (None, known) => (known, self.image_source),
+        }
+    }
 }
 
 impl ClusterEvidence {
     /// Queries the cluster that `--bootstrap` names. Without that option, and only while this host's broker is down,
-    /// queries the other brokers in its metadata log.
+    /// queries the other brokers that the metadata or the client properties name.
     ///
     /// Returns `None` if there is no broker to query. A failure is a finding, because the command continues without the
     /// answer.
@@ -64,12 +91,10 @@ impl ClusterEvidence {
         by: &LocalBroker<'_>,
     ) -> Result<Option<Self>, Box<Finding>> {
         let is_named = context.bootstrap.is_some();
-        let peers = match (is_named, by.is_down, by.image, by.node_id) {
-            (true, ..) => Vec::new(),
+        let (peers, source) = match by.node_id {
+            _ if is_named => (Vec::new(), ""),
             // An address in the metadata may belong to another cluster by now. Only an id can show that.
-            (false, true, Some(image), Some(node_id)) if by.identity.cluster_id.is_some() => {
-                peers(context, image, node_id)
-            }
+            Some(id) if by.is_down && by.identity.cluster_id.is_some() => by.way_in(context, id),
             _ => return Ok(None),
         };
         if !is_named && (peers.is_empty() || network::refusal(&peers).is_some()) {
@@ -120,11 +145,7 @@ impl ClusterEvidence {
             let brokers = if is_named {
                 "the cluster".to_owned()
             } else {
-                format!(
-                    "the other brokers ({}, from {})",
-                    list.join(", "),
-                    by.image_source
-                )
+                format!("the other brokers ({}, from {source})", list.join(", "))
             };
             let text = format!("cannot query {brokers} about the other replicas: {error}");
             finding(severity, text)

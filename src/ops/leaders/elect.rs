@@ -11,6 +11,7 @@ use super::losses::{Losses, beats, name_groups};
 use super::route::{Planned, Route};
 use super::startup::StoppedReplicas;
 use crate::client::{Client, ClientError, ClusterMetadata, KafkaError, PartitionMetadata};
+use crate::disk::RealStorage;
 use crate::engine::ClusterStore;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::admin::apply::ApplyResult;
@@ -60,7 +61,7 @@ pub(super) async fn plan(
     }
     let mut answers = replica_logs(client, metadata, &offline).await;
     let host = route.stopped_host(metadata).filter(|_| !offline.is_empty());
-    let stopped = host.map(|it| StoppedReplicas::read(it.node_id, &it.log_dirs));
+    let stopped = host.map(|it| StoppedReplicas::read(&RealStorage, it.node_id, &it.log_dirs));
     let mut orders = changed_orders(route.context, metadata)?;
     let interrupted = orders.len();
     let (mut elections, mut skipped, mut losses) = (Vec::new(), Vec::new(), Losses::default());

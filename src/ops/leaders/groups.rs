@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cuts::{SavedCut, SavedCuts};
 use super::logs::{offsets_on, with_epochs};
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
-use crate::disk::RealStorage;
 use crate::engine::read_follower_logs;
 use crate::ops::admin::groups_below::all_commits;
 use crate::ops::broker::Inspection;
@@ -178,7 +177,7 @@ pub(crate) fn on_disk(
 ) -> Result<GroupReport, OpError> {
     let (commits, source) = known_commits(context, inspection, &[]);
     let saved = SavedCuts::read(context, inspection.identity.cluster_id.as_deref())?;
-    let logs = read_follower_logs(&RealStorage, &inspection.log_dirs);
+    let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
     let holders = inspection.holders();
     let mut rows = Vec::new();
     for (partition, groups) in &commits.committed {

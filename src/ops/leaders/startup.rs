@@ -9,7 +9,7 @@ use super::logs::{Replicas, replica_logs};
 use super::route::Route;
 use crate::client::ClusterMetadata;
 use crate::cluster::MetadataImage;
-use crate::disk::RealStorage;
+use crate::disk::Storage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, META_PROPERTIES};
@@ -46,8 +46,8 @@ pub(super) struct StoppedReplicas<'a> {
 }
 
 impl<'a> StoppedReplicas<'a> {
-    pub(super) fn read(broker: i32, log_dirs: &'a [PathBuf]) -> Self {
-        let logs = read_follower_logs(&RealStorage, log_dirs);
+    pub(super) fn read(disk: &dyn Storage, broker: i32, log_dirs: &'a [PathBuf]) -> Self {
+        let logs = read_follower_logs(disk, log_dirs);
         Self {
             broker,
             log_dirs,
@@ -142,7 +142,11 @@ impl Leadership {
             (leaderless.into_iter()).partition(|it| it.role == Role::Follower);
         this.followed = followed.iter().map(|it| it.partition.to_string()).collect();
         if let Some(cluster) = inspection.cluster().filter(|_| !answers.is_empty()) {
-            let stopped = StoppedReplicas::read(id, &inspection.candidate.broker.log_dirs.value);
+            let stopped = StoppedReplicas::read(
+                inspection.disk(),
+                id,
+                &inspection.candidate.broker.log_dirs.value,
+            );
             let ends = recovered_ends(plan);
             open.retain_mut(|it| {
                 let local = stopped.log_of(&cluster.metadata, &it.partition);

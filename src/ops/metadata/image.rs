@@ -21,3 +21,19 @@ pub(crate) fn committed_image(context: &Context, inspection: &Inspection) -> Opt
     let Ok(folded) = fold_dir(&names, None, read);
     Some(folded.filter(|it| it.given_up.is_empty())?.image)
 }
+
+/// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.
+pub(crate) fn image_if_lost(context: &Context, inspection: &Inspection) -> Option<MetadataImage> {
+    let (topics, properties) = (&inspection.topics, &inspection.candidate.broker.properties);
+    let is_lost =
+        inspection.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
+    let is_controller = properties.get("process.roles")?.contains("controller");
+    let mut lists = [
+        "controller.quorum.voters",
+        "controller.quorum.bootstrap.servers",
+    ]
+    .into_iter();
+    let has_others =
+        !is_controller || lists.any(|key| properties.get(key).is_some_and(|it| it.contains(',')));
+    (is_lost && has_others).then(|| committed_image(context, inspection))?
+}

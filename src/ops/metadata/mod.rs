@@ -10,7 +10,7 @@ mod restore;
 mod silence;
 
 pub(crate) use backup::{read_backup, save_backup};
-pub(crate) use image::committed_image;
+pub(crate) use image::{committed_image, image_if_lost};
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_request};
 pub(crate) use restore::{better_backup, forgotten_topics};

@@ -12,9 +12,11 @@ use crate::format::file_name::{
 };
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
+use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::config::lost_partitions;
 use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{
     ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses, LossAccount, Outlook,
@@ -119,11 +121,22 @@ fn lost_files(facts: &StartupFacts, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
 }
 
 /// Returns the tails of `dir` that are not on disk. One that startup would cut needs a decision instead.
-fn lost_tails(scan: &RecoveryPlan, dir: &LogDirFacts) -> Vec<AcceptedLoss> {
+fn lost_tails(
+    scan: &RecoveryPlan,
+    dir: &LogDirFacts,
+    missing: &MissingRecords,
+) -> Vec<AcceptedLoss> {
+    let short = missing
+        .problems
+        .iter()
+        .filter(|it| has_lost_tail(&it.finding));
+    let short: BTreeSet<_> = short.filter_map(|it| it.partition.as_ref()).collect();
     let scanned = scan.log_dirs.iter().filter(|it| it.path == dir.path);
     let logs = scanned.flat_map(|it| &it.partitions);
-    let logs =
-        logs.filter(|log| log.verdict.reaches_end() && log.findings.iter().any(has_lost_tail));
+    let logs = logs.filter(|log| {
+        log.verdict.reaches_end()
+            && (short.contains(&log.dir_name) || log.findings.iter().any(has_lost_tail))
+    });
     logs.filter_map(|log| {
         Some(AcceptedLoss {
             kind: AcceptedKind::Tail,
@@ -142,8 +155,10 @@ pub(super) fn plan_acceptance(
     scan: &RecoveryPlan,
 ) -> Result<(DraftPlan, LossAccount), OpError> {
     let facts = startup_facts(context, inspection, Ports::Leave);
+    let last_stop = problems_and_last_stop(context, inspection, &facts).1;
+    let missing = MissingRecords::find(context, inspection, &facts, Some(scan), last_stop.as_ref());
     let writes = facts.dirs.iter().filter_map(|dir| {
-        let current = lost_tails(scan, dir)
+        let current = lost_tails(scan, dir, &missing)
             .into_iter()
             .chain(lost_files(&facts, dir));
         let current = AcceptedLosses(current.collect());
@@ -163,15 +178,16 @@ pub(super) fn plan_acceptance(
         dir.findings
             .push(Finding::new(FindingCode::NoEffect, Severity::Routine, text));
     }
+    let mut inventory = Inventory::of(inspection, &facts);
+    inventory.missing.extend(missing.losses);
     let books = Books {
         context,
         inspection,
-        inventory: Inventory::of(inspection, &facts),
+        inventory,
     };
-    Ok((
-        made,
-        books.account(Some(scan), Outlook::StartNow, Effort::Full),
-    ))
+    let mut loss = books.account(Some(scan), Outlook::StartNow, Effort::Full);
+    books.name_groups(&mut loss, Some(scan));
+    Ok((made, loss))
 }
 
 fn fix_of(dir: &Path, write: Repair) -> Problem {

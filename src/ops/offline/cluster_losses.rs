@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use crate::disk::RealStorage;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
 use crate::ops::Context;
 use crate::ops::admin::groups_below::group_commits;
@@ -24,8 +23,6 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 pub(super) struct Truncations {
     pub(super) entries: Vec<LossEntry>,
-    /// The leader's log end offset for each entry, by the name of the partition.
-    pub(super) leader_ends: HashMap<String, Offset>,
     /// Whether it is known for every partition where it truncates.
     pub(super) is_complete: bool,
 }
@@ -47,7 +44,7 @@ pub(super) fn truncations(
     let planned = plan.into_iter().flat_map(RecoveryPlan::partitions);
     let planned: HashMap<&str, _> = planned.map(|it| (it.dir_name.as_str(), it)).collect();
     let plan_of = |partition: &TopicPartition| planned.get(&*partition.to_string()).copied();
-    let mut on_disk = read_follower_logs(&RealStorage, &inspection.log_dirs);
+    let mut on_disk = read_follower_logs(inspection.disk(), &inspection.log_dirs);
     let mut unanswered = partitions.len();
     for &partition in partitions {
         let known = cluster.metadata.partitions.get(partition);
@@ -61,8 +58,6 @@ pub(super) fn truncations(
         {
             unanswered -= 1;
             if let Some(entry) = entry_of(partition, &compared.forecast(log), plan_of(partition)) {
-                let name = entry.partition.clone();
-                found.leader_ends.insert(name, compared.leader_log.log_end);
                 found.entries.push(entry);
             }
         }
@@ -72,7 +67,7 @@ pub(super) fn truncations(
 }
 
 /// Returns the commits of all groups in `partitions`, or `None` if the cluster does not answer.
-pub(super) fn commits(
+pub(crate) fn commits(
     context: &Context,
     inspection: &Inspection,
     partitions: &[TopicPartition],

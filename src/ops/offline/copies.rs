@@ -1,10 +1,10 @@
-//! Repeats the proof of a copy before a cleanup deletes a replica. A stored plan can be older than the leader.
+//! Repeats the proof of a copy before a plan deletes a replica. A stored plan can be older than the leader.
 
 use crate::disk::RealStorage;
 use crate::engine::read_follower_logs;
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::{PartitionPlan, RecoveryPlan};
+use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 
 /// Refuses `plan` if it deletes a replica that its leader is not proved to have now.
 pub(super) fn check_copies(
@@ -12,11 +12,15 @@ pub(super) fn check_copies(
     inspection: &Inspection,
     plan: &RecoveryPlan,
 ) -> Result<(), OpError> {
-    if !plan.partitions().any(PartitionPlan::drops_replica) {
+    let deletes = |log: &PartitionPlan| match &log.verdict {
+        Verdict::Ask(ask) => ask.decided == OnLoss::SetAside && plan.quarantine.is_none(),
+        _ => log.drops_replica(),
+    };
+    if !plan.partitions().any(deletes) {
         return Ok(());
     }
     // The caller may be a task of another runtime, whose thread must not block on this one.
-    let query = || inspection.query_cluster(context).ok()?;
+    let query = || inspection.query_cluster(context, &RealStorage).ok()?;
     let cluster = std::thread::scope(|scope| scope.spawn(query).join().ok()?);
     let on_disk = read_follower_logs(&RealStorage, &super::stored::log_dirs_of(plan));
     let proof_of = |log: &PartitionPlan| {
@@ -28,7 +32,7 @@ pub(super) fn check_copies(
             .proof(partition)
             .filter(|it| it.covers(end))
     };
-    let mut dropped = plan.partitions().filter(|it| it.drops_replica());
+    let mut dropped = plan.partitions().filter(|it| deletes(it));
     let Some(log) = dropped.find(|it| proof_of(it).is_none()) else {
         return Ok(());
     };
@@ -37,5 +41,5 @@ pub(super) fn check_copies(
         "the plan deletes the replica {name}, but no running leader is proved to have its records now"
     ))
     .code(ErrorCode::Precondition)
-    .hint("Nothing was changed. Name a running broker with --bootstrap HOST:PORT, or run krescue cleanup again."))
+    .hint("Nothing was changed. Name a running broker with --bootstrap HOST:PORT, or make the plan again."))
 }

@@ -59,6 +59,10 @@ pub struct LastStop {
     /// Whether Kafka logged a fatal error.
     #[serde(skip)]
     pub(crate) is_error: bool,
+    /// A time at which the broker was still up, unless its last run failed. A log that names no log dir gives none,
+    /// because brokers that share an installation also share that file.
+    #[serde(skip)]
+    pub(crate) served_until: Option<Timestamp>,
 }
 
 impl LastStop {
@@ -87,6 +91,7 @@ impl LastStop {
                 .severity(Severity::Warning)
                 .next(next)
         });
+        let is_error = matches!(run.end, RunEnd::Error(_));
         let is_outdated = matches!(now, CauseNow::Outdated(_));
         Self {
             at: (!is_outdated).then(|| run.at.rfc3339()),
@@ -97,7 +102,14 @@ impl LastStop {
             problem,
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
             is_cause_gone: *now == CauseNow::Gone,
-            is_error: matches!(run.end, RunEnd::Error(_)),
+            is_error,
+            // A line that is newer than its file has the time of another zone.
+            served_until: Some(run.at).filter(|at| {
+                !is_error
+                    && !run.log_dirs.is_empty()
+                    && run.failed_startups == 0
+                    && at.0 <= run.written_at.0 + 1000
+            }),
         }
     }
 
@@ -114,7 +126,7 @@ impl LastStop {
             problem: None,
             brief: None,
             is_cause_gone: false,
-            is_error: false,
+            is_error: false, served_until: None,
         }
     }
 

@@ -65,13 +65,13 @@ drill!(emptied_eligible_replica, Three, Nothing, [], |scene| {
     start(scene, 2);
 });
 
-fn shut_down(scene: &mut Scene, id: u32) {
+pub(super) fn shut_down(scene: &mut Scene, id: u32) {
     scene.cluster.node(id).stop(Signal::SIGTERM);
     scene.cluster.wait_until_fenced();
     scene.faults.push(format!("node {id}: SIGTERM"));
 }
 
-fn start(scene: &mut Scene, id: u32) {
+pub(super) fn start(scene: &mut Scene, id: u32) {
     let node = scene.cluster.node(id);
     node.launch(&[]);
     node.wait_until_up().unwrap();
@@ -101,7 +101,7 @@ fn drop_replicas(cluster: &mut Cluster, partition: &str) {
 }
 
 /// Runs krescue on the host of broker 2.
-fn krescue(cluster: &mut Cluster, words: &[&str]) -> Answer {
+pub(super) fn krescue(cluster: &mut Cluster, words: &[&str]) -> Answer {
     let mut command = Command::new(binary());
     command.args(options(cluster, 2)).args(words).arg("--json");
     let answer = Answer::new(&command.stdin(Stdio::null()).output().unwrap());

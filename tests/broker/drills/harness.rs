@@ -148,6 +148,9 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
         mut failures,
         ..
     } = shift;
+    if end.is_ok() && scene.rebalances_leaders {
+        scene.cluster.client().run("elect-preferred");
+    }
     let end = end.and_then(|()| scene.cluster.resume_traffic());
     let evidence = Evidence {
         reading: scene.cluster.read(end.is_ok()),

@@ -63,5 +63,6 @@ mod disks;
 mod elections;
 mod judging;
 mod metadata;
+mod missing;
 mod outages;
 mod space;

@@ -31,6 +31,8 @@ pub(super) struct Scene {
     /// Whether consumers have reported corrupt records. The operator then begins with `verify`.
     pub(super) has_consumer_errors: bool,
     pub(super) remedies: Vec<Remedy>,
+    /// Whether the preferred replicas lead again once the cluster is healthy, as they do by default after five minutes.
+    pub(super) rebalances_leaders: bool,
     /// The `next_text` that the current remedy follows.
     pub(super) advice: String,
     random: Random,
@@ -48,6 +50,7 @@ impl Scene {
             unavoidable: Unavoidable::default(),
             has_consumer_errors: false,
             remedies: Vec::new(),
+            rebalances_leaders: false,
             advice: String::new(),
             random: Random::new(seed),
             damaged: BTreeSet::new(),

@@ -1,0 +1,130 @@
+//! Finds the log ends that are lost without a trace in the files, by the commits of consumer groups.
+//!
+//! A client can commit any offset, so a commit beyond the end forbids the start only in a log dir that is known to be old.
+
+use std::collections::HashMap;
+
+use super::old_disk::{Age, OldDirs};
+use super::{Host, MissingRecords, Replica};
+use crate::engine::{CommitReach, read_accepted_losses};
+use crate::format::file_name::HIGH_WATERMARK_CHECKPOINT;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::offline::account::commits_within;
+use crate::ops::offline::cluster_losses;
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::{ACCEPTED_LOSSES, Cause, Count, LossEntry, RecordState, is_dense};
+use crate::plan::preflight::{Problem, StartupEffect};
+use crate::terms::Offset;
+
+pub(super) fn report(
+    host: &Host<'_>,
+    replicas: &[Replica<'_>],
+    plan: &RecoveryPlan,
+    old: &OldDirs<'_>,
+    found: &mut MissingRecords,
+) {
+    // The scan reports the ends that the files show to be lost.
+    let whole = plan.partitions().filter(|it| {
+        it.verdict.reaches_end()
+            && it.log_end_offset >= it.high_watermark
+            && !it.findings.iter().any(Finding::is_cut)
+    });
+    let whole: HashMap<_, _> = whole.map(|it| (&it.dir_name, it)).collect();
+    let exposed = replicas
+        .iter()
+        .filter(|it| {
+            // A replica outside the ISR may only lag.
+            host.is_last_in_sync(it) || it.isr.is_empty() && old.contains_key(it.dir.path.as_path())
+        })
+        .filter_map(|it| {
+            let log = *whole.get(&it.log.dir_name)?;
+            Some((it, log, log.log_end_offset?))
+        });
+    let exposed: Vec<_> = exposed.collect();
+    let partitions: Vec<_> = exposed.iter().map(|it| it.0.partition.clone()).collect();
+    if partitions.is_empty() {
+        return;
+    }
+    // Reading the commits from the disk is too slow without a suspicion.
+    let commits = if old.is_empty() {
+        cluster_losses::commits(host.context, host.inspection, &partitions).unwrap_or_default()
+    } else {
+        commits_within(
+            host.context,
+            host.inspection,
+            &partitions,
+            CommitReach::Recent,
+        )
+        .0
+    };
+    let acceptances = host.facts.dirs.iter().filter_map(|dir| {
+        let stamp = dir
+            .entry(ACCEPTED_LOSSES)
+            .and(dir.entry(HIGH_WATERMARK_CHECKPOINT))?
+            .mtime_ns;
+        Some((
+            &dir.path,
+            (
+                read_accepted_losses(host.inspection.disk(), &dir.path),
+                stamp,
+            ),
+        ))
+    });
+    let acceptances: HashMap<_, _> = acceptances.collect();
+    let holders = host.inspection.holders();
+    for (replica, log, end) in exposed {
+        let age = old.get(replica.dir.path.as_path());
+        let groups = commits
+            .committed
+            .get(replica.partition)
+            .into_iter()
+            .flatten();
+        let beyond = groups.filter(|it| *it.1 > end).max_by_key(|it| it.1);
+        let accepted = acceptances.get(&replica.dir.path);
+        let mut entry = LossEntry {
+            other_copies: holders(replica.partition).copies_of_range(),
+            accepted: accepted.and_then(|(all, stamp)| all.end_of(&log.dir_name, *stamp))
+                == Some(end),
+            ..LossEntry::new(
+                &log.dir_name,
+                (Some(end), None),
+                Cause::AlreadyLost,
+                RecordState::Missing,
+            )
+        };
+        if let Some((group, committed)) = beyond {
+            let mut problem = problem(replica, end, group, *committed);
+            if entry.accepted {
+                problem.finding.accept();
+            } else if age.is_some() && host.is_last_in_sync(replica) {
+                problem.finding.severity = Severity::Loss;
+            }
+            if is_dense(log) {
+                entry.count = Count::AtLeast(committed.0.abs_diff(end.0));
+            }
+            found.problems.push(problem);
+        }
+        if beyond.is_some() || matches!(age, Some(Age::EarlierRun { .. })) {
+            found.losses.push(entry);
+        }
+    }
+}
+
+fn problem(replica: &Replica<'_>, end: Offset, group: &str, committed: Offset) -> Problem {
+    let text = format!(
+        "The log ends at offset {end}, but group {group} has committed offset {committed}. The records between are not on \
+         this disk. Kafka will give their offsets to new records, which the group can skip."
+    );
+    let mut problem = Problem::new(
+        FindingCode::EndBelowHighWatermark,
+        StartupEffect::Nothing,
+        text,
+    )
+    .severity(Severity::Warning)
+    .dir(&replica.dir.path)
+    .partition(&replica.log.dir_name)
+    .next("Restore a newer copy if there is one. Otherwise run krescue groups after the start.");
+    problem.finding = problem.finding.offset(end).loses(0, None);
+    problem.rule = "commit_beyond_end";
+    problem
+}

@@ -1,0 +1,178 @@
+//! Finds the log dirs that are older than the broker's last run, as after a restore from a snapshot.
+//!
+//! Two states look alike and have lost nothing. A failed startup registers a new broker epoch without touching the log
+//! dirs, so the later run must have served. An offline log dir is not written, so the run must have had the dir online.
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::{Host, MissingRecords, OLD_DISK, Replica};
+use crate::cluster::BrokerImage;
+use crate::engine::read_broker_epoch;
+use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
+use crate::format::meta_properties::MetaProperties;
+use crate::log::{FindingCode, Severity};
+use crate::ops::metadata::committed_image;
+use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
+use crate::present::startup::last_stop::LastStop;
+use crate::terms::Timestamp;
+
+/// How late a running broker may write its high watermarks, in ms.
+const CHECKPOINT_DELAY_MS: i64 = 60_000;
+/// How much a file system may round a modification time, in ms.
+const MTIME_PRECISION_MS: i64 = 2_000;
+/// A leader's stop, its return and its next stop each begin a leader epoch.
+const EPOCHS_TO_NEXT_STOP: i32 = 3;
+
+/// What shows that a log dir is old.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Age {
+    /// The dir is from a run with an earlier broker epoch.
+    EarlierRun { on_disk: i64, last: i64 },
+    /// The server log continues after the dir's last write. A disk that hung leaves the same times.
+    Unwritten { since: Timestamp, until: Timestamp },
+}
+
+pub(super) type OldDirs<'a> = BTreeMap<&'a Path, Age>;
+
+pub(super) fn report<'a>(
+    host: &Host<'a>,
+    replicas: &[Replica<'_>],
+    last_stop: Option<&LastStop>,
+    found: &mut MissingRecords,
+) -> OldDirs<'a> {
+    let stored = host.facts.image.as_ref().and_then(|it| it.broker(host.id));
+    // This fetches the whole metadata log, so it only confirms a suspicion.
+    let current = LazyCell::new(|| {
+        host.inspection.cluster()?;
+        committed_image(host.context, host.inspection)?
+            .broker(host.id)
+            .cloned()
+    });
+    let dirs = host
+        .facts
+        .dirs
+        .iter()
+        .filter(|dir| dir.logs().next().is_some());
+    let marked = |dir: &LogDirFacts| {
+        dir.is_clean()
+            .then(|| read_broker_epoch(host.inspection.disk(), &dir.path))?
+    };
+    let dirs: Vec<_> = dirs.map(|dir| (dir, marked(dir))).collect();
+    let has_served =
+        |run: &BrokerImage| !run.fenced || dirs.iter().any(|it| it.1 == Some(run.broker_epoch));
+    let mut old = OldDirs::new();
+    for &(dir, marked) in &dirs {
+        let held: Vec<_> = replicas
+            .iter()
+            .filter(|it| it.dir.path == dir.path)
+            .collect();
+        let before = |run: &BrokerImage| {
+            let (on_disk, last) = (
+                marked.or(stored.map(|it| it.broker_epoch))?,
+                run.broker_epoch,
+            );
+            (on_disk < last && was_online(host, dir, Some(run)))
+                .then_some(Age::EarlierRun { on_disk, last })
+        };
+        let age = if has_led_since(host, &held, marked.is_some()) {
+            stored
+                .and_then(before)
+                .or_else(|| before(current.as_ref()?))
+        } else {
+            stored.filter(|it| has_served(it)).and_then(before)
+        };
+        let by_time = || {
+            unwritten(host, dir, last_stop?)
+                .filter(|_| !held.is_empty() && was_online(host, dir, stored))
+        };
+        if let Some(age) = age.or_else(by_time) {
+            found.problems.push(problem(host, dir, &held, age));
+            old.insert(&dir.path, age);
+        }
+    }
+    old
+}
+
+/// Checks whether the broker used `dir` until the end of `run`. The controller drops a failed dir from the registration.
+fn was_online(host: &Host<'_>, dir: &LogDirFacts, run: Option<&BrokerImage>) -> bool {
+    let id = (dir.meta.bytes()).and_then(|it| MetaProperties::parse(it).ok()?.directory_id);
+    match run.filter(|it| !it.log_dirs.is_empty()).zip(id) {
+        Some((run, id)) => run.log_dirs.contains(&id),
+        None => {
+            host.inspection.candidate.has_configured_log_dirs()
+                && host.facts.exits_on_failure_of(&dir.path)
+        }
+    }
+}
+
+/// Checks whether the partitions that only this broker can lead all had a leader that their files do not show.
+fn has_led_since(host: &Host<'_>, held: &[&Replica<'_>], is_marked: bool) -> bool {
+    // A recovery drops an epoch without records, so without Kafka's marker the local metadata has to be old too.
+    let image = host.facts.image.as_ref().filter(|_| !is_marked);
+    let lags = held
+        .iter()
+        .filter(|it| host.is_last_in_sync(it))
+        .filter_map(|it| {
+            let stored = image.and_then(|image| image.partition(it.partition));
+            let known = (it.epochs().last().map(|last| last.epoch))
+                .max(stored.map(|it| it.leader_epoch))?;
+            Some(it.leader_epoch?.0.saturating_sub(known.0))
+        });
+    lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
+}
+
+fn unwritten(host: &Host<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age> {
+    let (until, marker) = (stop.served_until?, dir.entry(CLEAN_SHUTDOWN_MARKER));
+    let checkpoint = dir.entry(HIGH_WATERMARK_CHECKPOINT)?;
+    let since = Timestamp(checkpoint.mtime_ns.max(marker.map_or(0, |it| it.mtime_ns)) / 1_000_000);
+    let properties = &host.inspection.candidate.broker.properties;
+    let interval = properties.get("replica.high.watermark.checkpoint.interval.ms");
+    let interval = interval.and_then(|it| it.trim().parse().ok()).unwrap_or(0);
+    // Kafka writes the marker after the signal that stops it.
+    let slack = if marker.is_some() && stop.was_asked_for() {
+        MTIME_PRECISION_MS
+    } else {
+        CHECKPOINT_DELAY_MS.saturating_add(interval)
+    };
+    (until.0.saturating_sub(since.0) > slack).then_some(Age::Unwritten { since, until })
+}
+
+fn problem(host: &Host<'_>, dir: &LogDirFacts, held: &[&Replica<'_>], age: Age) -> Problem {
+    let evidence = match age {
+        Age::EarlierRun { on_disk, last } => {
+            format!("Its files are from broker epoch {on_disk}, and that run had epoch {last}")
+        }
+        Age::Unwritten { since, until } => {
+            format!(
+                "Kafka last wrote to it at {}, and ran until {}",
+                since.utc_text(),
+                until.utc_text()
+            )
+        }
+    };
+    let cluster = host.inspection.cluster();
+    let is_refetched =
+        cluster.is_some_and(|cluster| held.iter().all(|it| cluster.proof(it.partition).is_some()));
+    let (effect, next) = if is_refetched {
+        ("Kafka will fetch the newer records from the leaders", "")
+    } else {
+        (
+            "Newer records are lost unless another replica has them",
+            "Mount the newer disk or snapshot if there is one. Otherwise start the other brokers first, then this one, \
+             and run krescue groups before producers write again.",
+        )
+    };
+    let text = format!(
+        "This log dir is older than the broker's last run, as after a restore from a snapshot. {evidence}. {effect}."
+    );
+    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
+    Problem {
+        rule: OLD_DISK,
+        ..problem
+            .severity(Severity::Warning)
+            .dir(&dir.path)
+            .next(next)
+    }
+}

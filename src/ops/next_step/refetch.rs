@@ -1,0 +1,64 @@
+//! The next step for replicas that lack records although Kafka can load them.
+
+use super::host::{Candidate, Situation, outside};
+use super::{Advisor, Proposal};
+use crate::format::file_name::DirName;
+use crate::log::{FindingCode, Severity};
+use crate::ops::cluster::missing::OLD_DISK;
+use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::preflight::LogDirFacts;
+use crate::plan::{HandOver, OnLoss};
+use crate::present::findings::code_name;
+use crate::present::leaders::{REMOVED_HEAD, names};
+
+impl Advisor<'_> {
+    /// Sets aside the replicas whose oldest segments were removed.
+    pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
+        let cluster = self.inspection.cluster()?;
+        let blocking = (found.problems.iter()).filter(|it| it.finding.severity >= Severity::Loss);
+        let (removed, others): (Vec<_>, Vec<_>) = blocking.partition(|it| it.rule == REMOVED_HEAD);
+        let partitions = removed
+            .iter()
+            .filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
+        let partitions: Vec<_> = partitions
+            .filter(|it| cluster.proof(it).is_some())
+            .collect();
+        partitions.first()?;
+        let listed: Vec<_> = partitions.iter().map(ToString::to_string).collect();
+        let mut recovery = Recovery {
+            decisions: partitions
+                .iter()
+                .map(|it| (it.clone(), OnLoss::SetAside))
+                .collect(),
+            ..Recovery::default()
+        };
+        let mut dirs = found.facts.dirs.iter().filter(|it| it.has_logs);
+        if others.is_empty() && dirs.all(LogDirFacts::is_clean) {
+            // Without a marker, Kafka would scan the last segment of every other partition.
+            recovery.hand_over = Some(HandOver::Clean);
+        } else {
+            recovery.partitions = partitions;
+        }
+        let step = Box::new(self.step(Request::Recover(recovery)));
+        Some(Candidate::Try(
+            step,
+            format!("refetch {}", names(&listed)),
+            FindingCode::SegmentMissing,
+        ))
+    }
+}
+
+/// Returns what the operator should try before starting a broker that lacks records.
+pub(super) fn before_start(found: Situation<'_>) -> Option<Proposal> {
+    let mut problems = found
+        .problems
+        .iter()
+        .filter(|it| !it.finding.next.is_empty());
+    let problem = problems.find(|it| [REMOVED_HEAD, OLD_DISK].contains(&it.rule))?;
+    let mut proposal = outside(problem);
+    proposal.shown.code = Some(match problem.rule {
+        OLD_DISK => OLD_DISK.to_owned(),
+        _ => code_name(FindingCode::OtherReplicas),
+    });
+    Some(proposal)
+}
