@@ -15,6 +15,9 @@ use super::hang::{Care, care_of, guarded, on_helper};
 use super::listing::file_stat;
 use super::storage::{EntryKind, ReadAt};
 
+/// Holes are skipped in a file that has at least this many bytes in them.
+const MIN_HOLE: u64 = 64 << 10;
+
 /// An open regular file.
 #[derive(Debug)]
 pub(super) struct PlainFile {
@@ -23,6 +26,8 @@ pub(super) struct PlainFile {
     watched: Option<(PathBuf, Care)>,
     /// Its length when it was opened.
     opened_len: u64,
+    /// How it is read, which depends on whether it has large holes.
+    read: fn(&File, &mut [u8], u64) -> io::Result<usize>,
 }
 
 impl PlainFile {
@@ -37,6 +42,7 @@ impl PlainFile {
 
     fn open_here(path: &Path) -> io::Result<Self> {
         let file = super::files::open(path)?;
+        super::activity::FILES_OPENED.add(1);
         let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
         if stat.kind == EntryKind::Dir {
             return Err(io::Error::from(io::ErrorKind::IsADirectory));
@@ -51,6 +57,11 @@ impl PlainFile {
             file: Arc::new(file),
             watched: None,
             opened_len: stat.len,
+            read: if stat.len.saturating_sub(stat.allocated) >= MIN_HOLE {
+                read_sparse
+            } else {
+                read_full
+            },
         })
     }
 
@@ -78,9 +89,9 @@ impl PlainFile {
         mut bytes: Vec<u8>,
         position: u64,
     ) -> impl FnOnce() -> io::Result<Vec<u8>> + Send + use<> {
-        let file = Arc::clone(&self.file);
+        let (file, read) = (Arc::clone(&self.file), self.read);
         move || {
-            let read = read_full(&file, &mut bytes, position)?;
+            let read = read(&file, &mut bytes, position)?;
             bytes.truncate(read);
             Ok(bytes)
         }
@@ -100,7 +111,7 @@ impl PlainFile {
 impl ReadAt for PlainFile {
     fn read_at(&self, buffer: &mut [u8], position: u64) -> io::Result<usize> {
         let Some(path) = self.may_hang(position, buffer.len()) else {
-            return read_full(&self.file, buffer, position);
+            return (self.read)(&self.file, buffer, position);
         };
         let read = self.reader(vec![0; buffer.len()], position);
         let bytes = on_helper(DiskAction::Read, path, |_| read())??;
@@ -152,6 +163,37 @@ impl ReadAt for PlainFile {
     }
 }
 
+/// Works like [`read_full`], but fills in the zeros of holes without reading them.
+///
+/// Asking where data ends can take as long as the file is, so data is read in growing pieces instead.
+fn read_sparse(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+    let (mut done, mut piece) = (0, 16_usize << 10);
+    while let Some(rest) = buffer.get_mut(done..).filter(|rest| !rest.is_empty()) {
+        let at = position + done as u64;
+        // The length comes first: bytes that a broker appends after the question must not count as a hole.
+        let len = file.metadata().map_or(at, |it| it.len());
+        let data = match rustix::fs::seek(file, rustix::fs::SeekFrom::Data(at)) {
+            Err(Errno::NXIO) => len,
+            data => data.unwrap_or(at),
+        };
+        let hole = usize::try_from(data.saturating_sub(at)).unwrap_or(usize::MAX);
+        let wanted = rest.len().min(if hole > 0 { hole } else { piece });
+        let part = rest.get_mut(..wanted).unwrap_or_default();
+        if hole > 0 {
+            part.fill(0);
+        } else {
+            match read_full(file, part, at) {
+                Ok(read) if read == wanted => piece = piece.saturating_mul(2),
+                Ok(read) => return Ok(done + read),
+                Err(_) if done > 0 => break,
+                Err(error) => return Err(error),
+            }
+        }
+        done += wanted;
+    }
+    Ok(done)
+}
+
 /// Reads until `buffer` is full or the file ends, continuing after signals and short reads.
 ///
 /// After an I/O error it reads past the page cache, so that only the pages with bad sectors fail.
@@ -173,5 +215,6 @@ fn read_full(file: &File, buffer: &mut [u8], position: u64) -> io::Result<usize>
             Err(error) => return Err(error),
         }
     }
+    super::activity::BYTES_READ.add(done as u64);
     Ok(done)
 }

@@ -144,6 +144,13 @@ impl<'a> SegmentBytes<'a> {
             .unwrap_or_default())
     }
 
+    /// Returns the end of the hole at `position`, or `position` if no hole is known there.
+    pub(crate) fn hole_end(&self, position: u64) -> u64 {
+        let data = self.file.next_data(position);
+        let end = data.and_then(|it| it.map_or_else(|| self.file.file_len(), Ok));
+        end.unwrap_or(position).min(self.len)
+    }
+
     /// Returns whether the file ended before its `len` bytes.
     pub fn shrank(&self) -> bool {
         self.shrank

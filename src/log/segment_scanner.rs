@@ -8,7 +8,9 @@ use super::producer_event::EpochStart;
 use super::producer_events::{MAX_EVENTS, ProducerEvents};
 use super::segment_scan::{RebuiltIndex, ScanStop, SegmentScan};
 use super::tail_search::TailSearch;
-use super::whole_batches::{CHECKED_FROM, covered, split_several, split_whole};
+use super::whole_batches::{
+    CHECKED_FROM, OpenBatch, STREAM_ABOVE, covered, split_several, split_whole,
+};
 use crate::format::batch::{Frame, FrameEnd, HEADER_UP_TO_MAGIC, frame};
 use crate::format::checksum::{crc32, crc32c, crc32c_append, crc32c_each};
 use crate::format::compression::Compression;
@@ -18,18 +20,8 @@ use crate::format::offset_index::OffsetEntry;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
 use crate::terms::{LeaderEpoch, Offset, Position, Timestamp, limits};
 
-/// Larger batches are checksummed in pieces, to stay in the CPU cache and never allocate a corrupt length.
-const STREAM_ABOVE: u64 = 256 << 10;
 /// The largest segment length that index entries can address.
 const MAX_SEGMENT_LEN: u64 = i32::MAX as u64;
-
-/// A large batch whose checksum is being computed.
-#[derive(Debug)]
-struct OpenBatch {
-    header: BatchHeader,
-    crc: u32,
-    left: u64,
-}
 
 #[derive(Debug)]
 enum Phase {
@@ -96,6 +88,14 @@ impl SegmentScanner {
     /// Verifies an offset index against the batches during the scan. Call this before the first `feed`.
     pub fn check_index(&mut self, entries: Vec<OffsetEntry>) {
         self.index.check(entries);
+    }
+
+    /// Returns the search of the bytes after the last valid batch, while it runs.
+    pub(crate) fn tail_search(&mut self) -> Option<&mut TailSearch> {
+        match &mut self.phase {
+            Phase::Tail(tail) => Some(tail),
+            _ => None,
+        }
     }
 
     /// Returns the result. Call this once `feed` has returned [`Feed::Done`].

@@ -65,6 +65,13 @@ impl TailSearch {
         .unwrap_or(HEADER_LEN)
     }
 
+    /// Skips bytes that are known to be zeros up to `end`, and returns their number. The last ones may start a header.
+    pub(crate) fn skip_zeros(&mut self, end: u64) -> u64 {
+        let skipped = end.saturating_sub(self.position + HEADER_LEN as u64);
+        self.position += skipped;
+        skipped
+    }
+
     pub(crate) fn report(&self) -> TailReport {
         self.report.clone()
     }

@@ -2,10 +2,20 @@
 
 use crate::format::batch::{HEADER_UP_TO_MAGIC, LOG_OVERHEAD};
 use crate::format::checksum::{LANES, side_by_side_up_to};
-use crate::format::record_batch::HEADER_LEN;
+use crate::format::record_batch::{BatchHeader, HEADER_LEN};
 
 /// The position in a batch of magic 2 at which its checksummed part starts.
 pub(super) const CHECKED_FROM: usize = 21;
+/// Larger batches are checksummed in pieces, to stay in the CPU cache and never allocate a corrupt length.
+pub(super) const STREAM_ABOVE: u64 = 256 << 10;
+
+/// A batch that is too large to be split off, while its checksum is computed.
+#[derive(Debug)]
+pub(super) struct OpenBatch {
+    pub(super) header: BatchHeader,
+    pub(super) crc: u32,
+    pub(super) left: u64,
+}
 
 /// Splits off several short batches that are completely in the window. `remaining` is the distance to the end of the
 /// file.

@@ -27,7 +27,7 @@ pub(in crate::engine) struct DirCounters {
     log_dir: PathBuf,
     /// Bytes read so far.
     pub(in crate::engine) bytes_done: AtomicU64,
-    /// Total bytes to read; an estimate until the scan ends.
+    /// Total bytes to read. A scan sets it before it starts, and only lowers it at its end.
     pub(in crate::engine) bytes_total: AtomicU64,
     pub(in crate::engine) logs_done: AtomicU64,
     pub(in crate::engine) logs_total: AtomicU64,
@@ -93,11 +93,11 @@ impl JobContext {
         self.steps_done.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Replaces the estimated totals with the bytes actually read, at the end of a scan.
+    /// Lowers the estimated totals to the bytes actually read, at the end of a scan.
     pub(in crate::engine) fn settle_totals(&self) {
         for dir in &self.dirs {
             let done = dir.bytes_done.load(Ordering::Relaxed);
-            dir.bytes_total.store(done, Ordering::Relaxed);
+            dir.bytes_total.fetch_min(done, Ordering::Relaxed);
         }
     }
 
@@ -118,8 +118,8 @@ impl JobContext {
                 .iter()
                 .map(|dir| DirProgress {
                     log_dir: dir.log_dir.clone(),
-                    bytes_done: of(&dir.bytes_done),
-                    bytes_total: of(&dir.bytes_total).max(of(&dir.bytes_done)),
+                    bytes_done: of(&dir.bytes_done).min(of(&dir.bytes_total)),
+                    bytes_total: of(&dir.bytes_total),
                     logs_done: of(&dir.logs_done),
                     logs_total: of(&dir.logs_total),
                 })

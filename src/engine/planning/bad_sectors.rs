@@ -5,6 +5,7 @@ use super::log_driver::LogDriver;
 use super::log_target::LogTarget;
 use super::salvage::plan_salvage;
 use super::salvage::spec::SalvageSpec;
+use super::scan_cache::ScanCache;
 use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
 use crate::engine::read::gaps::{WithGaps, read_through};
@@ -84,9 +85,13 @@ pub(super) fn salvage_with_gaps(
         storage: &storage,
         ..*driver.reader
     };
+    // Earlier scans saw zeros in the gaps, which can be in any segment.
+    let cache = ScanCache::default().of(target);
+    damage.suspect(target.segments.first().map(|(base, _)| *base));
     let driver = LogDriver {
         reader: &reader,
         ahead: 0,
+        cache: &cache,
         ..*driver
     };
     plan_salvage(&driver, &spec, damage, buffer)

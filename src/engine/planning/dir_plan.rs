@@ -1,6 +1,7 @@
 //! Combines partition plans into a log dir's plan, and decides on its recovery points and clean shutdown marker.
 
 use std::collections::HashMap;
+use std::path::{Path, PathBuf};
 
 use super::plan_spec::PlanSpec;
 use super::truncation_dir_plan::truncation_dir_plan;
@@ -66,7 +67,7 @@ pub(in crate::engine) fn dir_plan(
 }
 
 /// Returns the plan of a log dir that could not be read.
-pub(in crate::engine) fn failed_dir_plan(path: std::path::PathBuf, finding: Finding) -> LogDirPlan {
+pub(in crate::engine) fn failed_dir_plan(path: PathBuf, finding: Finding) -> LogDirPlan {
     LogDirPlan {
         findings: vec![finding],
         ..bare_dir_plan(path)
@@ -74,7 +75,7 @@ pub(in crate::engine) fn failed_dir_plan(path: std::path::PathBuf, finding: Find
 }
 
 /// Returns an empty plan for a log dir.
-pub(in crate::engine) fn bare_dir_plan(path: std::path::PathBuf) -> LogDirPlan {
+pub(in crate::engine) fn bare_dir_plan(path: PathBuf) -> LogDirPlan {
     LogDirPlan {
         path,
         stop: StopState::Unclean,
@@ -214,4 +215,13 @@ pub(in crate::engine) fn stop_finding(
             ),
         )
     })
+}
+
+pub(super) fn same_dir_finding(first: &Path) -> Finding {
+    let text = format!(
+        "The broker will not start: this is the same directory as {}, which is listed earlier.",
+        first.display()
+    );
+    Finding::new(FindingCode::LogDir, Severity::Fatal, text)
+        .next("List the directory only once in log.dirs.")
 }

@@ -1,104 +1,24 @@
 //! Drives one partition's recovery state machine, and performs the reads that it requests.
 
-use std::collections::HashMap;
-use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use super::log_damage::{ReadFor, ScannedDamage};
+use super::log_scans::{Depth, PlanPool, ScansAhead};
 use super::log_target::LogTarget;
 use super::log_verify;
 use super::plan_spec::Reading;
+use super::scan_cache::{PartitionCache, ScanKey};
 use crate::disk::WindowBuffer;
-use crate::engine::job::worker_pool::WorkerPool;
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::{EngineError, JobEvent};
-use crate::log::{Finding, FindingCode, OffsetIndexSearch, ScanStop, SegmentScan, Severity};
-use crate::plan::recovery::{Need, Recovery, ScanRequest};
+use crate::log::{
+    Finding, FindingCode, OffsetIndexSearch, Replayed, ScanStop, SegmentScan, Severity,
+};
+use crate::plan::recovery::{Need, Recovery, ReplayRequest, ScanRequest};
+use crate::plan::salvage::{Part, Salvage};
 use crate::plan::{PartitionPlan, Verdict};
-use crate::terms::{Offset, limits};
-
-/// The work queue for planning: partition indexes, and scans that any worker may run.
-pub(in crate::engine) type PlanPool = WorkerPool<usize, Arc<ScanTask>>;
-
-/// The results that a scan must produce.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Depth {
-    /// Check the batches and rebuild the indexes as Kafka would.
-    Rebuild,
-    /// Only check the batches.
-    Batches,
-}
-
-impl Depth {
-    fn scan(
-        self,
-        reader: &LogReader<'_>,
-        source: Source<'_>,
-        request: &ScanRequest,
-        buffer: &mut WindowBuffer,
-    ) -> Result<SegmentScan, ReadFailure> {
-        match self {
-            Self::Rebuild => reader.scan(source, request, buffer),
-            Self::Batches => reader.scan_batches(source, request, buffer),
-        }
-    }
-}
-
-/// A queued scan of a segment that a partition's driver will need soon.
-#[derive(Debug)]
-pub(in crate::engine) struct ScanTask {
-    dir: PathBuf,
-    dir_index: usize,
-    request: ScanRequest,
-    depth: Depth,
-    abandoned: Arc<AtomicBool>,
-    result: Mutex<Option<Result<SegmentScan, ReadFailure>>>,
-}
-
-impl ScanTask {
-    /// Runs the scan and stores the result for the driver that queued it.
-    pub(in crate::engine) fn run(&self, reader: &LogReader<'_>, buffer: &mut WindowBuffer) {
-        // A scan that panics must not leave its driver waiting.
-        let mut guard = ResultGuard {
-            task: self,
-            result: Some(Err(ReadFailure::Unreadable(
-                "the scan of a segment crashed".to_owned(),
-            ))),
-        };
-        let unknown = AtomicU64::new(0);
-        let counters = reader.context.dir(self.dir_index);
-        let source = Source {
-            dir: &self.dir,
-            counter: counters.map_or(&unknown, |dir| &dir.bytes_done),
-            abandoned: &self.abandoned,
-        };
-        guard.result = Some(self.depth.scan(reader, source, &self.request, buffer));
-    }
-
-    fn take_result(&self) -> Option<Result<SegmentScan, ReadFailure>> {
-        self.result
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take()
-    }
-}
-
-struct ResultGuard<'a> {
-    task: &'a ScanTask,
-    result: Option<Result<SegmentScan, ReadFailure>>,
-}
-
-impl Drop for ResultGuard<'_> {
-    fn drop(&mut self) {
-        *self
-            .task
-            .result
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner) = self.result.take();
-    }
-}
+use crate::terms::limits;
 
 /// Plans one partition.
 pub(in crate::engine) struct LogDriver<'a> {
@@ -110,6 +30,9 @@ pub(in crate::engine) struct LogDriver<'a> {
     /// How many later segments are queued for other workers; 0 disables read-ahead.
     pub(in crate::engine) ahead: usize,
     pub(in crate::engine) reading: Reading,
+    pub(super) cache: &'a PartitionCache,
+    /// The salvage whose result `reader` shows in place of the files on disk.
+    pub(super) salvaged: Option<&'a Salvage>,
 }
 
 impl LogDriver<'_> {
@@ -137,6 +60,10 @@ impl LogDriver<'_> {
         if self.reading == Reading::Everything {
             self.read_the_rest(source, &mut plan, damage, buffer)?;
         } else {
+            let source = Source {
+                counter: &unknown,
+                ..source
+            };
             self.check_log_end(source, &plan, damage, buffer)?;
         }
         Ok(plan)
@@ -161,8 +88,8 @@ impl LogDriver<'_> {
             return Ok(());
         };
         let request = self.target.scan_of(base, len);
-        self.expect_bytes(len);
-        match self.reader.scan_batches(source, &request, buffer) {
+        let mut scans = ScansAhead::new(self, Depth::Batches);
+        match scans.scan(std::slice::from_ref(&request), source, buffer) {
             Ok(scan) => damage.add(self.target, &request, &scan, ReadFor::Verification),
             Err(ReadFailure::Cancelled) => return Err(EngineError::Cancelled),
             // Startup does not read these bytes, so the plan stays valid. `verify` reports the error.
@@ -179,7 +106,7 @@ impl LogDriver<'_> {
         damage: &mut ScannedDamage,
         buffer: &mut WindowBuffer,
     ) -> Result<(), EngineError> {
-        let mut ahead = self.scans_ahead(Depth::Batches);
+        let mut ahead = ScansAhead::new(self, Depth::Batches);
         let requests = log_verify::requests(self.target, plan);
         let mut rest = requests.as_slice();
         let mut epochs = None;
@@ -212,20 +139,47 @@ impl LogDriver<'_> {
         Ok(())
     }
 
-    fn scans_ahead(&self, depth: Depth) -> ScansAhead<'_> {
-        ScansAhead {
-            driver: self,
-            depth,
-            abandoned: Arc::new(AtomicBool::new(false)),
-            tasks: HashMap::new(),
+    fn replay(
+        &self,
+        source: Source<'_>,
+        request: &ReplayRequest,
+        buffer: &mut WindowBuffer,
+    ) -> Result<Replayed, ReadFailure> {
+        if self
+            .salvaged
+            .is_some_and(|it| it.rewrite_of(&request.log.file).is_some())
+        {
+            return self.reader.replay(source, request, buffer);
         }
+        let (replays, start) = (&self.cache.replays, request.from.offset);
+        if let Some(known) = replays.get(start, request) {
+            return Ok(known);
+        }
+        let replayed = self.reader.replay(source, request, buffer)?;
+        let bytes = size_of_val(replayed.events.as_slice());
+        replays.insert(start, request.clone(), &replayed, bytes);
+        Ok(replayed)
     }
 
-    /// Adds bytes to the progress total that the initial estimate did not include.
-    fn expect_bytes(&self, bytes: u64) {
-        if let Some(counters) = self.reader.context.dir(self.target.dir_index) {
-            counters.bytes_total.fetch_add(bytes, Ordering::Relaxed);
+    /// Scans a segment that `reader` shows as `parts`, unless that was done before. Its indexes are not compared.
+    pub(super) fn scan_repaired(
+        &self,
+        source: Source<'_>,
+        request: &ScanRequest,
+        parts: &[Part],
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, ReadFailure> {
+        let key = ScanKey::Repaired {
+            parts: parts.iter().map(Part::without_bytes).collect(),
+            len: request.log.len,
+            limits: request.limits,
+        };
+        if let Some(known) = self.cache.scans.get(request.base_offset, &key) {
+            return Ok(known);
         }
+        let scan = self.reader.scan_and_check_index(source, request, buffer)?;
+        self.cache.add_scan(key, &scan);
+        Ok(scan)
     }
 
     fn emit_segment(&self, scan: &SegmentScan) {
@@ -253,7 +207,12 @@ impl LogDriver<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<PartitionPlan, ReadFailure> {
         let target = self.target;
-        let mut ahead = self.scans_ahead(Depth::Rebuild);
+        let mut ahead = ScansAhead::new(self, Depth::Rebuild);
+        // The total has only the scans, which the listing shows in advance.
+        let unplanned = Source {
+            counter: &AtomicU64::new(0),
+            ..source
+        };
         let mut recovery = Recovery::new(
             target.dir_name.clone(),
             target.entries.clone(),
@@ -279,7 +238,11 @@ impl LogDriver<'_> {
                     recovery.supply_file(&file, bytes);
                 }
                 Need::Scan(requests) => {
-                    let scan = ahead.scan(&requests, source, buffer)?;
+                    let base = requests.first().map(|it| it.base_offset);
+                    let scan = ahead.scan(&requests, source, buffer);
+                    let scan = scan.inspect_err(|_| damage.suspect(base))?;
+                    damage.has_signs |= self.reading == Reading::Everything
+                        && log_verify::is_contradicted(self.reader, target, &scan);
                     self.emit_segment(&scan);
                     if let Some(request) = requests.first() {
                         damage.add(target, request, &scan, ReadFor::Recovery);
@@ -287,17 +250,15 @@ impl LogDriver<'_> {
                     recovery.supply_scan(scan);
                 }
                 Need::Replay(request) => {
-                    self.expect_bytes(request.log.len);
-                    let replayed = self.reader.replay(source, &request, buffer)?;
+                    let replayed = self.replay(unplanned, &request, buffer)?;
                     recovery.supply_replay(&request, replayed);
                 }
                 Need::Walk(request) => {
-                    let walked = self.reader.walk(source, &request, buffer)?;
+                    let walked = self.reader.walk(unplanned, &request, buffer)?;
                     recovery.supply_walk(&request, walked);
                 }
                 Need::Cut(request) => {
-                    self.expect_bytes(request.log.len);
-                    let found = self.reader.cut(source, &request, buffer)?;
+                    let found = self.reader.cut(unplanned, &request, buffer)?;
                     recovery.supply_cut(&request, found);
                 }
                 Need::Lookup(request) => {
@@ -313,94 +274,11 @@ impl LogDriver<'_> {
                     recovery.supply_lookup(&request, index.lookup(request.offset));
                 }
                 Need::Split(request) => {
-                    self.expect_bytes(request.log.len);
-                    let split = self.reader.split(source, &request, buffer)?;
+                    let split = self.reader.split(unplanned, &request, buffer)?;
                     recovery.supply_split(&request, split);
                 }
                 Need::Done => return Ok(recovery.finish_plan()),
             }
         }
-    }
-}
-
-/// The read-ahead scans of one partition: queued, running or finished.
-struct ScansAhead<'a> {
-    driver: &'a LogDriver<'a>,
-    depth: Depth,
-    abandoned: Arc<AtomicBool>,
-    tasks: HashMap<Offset, Arc<ScanTask>>,
-}
-
-impl ScansAhead<'_> {
-    /// Returns the scan for the first request, and queues the following ones.
-    fn scan(
-        &mut self,
-        requests: &[ScanRequest],
-        source: Source<'_>,
-        buffer: &mut WindowBuffer,
-    ) -> Result<SegmentScan, ReadFailure> {
-        let Some((first, later)) = requests.split_first() else {
-            return Err(ReadFailure::Unreadable(
-                "empty request (a bug in krescue)".to_owned(),
-            ));
-        };
-        self.queue_later(later);
-        // A piece of a split segment can have the same base offset as an earlier request.
-        let task = self.tasks.remove(&first.base_offset);
-        let Some(task) = task.filter(|task| task.request == *first) else {
-            return self.depth.scan(self.driver.reader, source, first, buffer);
-        };
-        let (pool, volume) = (self.driver.pool, self.driver.volume);
-        if pool
-            .dequeue_scan(volume, |other| Arc::ptr_eq(other, &task))
-            .is_some()
-        {
-            return self.depth.scan(self.driver.reader, source, first, buffer);
-        }
-        loop {
-            if let Some(result) = task.take_result() {
-                return result;
-            }
-            // Another worker is running this scan, so run one of the later ones in the meantime.
-            match pool.dequeue_scan(volume, |other| self.is_ours(other)) {
-                Some(other) => other.run(self.driver.reader, buffer),
-                None => return pool.wait_for(|| task.take_result()),
-            }
-        }
-    }
-
-    fn queue_later(&mut self, later: &[ScanRequest]) {
-        for request in later.iter().take(self.driver.ahead) {
-            let known = self.tasks.get(&request.base_offset);
-            if known.is_some_and(|task| task.request == *request) {
-                continue;
-            }
-            let task = Arc::new(ScanTask {
-                dir: self.driver.target.path(),
-                dir_index: self.driver.target.dir_index,
-                request: request.clone(),
-                depth: self.depth,
-                abandoned: Arc::clone(&self.abandoned),
-                result: Mutex::new(None),
-            });
-            self.tasks.insert(request.base_offset, Arc::clone(&task));
-            self.driver.pool.queue_scan(self.driver.volume, task);
-        }
-    }
-
-    fn is_ours(&self, task: &Arc<ScanTask>) -> bool {
-        Arc::ptr_eq(&task.abandoned, &self.abandoned)
-    }
-}
-
-impl Drop for ScansAhead<'_> {
-    /// Cancels the scans that are no longer needed, such as those after a truncation point.
-    fn drop(&mut self) {
-        self.abandoned.store(true, Ordering::Relaxed);
-        let (pool, volume) = (self.driver.pool, self.driver.volume);
-        while pool
-            .dequeue_scan(volume, |other| self.is_ours(other))
-            .is_some()
-        {}
     }
 }

@@ -3,18 +3,20 @@
 use std::path::PathBuf;
 
 use crate::disk::{EntryKind, FileStat, Listed, Storage};
+use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::{is_compaction_gap, leftovers};
 use crate::engine::read::file_stamp::stamp;
 use crate::engine::read::segment_file::read_epochs;
 use crate::engine::read::startup_risk::BrokerUser;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::SegmentContext;
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::recovery::{LogPart, ScanRequest};
 use crate::plan::{
     DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict,
 };
-use crate::terms::{Offset, TopicPartition};
+use crate::terms::{Offset, TopicPartition, limits};
 
 /// The suffix of krescue's temporary files. Kafka ignores them.
 pub(in crate::engine) const TEMP_SUFFIX: &str = ".krescue.tmp";
@@ -87,6 +89,23 @@ impl LogTarget {
         self.entries
             .get(place)
             .filter(|entry| entry.stamp.name == name)
+    }
+
+    /// Checks whether it has the file of this kind at an offset.
+    pub(super) fn has(&self, offset: Offset, kind: FileKind) -> bool {
+        self.entry(&segment_file_name(offset, kind)).is_some()
+    }
+
+    /// Reads the producer snapshot at an offset; `None` if it is missing, unreadable or corrupt.
+    pub(super) fn snapshot(
+        &self,
+        storage: &dyn Storage,
+        offset: Offset,
+    ) -> Option<Vec<SnapshotEntry>> {
+        let entry = self.entry(&segment_file_name(offset, FileKind::Snapshot))?;
+        let path = self.path().join(&entry.stamp.name);
+        let bytes = read_whole(storage, &path, limits::PRODUCER_SNAPSHOT.bytes());
+        producer_snapshot::decode(&bytes.ok()?).ok()
     }
 
     /// Returns what is known about all its segments.
@@ -203,7 +222,7 @@ impl LogTarget {
     }
 
     fn estimate(&self) -> u64 {
-        if self.inputs.is_clean() || matches!(self.parsed, DirName::Delete(_)) {
+        if matches!(self.parsed, DirName::Delete(_)) {
             return 0;
         }
         let segments = &self.segments;
@@ -212,7 +231,9 @@ impl LogTarget {
         let first = first.map_or(Offset(i64::MIN), |(base, _)| *base);
         segments
             .iter()
-            .filter(|(base, _)| *base >= first)
+            .filter(|(base, _)| {
+                *base >= first && !self.inputs.is_clean() || !self.has(*base, FileKind::Index)
+            })
             .map(|(_, len)| len)
             .sum()
     }

@@ -11,10 +11,10 @@ use crate::format::file_name::{DirName, FileKind, LEADER_EPOCH_CHECKPOINT, segme
 use crate::format::leader_epoch_checkpoint::EpochEntry;
 use crate::format::zeros::len_before_zeros;
 use crate::format::{leader_epoch_checkpoint, offset_index, time_index, txn_index};
-use crate::log::{Finding, FindingCode, ScanStop, SegmentScan, Severity};
+use crate::log::{Finding, FindingCode, ProducerEvent, ScanStop, SegmentScan, Severity};
 use crate::plan::recovery::ScanRequest;
 use crate::plan::{PartitionPlan, SegmentSummary};
-use crate::terms::{Offset, Position, Timestamp, limits, lead_in};
+use crate::terms::{Offset, Position, Timestamp, lead_in, limits};
 
 const NEXT: &str = "Restore the segment from a backup, if you have one.";
 
@@ -76,8 +76,37 @@ pub(in crate::engine) fn take_scan(
     // Kafka ends the time index with the largest timestamp when it closes a segment.
     let is_closed = target.segments.last().map(|(base, _)| *base) != Some(scan.base_offset);
     let largest = scan.largest_timestamp.map(|(timestamp, _)| timestamp);
-    (is_closed || target.inputs.is_clean()) && last_time != largest
+    (is_closed || target.inputs.is_clean())
+        && target.has(scan.base_offset, FileKind::TimeIndex)
+        && last_time != largest
         || !lists_aborts(reader, target, scan)
+}
+
+/// Checks whether a recovered segment that lacks an index disagrees with the leader epochs or with the snapshot after it.
+pub(super) fn is_contradicted(
+    reader: &LogReader<'_>,
+    target: &LogTarget,
+    scan: &SegmentScan,
+) -> bool {
+    let base = scan.base_offset;
+    if target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex) {
+        return false;
+    }
+    let Some(events) = &scan.producers else {
+        return true;
+    };
+    let runs = events.iter().filter_map(|event| match event {
+        ProducerEvent::Data(run) => Some((run.producer_id, (run.last_offset, run.last_sequence))),
+        _ => None,
+    });
+    let ends: BTreeMap<_, _> = runs.collect();
+    let snapshot = target.snapshot(reader.storage, scan.next_offset);
+    let mut producers = snapshot
+        .iter()
+        .flatten()
+        .filter(|it| it.last_offset >= base);
+    producers.any(|it| ends.get(&it.producer_id) != Some(&(it.last_offset, it.last_sequence)))
+        || read_epochs(reader, target).is_some_and(|it| epoch_finding(&it, target, scan).is_some())
 }
 
 /// Checks whether the `.txnindex` has exactly one entry for each ABORT marker.
@@ -229,7 +258,10 @@ fn index_findings(
                 Finding::new(
                     FindingCode::IndexCorrupt,
                     Severity::Warning,
-                    format!("{}{text}. Kafka does not check it at startup.", lead_in::INDEX),
+                    format!(
+                        "{}{text}. Kafka does not check it at startup.",
+                        lead_in::INDEX
+                    ),
                 )
                 .file(name)
                 .at(Position(position))

@@ -2,12 +2,13 @@
 
 use std::path::PathBuf;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
 use super::plan_spec::PlanSpec;
 use super::reuse::EarlierScan;
+use super::scan_cache::{ScanCache, lock};
 use super::scan_job;
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage};
 use crate::engine::job::context::JobContext;
@@ -16,6 +17,37 @@ use crate::engine::{EngineError, JobEvent, Progress};
 
 /// The interval for forwarding buffered events.
 const TICK: Duration = Duration::from_millis(50);
+
+/// What a plan is made for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PlanUse {
+    /// The plan may be stored and applied.
+    Apply,
+    /// The plan is only reported. Of the file contents beyond the memory budget, it has only the hashes.
+    Report,
+    /// The plan only tries a step. It is like a report, and its scan is not logged.
+    Trial,
+}
+
+/// Where planning gets its facts from, and what the plan is for.
+pub(crate) struct PlanSources {
+    pub(crate) storage: Arc<dyn Storage>,
+    pub(crate) cache: Arc<ScanCache>,
+    /// A scan whose plans are taken for the partitions that are unchanged and need no decision.
+    pub(crate) earlier: Option<EarlierScan>,
+    pub(crate) usage: PlanUse,
+}
+
+impl Default for PlanSources {
+    fn default() -> Self {
+        Self {
+            storage: Arc::new(RealStorage),
+            cache: Arc::default(),
+            earlier: None,
+            usage: PlanUse::Apply,
+        }
+    }
+}
 
 /// A handle to planning that runs in the background.
 #[derive(Debug)]
@@ -58,21 +90,20 @@ impl PlanHandle {
 
 /// Starts planning on a background thread. Nothing in the log dirs is changed.
 pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
-    start_plan_reusing(spec, None, false)
+    start_plan_from(spec, PlanSources::default())
 }
 
-/// Starts to plan, and reads only the partitions that need a decision or changed since `earlier`.
-pub(crate) fn start_plan_reusing(
+/// Starts to plan, and reads only what `sources` do not have yet.
+pub(crate) fn start_plan_from(
     spec: PlanSpec,
-    earlier: Option<EarlierScan>,
-    is_trial: bool,
+    sources: PlanSources,
 ) -> Result<PlanHandle, EngineError> {
     let (sender, events) = mpsc::channel();
     let buffered = Arc::new(Mutex::new(Vec::new()));
     let buffer = Arc::clone(&buffered);
     let emit = move |event| lock(&buffer).push(event);
     let mut context = JobContext::new(&spec.log_dirs, Box::new(emit));
-    context.is_trial = is_trial;
+    context.is_trial = sources.usage == PlanUse::Trial;
     let context = Arc::new(context);
     let shared = Arc::clone(&context);
     let thread = std::thread::Builder::new()
@@ -83,7 +114,7 @@ pub(crate) fn start_plan_reusing(
             std::thread::scope(|scope| {
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
-                scan_job::run(&RealStorage, &spec, &shared, earlier.as_ref())
+                scan_job::run(&*sources.storage, &spec, &shared, &sources)
             })
         })
         .map_err(|error| DiskError::new(DiskAction::Create, &PathBuf::from("a thread"), error))?;
@@ -97,7 +128,7 @@ pub(crate) fn start_plan_reusing(
 /// Makes a plan in this thread, reading through `storage`; for tests.
 pub fn plan_here(storage: &dyn Storage, spec: &PlanSpec) -> Result<DraftPlan, EngineError> {
     let context = JobContext::new(&spec.log_dirs, Box::new(|_| ()));
-    scan_job::run(storage, spec, &context, None)
+    scan_job::run(storage, spec, &context, &PlanSources::default())
 }
 
 /// Forwards events in batches. Waking the listener for each event would cost more than planning a small partition.
@@ -116,10 +147,6 @@ fn forward_events(
             return;
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns the message of a panic payload.

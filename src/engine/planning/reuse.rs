@@ -87,6 +87,12 @@ impl<'a> Reusable<'a> {
     }
 }
 
+/// Checks whether a repair option or a later plan may need the segments of this partition.
+pub(super) fn may_be_planned_again(plan: &PartitionPlan) -> bool {
+    let is_skipped = matches!(plan.verdict, Verdict::Skipped { .. });
+    !is_skipped && (!is_independent(plan) || plan.findings.iter().any(|it| !it.is_quiet()))
+}
+
 fn has_same_files(target: &LogTarget, plan: &PartitionPlan) -> bool {
     let mut stamps: Vec<_> = target.entries.iter().map(|entry| &entry.stamp).collect();
     stamps.order_by_key(|stamp| &stamp.name);
@@ -116,7 +122,7 @@ fn is_independent(plan: &PartitionPlan) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::{JobEvent, start_plan_reusing};
+    use crate::engine::{JobEvent, PlanSources, PlanUse, start_plan_from};
 
     /// Returns a plan and the partitions that were scanned for it.
     fn plan(spec: &PlanSpec, earlier: Option<&RecoveryPlan>) -> (RecoveryPlan, Vec<String>) {
@@ -124,7 +130,11 @@ mod tests {
             plan: Arc::new(plan.clone()),
             is_for_gate: false,
         });
-        let handle = start_plan_reusing(spec.clone(), earlier, false).unwrap();
+        let sources = PlanSources {
+            earlier,
+            ..PlanSources::default()
+        };
+        let handle = start_plan_from(spec.clone(), sources).unwrap();
         let name = |event| match event {
             JobEvent::Segment { dir_name, .. } => Some(dir_name),
             _ => None,
@@ -145,7 +155,12 @@ mod tests {
             plan: Arc::new(scan.clone()),
             is_for_gate: true,
         };
-        let trial = start_plan_reusing(spec, Some(earlier), true).unwrap();
+        let sources = PlanSources {
+            earlier: Some(earlier),
+            usage: PlanUse::Trial,
+            ..PlanSources::default()
+        };
+        let trial = start_plan_from(spec, sources).unwrap();
         let logs = scan.log_dirs.iter_mut().flat_map(|dir| &mut dir.partitions);
         for log in logs.filter(|log| log.dir_name != "payments-1") {
             log.stamps.clear();

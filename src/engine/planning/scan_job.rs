@@ -6,17 +6,21 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
 use super::bad_sectors::{check_indexes, salvage_with_gaps};
-use super::dir_plan::{dir_plan, distrusted_marker, failed_dir_plan, stop_finding};
+use super::dir_plan::{
+    dir_plan, distrusted_marker, failed_dir_plan, same_dir_finding, stop_finding,
+};
 use super::discover::{DirReading, Discovered, discover_partitions, same_dirs};
-use super::log_damage::{DamageReport, ScannedDamage};
-use super::log_driver::{LogDriver, PlanPool};
+use super::log_damage::{DamageReport, ScannedDamage, not_recorded_finding};
+use super::log_driver::LogDriver;
 use super::log_finish::finish;
+use super::log_scans::PlanPool;
 use super::log_structure::plan_structure;
 use super::log_target::LogTarget;
-use super::plan_job::panic_text;
+use super::plan_job::{PlanSources, PlanUse, panic_text};
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
-use super::reuse::{EarlierScan, Reusable};
-use super::salvage::keep_acknowledged;
+use super::reuse::{Reusable, may_be_planned_again};
+use super::salvage::{expected_bytes, keep_acknowledged};
+use super::scan_cache::lock;
 use crate::disk::{ReadRateLimiter, Storage, WindowBuffer, become_idle_reader};
 use crate::engine::diagnostics::{log_partition_plan, log_planning_end, log_planning_start};
 use crate::engine::job::context::JobContext;
@@ -40,24 +44,26 @@ pub(in crate::engine) fn run(
     storage: &dyn Storage,
     spec: &PlanSpec,
     context: &JobContext,
-    earlier: Option<&EarlierScan>,
+    sources: &PlanSources,
 ) -> Result<DraftPlan, EngineError> {
     ScanJob {
         spec,
         context,
         storage,
+        sources,
     }
-    .run(earlier)
+    .run()
 }
 
 struct ScanJob<'a> {
     spec: &'a PlanSpec,
     context: &'a JobContext,
     storage: &'a dyn Storage,
+    sources: &'a PlanSources,
 }
 
 impl ScanJob<'_> {
-    fn run(&self, earlier: Option<&EarlierScan>) -> Result<DraftPlan, EngineError> {
+    fn run(&self) -> Result<DraftPlan, EngineError> {
         let started = Instant::now();
         log_planning_start(self.spec);
         self.context.enter(Phase::Listing);
@@ -70,6 +76,7 @@ impl ScanJob<'_> {
             DirReading::Facts(facts) => facts.volume.as_ref(),
             DirReading::Failed(_) => None,
         }));
+        let earlier = self.sources.earlier.as_ref();
         let reusable = earlier.map(|earlier| Reusable::new(earlier, self.spec, &dirs));
         let reusable = reusable.unwrap_or_default();
         let failures = self.list(&mut targets, &volumes, &reusable)?;
@@ -86,9 +93,11 @@ impl ScanJob<'_> {
         // Keep contents in memory for a truncation, which reads the files that the recovery in the same plan would
         // write.
         let truncates = self.spec.truncation.is_some();
-        let state_dir = self.spec.state_dir.as_deref().filter(|_| !truncates);
-        let store = state_dir.map(PlanStore::new);
-        let contents = Contents::new(store);
+        let contents = match self.sources.usage {
+            _ if truncates => Contents::new(None),
+            PlanUse::Apply => Contents::new(self.spec.state_dir.as_deref().map(PlanStore::new)),
+            PlanUse::Report | PlanUse::Trial => Contents::discarding(),
+        };
         let planned = self.plan(&mut targets, &failures, &volumes, &contents, &reusable)?;
         self.context.settle_totals();
         let log_dirs = self.assemble(dirs, &targets, planned, settled);
@@ -218,6 +227,9 @@ impl ScanJob<'_> {
             let bytes = match self.spec.reading {
                 Reading::Structure => 0,
                 Reading::AsBoot if reusable.find(target).is_some() => 0,
+                Reading::AsBoot if target.inputs.on_loss == OnLoss::Salvage => {
+                    expected_bytes(target, &self.spec.salvage)
+                }
                 Reading::AsBoot => target.scan_estimate,
                 Reading::Everything => target.log_bytes(),
             };
@@ -282,16 +294,23 @@ impl ScanJob<'_> {
                             contents.keep(&mut plan);
                             Some(plan)
                         } else {
-                            let driver = LogDriver {
+                            let cache = self.sources.cache.of(&target);
+let driver = LogDriver {
                                 reader: &reader,
                                 target: &target,
                                 pool: &pool,
                                 volume: permit.volume(),
                                 ahead: self.ahead(volumes, permit.volume()),
                                 reading: self.spec.reading,
+                                cache: &cache,
+                                salvaged: None,
                             };
                             let failure = failures.get(number).and_then(Option::as_ref);
-                            self.plan_log(&driver, failure, store.as_ref(), buffer).ok()
+                            let plan = self.plan_log(&driver, failure, store.as_ref(), buffer).ok();
+                            if !self.is_live() && plan.as_ref().is_some_and(may_be_planned_again) {
+                                self.sources.cache.keep(&target, cache);
+                            }
+                            plan
                         };
                         if let Some(mut plan) = planned_log {
                             target.give_listing_to(&mut plan);
@@ -318,7 +337,7 @@ impl ScanJob<'_> {
         let _span =
             tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
         self.emit_state(target, LogState::Scanning, None);
-        let mut damage = ScannedDamage::default();
+        let mut damage = ScannedDamage::after(store, target);
         let mut plan = if let Some(cause) = failure {
             let cause = cause.clone();
             target.untouched(Verdict::Unreadable { cause })
@@ -329,7 +348,7 @@ impl ScanJob<'_> {
         } else {
             let mut plan = driver.plan(&mut damage, buffer)?;
             damage.assess(driver, &mut plan)?;
-            keep_acknowledged(driver, &self.spec.salvage, plan, buffer)?
+            keep_acknowledged(driver, &self.spec.salvage, &damage, plan, buffer)?
         };
         finish(self.storage, self.spec, target, &mut plan);
         let is_unreadable = matches!(plan.verdict, Verdict::Unreadable { .. });
@@ -475,28 +494,6 @@ impl ScanJob<'_> {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn not_recorded_finding(error: &crate::disk::DiskError) -> Finding {
-    let text = format!(
-        "The record of this partition's damage could not be updated, so later runs may not show it: {}",
-        error.message()
-    );
-    Finding::new(FindingCode::NotLookedAt, Severity::Warning, text)
-        .next("Name a writable directory with --state-dir and run krescue verify.")
-}
-
-fn same_dir_finding(first: &Path) -> Finding {
-    let text = format!(
-        "The broker will not start: this is the same directory as {}, which is listed earlier.",
-        first.display()
-    );
-    Finding::new(FindingCode::LogDir, Severity::Fatal, text)
-        .next("List the directory only once in log.dirs.")
-}
-
 #[cfg(test)]
 mod tests {
     use std::io;
@@ -629,8 +626,9 @@ mod tests {
                 spec: &spec,
                 context: &context,
                 storage: &Troubled(trouble),
+                sources: &PlanSources::default(),
             };
-            let plan = job.run(None).unwrap().plan;
+            let plan = job.run().unwrap().plan;
             let dir_plan = &plan.log_dirs[0];
             assert_eq!(dir_plan.hand_over, crate::plan::HandOver::Verify);
             let log = &dir_plan.partitions[0];

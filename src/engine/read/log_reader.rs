@@ -26,7 +26,7 @@ const COMPARE_WINDOW: usize = 64 << 10;
 const MAX_STALLS: u32 = 16;
 
 /// Why a file was not read to its end.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(in crate::engine) enum ReadFailure {
     /// The job was cancelled, or the result is no longer needed.
     Cancelled,
@@ -76,12 +76,21 @@ impl LogReader<'_> {
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
-        let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
-        self.feed(source, &request.log, &mut scanner, buffer)?;
-        let mut scan = scanner.finish();
+        let scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+        let scan = self.run_scanner(source, &request.log, scanner, buffer)?;
+        Ok(self.with_compared_indexes(source, request, scan))
+    }
+
+    /// Replaces the rebuilt indexes of a scan that equal those on disk, and stores the others.
+    pub(in crate::engine) fn with_compared_indexes(
+        &self,
+        source: Source<'_>,
+        request: &ScanRequest,
+        mut scan: SegmentScan,
+    ) -> SegmentScan {
         // Keep the index bytes of a segment that will be split, because the split needs their entries.
         if matches!(scan.stop, ScanStop::OffsetOverflow { .. }) {
-            return Ok(scan);
+            return scan;
         }
         for (file, index) in [
             (&request.offset_index_file, &mut scan.offset_index),
@@ -90,11 +99,25 @@ impl LogReader<'_> {
             let path = file.as_ref().map(|file| source.dir.join(file));
             self.compare(path.as_deref(), index);
         }
-        Ok(scan)
+        scan
     }
 
     /// Scans a segment whose indexes are not to be rebuilt.
     pub(in crate::engine) fn scan_batches(
+        &self,
+        source: Source<'_>,
+        request: &ScanRequest,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, ReadFailure> {
+        let mut scan = self.scan_and_check_index(source, request, buffer)?;
+        scan.offset_index = RebuiltIndex::Bytes(Vec::new());
+        scan.time_index = RebuiltIndex::Bytes(Vec::new());
+        scan.keep_only_aborts();
+        Ok(scan)
+    }
+
+    /// Scans a segment and checks the entries of its offset index. The rebuilt indexes stay in memory.
+    pub(in crate::engine) fn scan_and_check_index(
         &self,
         source: Source<'_>,
         request: &ScanRequest,
@@ -108,12 +131,26 @@ impl LogReader<'_> {
             let is_entry = |entry: &OffsetEntry| entry.position > 0 || entry.relative_offset > 0;
             scanner.check_index(offset_index::decode(&bytes).take_while(is_entry).collect());
         }
-        self.feed(source, &request.log, &mut scanner, buffer)?;
-        let mut scan = scanner.finish();
-        scan.offset_index = RebuiltIndex::Bytes(Vec::new());
-        scan.time_index = RebuiltIndex::Bytes(Vec::new());
-        scan.keep_only_aborts();
-        Ok(scan)
+        self.run_scanner(source, &request.log, scanner, buffer)
+    }
+
+    fn run_scanner(
+        &self,
+        source: Source<'_>,
+        log: &LogPart,
+        mut scanner: SegmentScanner,
+        buffer: &mut WindowBuffer,
+    ) -> Result<SegmentScan, ReadFailure> {
+        // A preallocated segment ends in a hole of up to a gigabyte.
+        let skip_hole = |scanner: &mut SegmentScanner, bytes: &SegmentBytes<'_>| {
+            if let Some(tail) = scanner.tail_search() {
+                let end = bytes.hole_end(log.start + tail.position().0);
+                let skipped = tail.skip_zeros(end.saturating_sub(log.start));
+                source.counter.fetch_add(skipped, Ordering::Relaxed);
+            }
+        };
+        self.feed(source, log, &mut scanner, buffer, skip_hole)?;
+        Ok(scanner.finish())
     }
 
     /// Replays a segment's producers.
@@ -125,7 +162,7 @@ impl LogReader<'_> {
     ) -> Result<Replayed, ReadFailure> {
         let (log, search) = (&request.log, request.search);
         let mut replay = ProducerReplay::new(request.from, request.to, log.len, search);
-        self.feed(source, &request.log, &mut replay, buffer)?;
+        self.feed(source, &request.log, &mut replay, buffer, |_, _| ())?;
         Ok(replay.finish())
     }
 
@@ -142,7 +179,7 @@ impl LogReader<'_> {
             request.search,
             request.until,
         );
-        self.feed(source, &request.log, &mut walk, buffer)?;
+        self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
         Ok(walk.finish())
     }
 
@@ -155,7 +192,7 @@ impl LogReader<'_> {
     ) -> Result<CutFound, ReadFailure> {
         let from = (request.from, request.timestamps_from);
         let mut search = CutSearch::new(request.log.len, request.target, from, request.search);
-        self.feed(source, &request.log, &mut search, buffer)?;
+        self.feed(source, &request.log, &mut search, buffer, |_, _| ())?;
         Ok(search.finish())
     }
 
@@ -167,17 +204,18 @@ impl LogReader<'_> {
         buffer: &mut WindowBuffer,
     ) -> Result<Split, ReadFailure> {
         let mut walk = SplitWalk::new(request.log.len, request.limits, request.indexing);
-        self.feed(source, &request.log, &mut walk, buffer)?;
+        self.feed(source, &request.log, &mut walk, buffer, |_, _| ())?;
         Ok(walk.finish())
     }
 
-    /// Feeds a parser with a segment's bytes.
-    fn feed(
+    /// Feeds a parser with a segment's bytes. `skip` may move it forward before each read.
+    fn feed<P: SegmentParser>(
         &self,
         source: Source<'_>,
         log: &LogPart,
-        parser: &mut impl SegmentParser,
+        parser: &mut P,
         buffer: &mut WindowBuffer,
+        skip: impl Fn(&mut P, &SegmentBytes<'_>),
     ) -> Result<(), ReadFailure> {
         let path = source.dir.join(&log.file);
         let len = log.start + log.len;
@@ -194,6 +232,7 @@ impl LogReader<'_> {
             if self.context.is_cancelled() || source.abandoned.load(Ordering::Relaxed) {
                 return Err(ReadFailure::Cancelled);
             }
+            skip(parser, &bytes);
             let position = parser.position().0;
             let window = bytes.window(log.start + position, needed)?;
             let given = window.len();

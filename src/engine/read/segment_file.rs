@@ -21,6 +21,12 @@ const PAGE: u64 = 4096;
 /// More unreadable bytes in one segment mean that the device has failed, and not some of its sectors.
 const MAX_UNREADABLE: u64 = 16 << 20;
 
+/// How many valid batches of a segment are remembered. That is 1 GiB of batches of 10 KiB, in 7 MiB of memory.
+const MAX_REMEMBERED: usize = 100_000;
+
+/// The positions and headers of valid batches, in ascending order.
+pub(in crate::engine) type ValidBatches = Vec<(u64, BatchHeader)>;
+
 /// An open `.log` file. Call [`Self::check`] before you use what a walk found.
 pub(in crate::engine) struct SegmentFile {
     file: Box<dyn ReadAt>,
@@ -33,6 +39,8 @@ pub(in crate::engine) struct SegmentFile {
     unreadable: Vec<Range<u64>>,
     failure: Option<DiskError>,
     is_strict: bool,
+    /// The batches that need not be read again; `None` if none are remembered.
+    valid: Option<ValidBatches>,
 }
 
 impl SegmentFile {
@@ -53,7 +61,19 @@ impl SegmentFile {
             unreadable: Vec::new(),
             failure: None,
             is_strict: false,
+            valid: None,
         })
+    }
+
+    /// Makes the file remember its valid batches, starting with `known`. A walk passes those after damage twice.
+    pub(in crate::engine) fn remembering(mut self, known: ValidBatches) -> Self {
+        self.valid = Some(known);
+        self
+    }
+
+    /// Returns the batches that are remembered. Those with a bad sector are not among them.
+    pub(in crate::engine) fn into_valid(self) -> ValidBatches {
+        self.valid.unwrap_or_default()
     }
 
     /// Makes a bad sector an error like any other.
@@ -148,6 +168,27 @@ impl SegmentSource for SegmentFile {
         let start = self.held.start;
         let bytes = self.buffer.get(index(position - start)..index(end - start));
         bytes.unwrap_or_default()
+    }
+
+    fn remember(&mut self, position: u64, header: &BatchHeader) {
+        if self
+            .valid
+            .as_ref()
+            .is_some_and(|it| it.len() < MAX_REMEMBERED)
+            && self.is_readable(position..position + header.size())
+            && let Some(valid) = &mut self.valid
+            && valid.last().is_none_or(|(last, _)| *last < position)
+        {
+            valid.push((position, *header));
+        }
+    }
+
+    #[inline]
+    fn remembered(&self, position: u64) -> Option<BatchHeader> {
+        let valid = self.valid.as_ref()?;
+        valid.last().filter(|(last, _)| position <= *last)?;
+        let at = valid.binary_search_by_key(&position, |it| it.0).ok()?;
+        valid.get(at).map(|it| it.1)
     }
 
     fn is_readable(&self, range: Range<u64>) -> bool {

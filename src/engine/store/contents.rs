@@ -1,5 +1,6 @@
 //! Holds the file contents that a plan will write: in memory up to a budget, and beyond that in the state dir.
 
+use std::collections::HashSet;
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -17,8 +18,12 @@ const BUDGET: u64 = 24 << 20;
 pub(in crate::engine) struct Contents {
     store: Option<PlanStore>,
     staging: Arc<Mutex<Option<Staging>>>,
+    /// The hashes of the spilled indexes.
+    spilled: Mutex<HashSet<String>>,
     held: AtomicU64,
     budget: u64,
+    /// Whether the plan is never applied, so that the hash of a content is enough.
+    discards: bool,
 }
 
 impl Contents {
@@ -27,9 +32,28 @@ impl Contents {
         Self {
             store,
             staging: Arc::default(),
+            spilled: Mutex::default(),
             held: AtomicU64::new(0),
             budget: BUDGET,
+            discards: false,
         }
+    }
+
+    /// Returns an empty collection that drops the bytes beyond its budget, unless planning reads them again.
+    pub(in crate::engine) fn discarding() -> Self {
+        Self {
+            discards: true,
+            ..Self::new(None)
+        }
+    }
+
+    /// Checks whether the plan can use an index that an earlier scan has rebuilt.
+    pub(in crate::engine) fn accepts(&self, index: &RebuiltIndex) -> bool {
+        let RebuiltIndex::Stored { sha256, .. } = index else {
+            return true;
+        };
+        let spilled = self.spilled.lock().unwrap_or_else(PoisonError::into_inner);
+        self.discards || spilled.contains(sha256)
     }
 
     /// Stores a rebuilt index that differs from the one on disk.
@@ -41,18 +65,24 @@ impl Contents {
         let mut content = Content::new(bytes);
         self.spill(&mut content);
         match content.bytes {
-            None => RebuiltIndex::Stored {
-                len,
-                sha256: content.sha256,
-            },
+            None => {
+                let mut spilled = self.spilled.lock().unwrap_or_else(PoisonError::into_inner);
+                spilled.insert(content.sha256.clone());
+                RebuiltIndex::Stored {
+                    len,
+                    sha256: content.sha256,
+                }
+            }
             Some(bytes) => RebuiltIndex::Bytes(bytes.to_vec()),
         }
     }
 
-    /// Stores batches that were copied from another replica.
+    /// Stores bytes that planning reads again: copied batches, and the indexes of a repaired segment.
     pub(in crate::engine) fn keep_bytes(&self, bytes: Vec<u8>) -> Content {
         let mut content = Content::new(bytes);
-        if self.held.fetch_add(content.len, Ordering::Relaxed) + content.len > self.budget {
+        if self.held.fetch_add(content.len, Ordering::Relaxed) + content.len > self.budget
+            && !self.discards
+        {
             self.spill(&mut content);
         }
         content
@@ -91,6 +121,10 @@ impl Contents {
 
     /// Moves a content's bytes to the state dir. They stay in memory if that fails.
     fn spill(&self, content: &mut Content) {
+        if self.discards {
+            content.bytes = None;
+            self.held.fetch_sub(content.len, Ordering::Relaxed);
+        }
         let Some(store) = &self.store else { return };
         if content.bytes.is_none() {
             return;
@@ -133,6 +167,17 @@ mod tests {
             bytes: None,
         };
         assert_eq!(&*staging.pack.bytes(&content).unwrap(), [2; 60]);
+    }
+
+    #[test]
+    fn a_report_keeps_only_the_hash_of_an_index_over_the_budget() {
+        let mut contents = Contents::discarding();
+        contents.budget = 0;
+        let index = contents.keep_index(vec![1; 60]);
+        assert!(matches!(index, RebuiltIndex::Stored { len: 60, .. }));
+        assert!(Contents::discarding().accepts(&index));
+        assert!(!Contents::new(None).accepts(&index));
+        assert!(contents.keep_bytes(vec![1; 60]).bytes.is_some());
     }
 
     #[test]

@@ -16,6 +16,14 @@ pub(crate) trait SegmentSource {
     /// Returns `len` bytes from `position`, or fewer at the end of the file. Unreadable bytes are zeros.
     fn read(&mut self, position: u64, len: u64) -> &[u8];
 
+    /// Notes a valid batch that may be asked for again. A source need not keep it.
+    fn remember(&mut self, _position: u64, _header: &BatchHeader) {}
+
+    /// Returns the header of a valid batch that was remembered.
+    fn remembered(&self, _position: u64) -> Option<BatchHeader> {
+        None
+    }
+
     /// Checks whether all bytes of a range that was read are really on the disk.
     fn is_readable(&self, _range: Range<u64>) -> bool {
         true
@@ -33,7 +41,8 @@ impl SegmentSource for &[u8] {
 
 /// Returns the unchecked header at `position`.
 pub(crate) fn header_at(source: &mut impl SegmentSource, position: u64) -> Option<BatchHeader> {
-    BatchHeader::decode(source.read(position, HEADER_LEN as u64))
+    let known = source.remembered(position);
+    known.or_else(|| BatchHeader::decode(source.read(position, HEADER_LEN as u64)))
 }
 
 /// Checks whether the batch at `position` is at least a header, and ends at or before `limit`.
@@ -58,12 +67,18 @@ pub(crate) fn valid_at(
     position: u64,
     limit: u64,
 ) -> Option<BatchHeader> {
+    if let Some(header) = source.remembered(position) {
+        return fits(&header, position, limit).then_some(header);
+    }
     let header = header_at(source, position)?;
     let covered = position + CHECKED_FROM as u64..position + header.size();
     let is_valid = header.magic == MAGIC
         && header.last_offset_delta >= 0
         && fits(&header, position, limit)
         && crc_of(source, 0, covered) == header.crc;
+    if is_valid {
+        source.remember(position, &header);
+    }
     is_valid.then_some(header)
 }
 
@@ -73,6 +88,9 @@ pub(super) fn legacy_at(
     position: u64,
     limit: u64,
 ) -> Option<(u64, Offset)> {
+    if source.remembered(position).is_some() {
+        return None;
+    }
     let start = source.read(position, HEADER_UP_TO_MAGIC as u64);
     let frame = frame(start, limit.saturating_sub(position)).ok()?;
     if !matches!(frame.magic, 0 | 1) || frame.size > limits::BATCH_AFTER_DAMAGE.bytes() {

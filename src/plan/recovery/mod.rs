@@ -165,7 +165,13 @@ impl Recovery {
             }
             match phase {
                 Phase::Recover(base) => self.facts.forget_scan(base),
-                Phase::Load(_) | Phase::Compare => self.facts.forget_files(),
+                Phase::Load(place) => {
+                    if let Some((base, _)) = self.state.log_files.get(place) {
+                        self.facts.put_aside(*base);
+                    }
+                    self.facts.forget_files();
+                }
+                Phase::Compare => self.facts.forget_files(),
                 _ => {}
             }
         }
@@ -220,7 +226,12 @@ impl Recovery {
 
     /// Answers one request of [`Need::Scan`].
     pub fn supply_scan(&mut self, scan: SegmentScan) {
+        let base = scan.base_offset;
         self.facts.add_scan(scan);
+        // The segments after a truncation are scanned only to count their records.
+        if !self.pending.is_empty() {
+            self.facts.put_aside(base);
+        }
     }
 
     /// Answers [`Need::Replay`].

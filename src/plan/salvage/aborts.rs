@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use super::{Gap, RestoredMarker, TransactionOutcome};
 use crate::format::control_record::{ControlType, EndTransactionMarker};
+use crate::format::producer_snapshot::SnapshotEntry;
 use crate::format::record_batch::BatchHeader;
 use crate::format::txn_index::{self, AbortedTxn};
 use crate::terms::{Offset, ProducerId};
@@ -37,6 +38,18 @@ pub(crate) struct Aborts {
 }
 
 impl Aborts {
+    /// Adds the transactions that are open before the first batch that is read.
+    pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
+        self.open.extend(entries.iter().map(|it| {
+            let open = Transaction {
+                producer_id: it.producer_id,
+                after: None,
+                first: it.current_txn_first_offset,
+            };
+            (it.producer_id, open)
+        }));
+    }
+
     /// Adds a valid batch. `marker` is its record if it is a control batch that still has one.
     pub(crate) fn on_batch(&mut self, header: &BatchHeader, marker: Option<EndTransactionMarker>) {
         if !header.attributes.is_transactional() {

@@ -210,6 +210,15 @@ impl Part {
         }
     }
 
+    /// Returns the part with only the hash of its new bytes.
+    pub(crate) fn without_bytes(&self) -> Self {
+        let mut part = self.clone();
+        if let Self::New(content) = &mut part {
+            content.bytes = None;
+        }
+        part
+    }
+
     /// Returns the parts that keep `range` of the old file, with zeros in place of its bad sectors.
     pub(crate) fn keeping(range: Range<u64>, unreadable: &[Range<u64>]) -> Vec<Self> {
         let first = unreadable.partition_point(|it| it.end <= range.start);

@@ -51,6 +51,25 @@ pub(crate) struct Transactions {
 }
 
 impl Transactions {
+    /// Adds the producers that have ended a transaction before the first batch that is read.
+    pub(crate) fn start_with(&mut self, entries: &[SnapshotEntry]) {
+        for entry in entries.iter().filter(|it| it.coordinator_epoch >= 0) {
+            let state = ProducerState {
+                coordinator_epoch: entry.coordinator_epoch,
+                ..ProducerState::new(entry.producer_epoch, 0)
+            };
+            self.producers.insert(entry.producer_id, state);
+        }
+    }
+
+    /// Checks whether a transaction was open at a gap that can have held its marker.
+    pub(crate) fn may_lack_marker(&self) -> bool {
+        let last = self.gaps.iter().rposition(|it| it.only_batch.is_none());
+        let crossed = self.crossings.iter().map(|it| &it.before);
+        let mut states = crossed.chain(self.producers.values());
+        states.any(|it| it.open.is_some() && Some(it.gaps_before) <= last)
+    }
+
     /// Adds a valid batch. `marker` is its record if it is a control batch that still has one.
     pub(crate) fn on_batch(&mut self, header: &BatchHeader, marker: Option<EndTransactionMarker>) {
         if !header.attributes.is_transactional() {

@@ -2,6 +2,7 @@
 
 mod commands;
 mod compacted;
+mod cost;
 mod donors;
 mod evidence;
 mod offsets;

@@ -306,3 +306,44 @@ fn the_account_names_the_transaction_whose_marker_kafka_would_cut() {
         assert_eq!(account["entries"][0]["open_transaction"], open, "{account}");
     }
 }
+
+/// Divides the log of a [`tree`] into segments of two batches, as after a crash. `open` has the first offset of the
+/// transaction that is open at each roll.
+fn roll(tree: &Tree, open: &[Option<i64>]) {
+    for (base, bytes) in (0..).step_by(2).zip(read(tree, 0).chunks(2 * SIZE)) {
+        for (suffix, bytes) in [("log", bytes), ("index", &[]), ("timeindex", &[])] {
+            fs::write(tree.t0(base, suffix), bytes).unwrap();
+        }
+    }
+    for (base, open) in (2..).step_by(2).zip(open) {
+        snapshot(tree, base, base - 2 + i64::from(open.is_some()), *open);
+    }
+    fs::remove_file(tree.path("d1/.kafka_cleanshutdown")).unwrap();
+}
+
+const RECOVER: [&str; 5] = [
+    "recover",
+    "--decide",
+    "t-0=salvage",
+    "--apply",
+    "--yes-to-all",
+];
+
+#[test]
+fn a_recovery_restores_the_marker_of_a_transaction_that_began_before_the_snapshot() {
+    let tree = tree("dcddad", 4, &[[2, 4]]);
+    roll(&tree, &[None, Some(2)]);
+    fs::rename(tree.t0(0, "txnindex"), tree.t0(4, "txnindex")).unwrap();
+    krescue(&tree, &RECOVER).exits(0);
+    assert_eq!(read(&tree, 4), log("dcddad")[4 * SIZE..]);
+}
+
+#[test]
+fn an_abort_before_the_snapshot_shows_a_recovery_that_the_indexes_were_deleted() {
+    for (letters, exit) in [("dadaD", 4), ("dcdcD", 0)] {
+        let tree = tree(letters, 3, &[]);
+        roll(&tree, &[None, None]);
+        krescue(&tree, &["verify"]).exits(3);
+        krescue(&tree, &RECOVER).exits(exit);
+    }
+}

@@ -3,10 +3,9 @@
 //! A scan is fast and checks what Kafka's loader needs. It also notes every sign that consumers may get something else
 //! than was written. Only a log with such a sign is read again, by the pass that plans a salvage.
 
-use super::{ScannedDamage, log_name};
+use super::{ScannedDamage, is_sign, log_name};
 use crate::engine::EngineError;
 use crate::engine::planning::log_driver::LogDriver;
-use crate::engine::planning::log_target::LogTarget;
 use crate::engine::planning::plan_spec::Reading;
 use crate::engine::planning::salvage::{AssessedRange, assess, missing_start_finding};
 use crate::engine::read::file_stamp::stamp;
@@ -41,10 +40,11 @@ impl ScannedDamage {
             .findings
             .iter()
             .any(|it| it.code == FindingCode::Unreadable);
-        let is_suspect = is_thorough && (self.has_signs || has_signs(target, plan));
+        let is_suspect = is_thorough && (self.has_signs || has_signs(plan));
         let mut ranges = Vec::new();
         if is_readable && (self.has_odd_headers || is_suspect) {
-            match assess(reader, target)? {
+            let from = self.first_suspect(plan).filter(|_| !is_thorough);
+            match assess(driver, from)? {
                 Ok(found) => {
                     findings.extend(found.wrong_txn_indexes.into_iter().map(txn_index_finding));
                     ranges = found.ranges;
@@ -150,15 +150,11 @@ impl ScannedDamage {
     }
 }
 
-/// Checks whether the findings, the ends of the segments or the names of the files give a reason for an assessment.
-fn has_signs(target: &LogTarget, plan: &PartitionPlan) -> bool {
+/// Checks whether the findings or the ends of the segments give a reason for an assessment.
+fn has_signs(plan: &PartitionPlan) -> bool {
     let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
-    let lacks = |base, kind| target.entry(&segment_file_name(base, kind)).is_none();
-    let is_sign =
-        |it: &Finding| it.severity > Severity::Routine || it.code == FindingCode::IndexRebuilt;
     plan.findings.iter().any(is_sign)
         || pairs.any(|(it, next)| it.next_offset != Some(next.base_offset))
-        || (target.segments.iter()).any(|(base, len)| *len > 0 && lacks(*base, FileKind::TimeIndex))
 }
 
 /// Checks whether a running broker has deleted or replaced one of the closed segments since they were listed.

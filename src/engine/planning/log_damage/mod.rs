@@ -50,6 +50,8 @@ pub(in crate::engine) struct ScannedDamage {
     read: BTreeMap<Offset, ReadFor>,
     places: Vec<(Offset, DamagedPlace)>,
     gaps: u64,
+    /// The first segment in which this scan or an earlier one saw a sign of damage.
+    suspect: Option<Offset>,
     /// Whether a scan saw something that only an assessment of the whole log can judge.
     pub(in crate::engine) has_signs: bool,
     /// Whether that is a header which consumers or followers reject.
@@ -61,6 +63,37 @@ pub(in crate::engine) struct ScannedDamage {
 }
 
 impl ScannedDamage {
+    /// Starts with the segments in which earlier scans have recorded damage.
+    pub(super) fn after(store: Option<&DamageStore>, target: &LogTarget) -> Self {
+        let records = store
+            .into_iter()
+            .flat_map(|it| it.records(&target.dir_name));
+        let files = records.filter_map(|it| target.entry(&it.file.name));
+        Self {
+            suspect: files.filter_map(|it| base_of(&it.stamp.name)).min(),
+            ..Self::default()
+        }
+    }
+
+    /// Notes a sign of damage in the segment with this base offset.
+    pub(super) fn suspect(&mut self, base: Option<Offset>) {
+        self.suspect = self.suspect.into_iter().chain(base).min();
+    }
+
+    /// Returns an offset in the first segment that shows a sign of damage.
+    pub(super) fn first_suspect(&self, plan: &PartitionPlan) -> Option<Offset> {
+        let reported = plan
+            .findings
+            .iter()
+            .filter(|it| is_sign(it))
+            .filter_map(segment_of);
+        let pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
+        let gaps = pairs.filter_map(|(it, next)| {
+            (it.next_offset? != next.base_offset).then_some(it.base_offset)
+        });
+        reported.chain(gaps).chain(self.suspect).min()
+    }
+
     /// Adds a failed read and returns its message. `file` is `None` if the partition cannot be planned without it.
     pub(in crate::engine) fn add_failure(
         &mut self,
@@ -96,6 +129,7 @@ impl ScannedDamage {
         self.gaps += scan.offset_gaps();
         self.has_signs |= scan.is_irregular();
         self.has_odd_headers |= scan.signs.has_odd_header;
+        self.suspect((scan.is_irregular() || scan.signs.has_odd_header).then_some(base));
         let places = scan.damaged_places(Surroundings {
             next_base: target.segments.get(index + 1).map(|(base, _)| *base),
             is_gapless: target.is_gapless,
@@ -302,6 +336,24 @@ fn add_places(plan: &mut PartitionPlan, scanned: &ScannedDamage) -> Vec<(Offset,
         added.push((base, place));
     }
     added
+}
+
+/// Checks whether a finding can mean that batches are damaged. Operators delete the indexes of intact segments.
+fn is_sign(finding: &Finding) -> bool {
+    finding.severity > Severity::Routine
+        && !matches!(
+            finding.code,
+            FindingCode::IndexMissing | FindingCode::TimeIndexMissing
+        )
+}
+
+pub(super) fn not_recorded_finding(error: &DiskError) -> Finding {
+    let text = format!(
+        "The record of this partition's damage could not be updated, so later runs may not show it: {}",
+        error.message()
+    );
+    Finding::new(FindingCode::NotLookedAt, Severity::Warning, text)
+        .next("Name a writable directory with --state-dir and run krescue verify.")
 }
 
 fn log_name(base: Offset) -> String {

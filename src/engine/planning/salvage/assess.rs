@@ -3,10 +3,10 @@
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use super::inspect::Inspection;
-use super::{Failure, SalvageSpec, txn_indexes};
+use super::{Failure, SalvageInputs, SalvageSpec, txn_indexes};
 use crate::engine::EngineError;
-use crate::engine::planning::log_target::LogTarget;
-use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
+use crate::engine::planning::log_driver::LogDriver;
+use crate::engine::read::log_reader::{ReadFailure, Source};
 use crate::log::{DamagedRange, Doubt};
 use crate::plan::salvage::Evidence;
 use crate::terms::Offset;
@@ -31,26 +31,31 @@ impl AssessedRange {
 }
 
 /// Everything in a log that is not intact. A torn tail is not part of it.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(in crate::engine) struct Assessment {
     pub(in crate::engine) ranges: Vec<AssessedRange>,
     /// The segments whose `.txnindex` does not fit their markers, and is not rebuilt at startup.
     pub(in crate::engine) wrong_txn_indexes: Vec<Offset>,
 }
 
-/// Reads the whole log. The inner error says why it could not be read.
+/// Reads the log from the snapshot before `suspect`, or all of it. The inner error says why it could not be read.
 pub(in crate::engine) fn assess(
-    reader: &LogReader<'_>,
-    target: &LogTarget,
+    driver: &LogDriver<'_>,
+    suspect: Option<Offset>,
 ) -> Result<Result<Assessment, String>, EngineError> {
+    let (reader, target) = (driver.reader, driver.target);
     let (spec, dir) = (SalvageSpec::default(), target.path());
+    let (cache, inputs) = (&driver.cache.assessments, SalvageInputs::of(target, &spec));
+    if let Some(known) = suspect.and_then(|it| cache.get(it, &inputs)) {
+        return Ok(Ok(known));
+    }
     let source = Source {
         dir: &dir,
         counter: &AtomicU64::new(0),
         abandoned: &AtomicBool::new(false),
     };
-    let mut found = Inspection::new(reader, target, &spec, false);
-    let is_complete = match found.read_log(source) {
+    let mut found = Inspection::new(driver, &spec, false);
+    let is_complete = match found.read_log(source, suspect) {
         Ok(()) => true,
         Err(Failure::Refused(..)) => false,
         Err(Failure::Read(ReadFailure::Cancelled)) => return Err(EngineError::Cancelled),
@@ -73,8 +78,13 @@ pub(in crate::engine) fn assess(
     let gaps = &found.transactions.gaps;
     let wrong = wrong.into_iter().map(|(base, _)| base);
     let wrong = wrong.filter(|base| gaps.binary_search_by_key(base, |it| it.segment).is_err());
-    Ok(Ok(Assessment {
+    let assessment = Assessment {
         wrong_txn_indexes: wrong.collect(),
         ranges: found.assessed,
-    }))
+    };
+    if let Some(suspect) = suspect {
+        let bytes = size_of_val(assessment.ranges.as_slice());
+        cache.insert(suspect, inputs, &assessment, bytes);
+    }
+    Ok(Ok(assessment))
 }

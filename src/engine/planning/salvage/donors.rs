@@ -235,6 +235,9 @@ mod tests {
         let before = BatchHeader::decode(&bytes[at(batches[2].start)..]).unwrap();
         bytes[at(batches[3].start)..at(batches[4].end)].fill(0);
         std::fs::write(ours.log_dirs[0].join(name), bytes).unwrap();
+        // Without a recovery point, the recovery reads that segment.
+        let points = ours.log_dirs[0].join("recovery-point-offset-checkpoint");
+        std::fs::write(points, "0\n0\n").unwrap();
 
         let requests = Arc::new(Mutex::new(Vec::new()));
         let (shared, dir) = (Arc::clone(&requests), theirs.log_dirs[0].join("payments-1"));

@@ -3,15 +3,19 @@
 mod assess;
 mod dir_donor;
 mod donors;
+mod inputs;
 mod inspect;
 mod repaired;
 pub(in crate::engine) mod spec;
+mod start;
 mod txn_indexes;
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64};
 
-pub(in crate::engine) use self::assess::{AssessedRange, assess};
+pub(in crate::engine) use self::assess::{AssessedRange, Assessment, assess};
+pub(super) use self::inputs::SalvageInputs;
+pub(super) use self::repaired::SalvageResult;
 use self::repaired::{Planner, Repaired};
 use self::spec::{AcknowledgedCut, SalvageSpec};
 use super::log_damage::ScannedDamage;
@@ -27,10 +31,13 @@ use crate::plan::salvage::{Part, Refusal, Salvage, append_recovery, steps};
 use crate::plan::{
     DirEntry, EntryKind, FileStamp, OnLoss, PartitionPlan, SegmentSummary, Step, Verdict,
 };
-use crate::terms::Order;
+use crate::terms::{Offset, Order};
+
+/// An offset in the last segment of any log.
+const LAST_SEGMENT: Offset = Offset(i64::MAX);
 
 /// Why a partition is not salvaged.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 enum Failure {
     Read(ReadFailure),
     /// The reasons, and further findings that help to understand them.
@@ -73,8 +80,22 @@ pub(super) fn plan_salvage(
     let start = spec
         .is_standalone
         .then(|| missing_start_finding(driver.reader.storage, &target));
-    let mut left = Vec::from_iter(start.flatten());
-    let (refusals, notes) = match salvage(&driver, spec, &mut left, buffer) {
+    let is_trial = driver.reader.context.is_trial;
+    let is_explicit = spec.is_standalone && !is_trial;
+    let scanned = (!is_explicit)
+        .then(|| driver.plan(damage, buffer))
+        .transpose()?;
+    let suspect = scanned
+        .as_ref()
+        .map(|it| damage.first_suspect(it).unwrap_or(LAST_SEGMENT));
+    let mut left = Vec::new();
+    let mut salvaged = salvage(&driver, spec, suspect, &mut left, buffer);
+    // The operator or a verification knows of damage that the scan does not see.
+    if matches!(salvaged, Ok(None)) && !is_explicit && (spec.is_standalone || !is_trial) {
+        salvaged = salvage(&driver, spec, None, &mut left, buffer);
+    }
+    left.splice(0..0, start.flatten());
+    let (refusals, notes) = match salvaged {
         Ok(Some(mut plan)) => {
             plan.findings.extend(left);
             return Ok(plan);
@@ -86,21 +107,36 @@ pub(super) fn plan_salvage(
             return Ok(target.untouched(Verdict::Unreadable { cause }));
         }
     };
-    let mut plan = match refusals.first() {
-        _ if !spec.is_standalone => driver.plan(damage, buffer)?,
-        Some(first) => with_segments(
+    let mut plan = match (scanned, refusals.first()) {
+        (Some(plan), _) if !spec.is_standalone => plan,
+        (_, Some(first)) => with_segments(
             &target,
             Verdict::Refused {
                 cause: first.cause.clone(),
             },
         ),
-        None => with_segments(&target, Verdict::Nothing),
+        (_, None) => with_segments(&target, Verdict::Nothing),
     };
     let others = spec.others_of(&target.inputs.topic_partition);
     let is_sole = spec.no_other_copy || others.is_some_and(|it| it.is_empty());
     let refusals = refusals.iter().map(|it| it.finding(is_sole));
     plan.findings.extend(refusals.chain(notes).chain(left));
     Ok(plan)
+}
+
+/// Estimates the bytes that [`plan_salvage`] reads: the scan, the pass, and the check of one repaired segment.
+pub(super) fn expected_bytes(target: &LogTarget, spec: &SalvageSpec) -> u64 {
+    let largest = target
+        .segments
+        .iter()
+        .map(|(_, len)| *len)
+        .max()
+        .unwrap_or(0);
+    if spec.is_standalone || target.scan_estimate == 0 {
+        target.log_bytes() + largest
+    } else {
+        2 * target.scan_estimate + largest.min(target.scan_estimate)
+    }
 }
 
 /// Reports the offsets that are lost before the first segment. No repair can bring them back.
@@ -134,6 +170,7 @@ pub(in crate::engine) fn missing_start_finding(
 pub(super) fn keep_acknowledged(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
+    damage: &ScannedDamage,
     plan: PartitionPlan,
     buffer: &mut WindowBuffer,
 ) -> Result<PartitionPlan, EngineError> {
@@ -147,7 +184,8 @@ pub(super) fn keep_acknowledged(
         let lost = salvaged.verdict.salvage().map(Salvage::lost_records);
         lost == Some(0) && salvaged.log_end_offset >= salvaged.high_watermark
     };
-    match salvage(driver, spec, &mut Vec::new(), buffer) {
+    let suspect = damage.first_suspect(&plan).unwrap_or(LAST_SEGMENT);
+    match salvage(driver, spec, Some(suspect), &mut Vec::new(), buffer) {
         Ok(Some(salvaged)) if loses_nothing(&salvaged) => Ok(salvaged),
         Err(Failure::Read(ReadFailure::Cancelled)) => Err(EngineError::Cancelled),
         // The repair options show what a salvage would lose, or why it is refused.
@@ -168,6 +206,7 @@ fn with_segments(target: &LogTarget, verdict: Verdict) -> PartitionPlan {
 fn salvage(
     driver: &LogDriver<'_>,
     spec: &SalvageSpec,
+    suspect: Option<Offset>,
     left: &mut Vec<Finding>,
     buffer: &mut WindowBuffer,
 ) -> Result<Option<PartitionPlan>, Failure> {
@@ -186,23 +225,18 @@ fn salvage(
     }
     let (dir, unknown, abandoned) = (target.path(), AtomicU64::new(0), AtomicBool::new(false));
     let counters = reader.context.dir(target.dir_index);
-    if let Some(counters) = counters {
-        counters
-            .bytes_total
-            .fetch_add(target.log_bytes(), Ordering::Relaxed);
-    }
     let source = Source {
         dir: &dir,
         counter: counters.map_or(&unknown, |it| &it.bytes_done),
         abandoned: &abandoned,
     };
     let planner = Planner {
-        reader,
+        driver,
         target,
         spec,
         source,
     };
-    let Some(repaired) = planner.plan(left, buffer)? else {
+    let Some(repaired) = planner.plan(suspect, left, buffer)? else {
         return Ok(None);
     };
     let stamps = target
@@ -253,6 +287,7 @@ fn recover(
         reader: &reader,
         target: &target,
         ahead: 0,
+        salvaged: Some(&repaired.salvage),
         ..*driver
     };
     let plan = driver.plan(&mut ScannedDamage::default(), buffer);

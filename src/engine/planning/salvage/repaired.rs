@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::inspect::{DamagedSegment, Inspection, Replacement};
-use super::{Failure, SalvageSpec, txn_indexes};
+use super::{Failure, SalvageInputs, SalvageSpec, txn_indexes};
 use crate::disk::WindowBuffer;
+use crate::engine::planning::log_driver::LogDriver;
 use crate::engine::planning::log_target::LogTarget;
 use crate::engine::read::log_reader::{LogReader, Source};
 use crate::engine::read::patched::PatchedStorage;
@@ -22,6 +23,7 @@ use crate::terms::Offset;
 type Markers = BTreeMap<Offset, RestoredMarker>;
 
 /// A partition as it will be after its salvage.
+#[derive(Clone)]
 pub(super) struct Repaired {
     pub(super) salvage: Salvage,
     pub(super) files: Vec<SideFile>,
@@ -39,9 +41,34 @@ impl Repaired {
     }
 }
 
+/// The result of a pass over a log.
+#[derive(Clone)]
+pub(in crate::engine) struct SalvageResult {
+    repaired: Result<Option<Repaired>, Failure>,
+    /// What no repair changes.
+    left: Vec<Finding>,
+}
+
+impl SalvageResult {
+    /// Returns the bytes of its new contents; `None` if a later plan cannot use it.
+    fn heap_bytes(&self) -> Option<usize> {
+        let repaired = match &self.repaired {
+            Ok(Some(repaired)) => repaired,
+            Ok(None) | Err(Failure::Refused(..)) => return Some(0),
+            Err(Failure::Read(_)) => return None,
+        };
+        let parts = repaired.new_files().flat_map(|(_, parts)| parts);
+        let sizes = parts.map(|part| match part {
+            Part::New(content) => content.bytes.map(|it| it.len()),
+            Part::Kept { .. } | Part::Zeros { .. } => Some(size_of::<Part>()),
+        });
+        sizes.sum()
+    }
+}
+
 /// Plans the salvage of one partition.
 pub(super) struct Planner<'a> {
-    pub(super) reader: &'a LogReader<'a>,
+    pub(super) driver: &'a LogDriver<'a>,
     pub(super) target: &'a LogTarget,
     pub(super) spec: &'a SalvageSpec,
     pub(super) source: Source<'a>,
@@ -49,20 +76,59 @@ pub(super) struct Planner<'a> {
 
 impl<'a> Planner<'a> {
     /// Returns the repaired partition; `None` if it has no damage. `left` gets what no repair changes.
+    ///
+    /// The pass starts at the snapshot before the offset `suspect`. Without one, it reads the whole log.
     pub(super) fn plan(
         &self,
+        suspect: Option<Offset>,
+        left: &mut Vec<Finding>,
+        buffer: &mut WindowBuffer,
+    ) -> Result<Option<Repaired>, Failure> {
+        let (cache, inputs) = (
+            &self.driver.cache.salvages,
+            SalvageInputs::of(self.target, self.spec),
+        );
+        let start = suspect.unwrap_or(Offset::ZERO);
+        // A donor can have changed, and an explicit salvage reads the disk.
+        let has_donors = self.spec.from.is_some() || self.spec.live_donors.is_some();
+        let may_reuse =
+            self.driver.reader.context.is_trial || !(has_donors || self.spec.is_standalone);
+        let known = cache.get(start, &inputs).filter(|_| may_reuse);
+        let result = known.unwrap_or_else(|| {
+            let mut left = Vec::new();
+            let repaired = self.read(suspect, &mut left, buffer);
+            let result = SalvageResult { repaired, left };
+            if let Some(bytes) = result.heap_bytes() {
+                cache.insert(start, inputs, &result, bytes);
+            }
+            result
+        });
+        *left = result.left;
+        result.repaired
+    }
+
+    fn read(
+        &self,
+        suspect: Option<Offset>,
         left: &mut Vec<Finding>,
         buffer: &mut WindowBuffer,
     ) -> Result<Option<Repaired>, Failure> {
         let inputs = &self.target.inputs;
         let others = self.spec.others_of(&inputs.topic_partition);
         let is_only_copy = self.spec.no_other_copy || others.as_ref().is_some_and(Vec::is_empty);
-        let mut found = Inspection::new(self.reader, self.target, self.spec, is_only_copy);
-        let read = found.read_log(self.source);
+        let mut found = Inspection::new(self.driver, self.spec, is_only_copy);
+        let read = found.read_log(self.source, suspect);
         if let Some(refusal) = found.legacy.take() {
             return Err(refusal.into());
         }
         read?;
+        // A missing `.txnindex` proves a commit only if the whole log has no abort.
+        if found.skipped > 0
+            && found.transactions.may_lack_marker()
+            && txn_indexes::never_aborts(self.target, &found)
+        {
+            return self.read(None, left, buffer);
+        }
         left.extend(self.missing_end(&found));
         left.extend(found.kept.iter().map(|(file, doubt)| {
             let text = format!(
@@ -71,7 +137,7 @@ impl<'a> Planner<'a> {
             );
             Finding::new(FindingCode::SalvageEffect, Severity::Warning, text).file(file)
         }));
-        let indexes = txn_indexes::read(self.reader.storage, self.target, &found);
+        let indexes = txn_indexes::read(self.driver.reader.storage, self.target, &found);
         let has_wrong_index =
             || !txn_indexes::corrected(self.target, &found, &indexes, |_| false).is_empty();
         if found.segments.is_empty() && !(self.spec.is_standalone && has_wrong_index()) {
@@ -163,9 +229,9 @@ impl<'a> Planner<'a> {
             .into_iter()
             .map(|(name, parts)| (self.source.dir.join(name), parts));
         PatchedStorage {
-            inner: self.reader.storage,
+            inner: self.driver.reader.storage,
             files: files.collect(),
-            contents: Some(self.reader.contents.lookup()),
+            contents: Some(self.driver.reader.contents.lookup()),
         }
     }
 
@@ -231,17 +297,28 @@ impl<'a> Planner<'a> {
         let storage = self.patched([(rewrite.file.as_str(), rewrite.parts.clone())]);
         let reader = LogReader {
             storage: &storage,
-            ..*self.reader
+            ..*self.driver.reader
         };
-        let request = self.target.scan_of(segment.base_offset, rewrite.valid_len);
-        if !segment.needs_indexes {
-            let scan = reader.scan_batches(self.source, &request, buffer)?;
-            if scan.stop == ScanStop::EndOfFile && scan.index_fault.is_none() {
-                return Ok(Vec::new());
-            }
+        let driver = LogDriver {
+            reader: &reader,
+            ..*self.driver
+        };
+        let mut scan_to = |len| {
+            let request = self.target.scan_of(segment.base_offset, len);
+            driver.scan_repaired(self.source, &request, &rewrite.parts, buffer)
+        };
+        // The recovery needs the scan with the torn tail, so that one is tried first.
+        let mut scan = scan_to(rewrite.valid_len + segment.tail)?;
+        let stops_at_tail = scan.valid_up_to.0 == rewrite.valid_len
+            && matches!(
+                scan.stop,
+                ScanStop::Torn | ScanStop::LengthTooSmall { .. } | ScanStop::CrcMismatch { .. }
+            );
+        if segment.tail > 0 && !stops_at_tail {
+            scan = scan_to(rewrite.valid_len)?;
         }
-        let scan = reader.scan(self.source, &request, buffer)?;
         let why = match &scan.stop {
+            _ if stops_at_tail => None,
             ScanStop::EndOfFile => None,
             ScanStop::Fatal { cause } | ScanStop::ControlInvalid { cause } => Some(cause.as_str()),
             ScanStop::OffsetOverflow { .. } | ScanStop::OffsetsGoBack { .. } => {
@@ -256,20 +333,18 @@ impl<'a> Planner<'a> {
             );
             return Err(Refusal::new(cause, "Choose another repair in krescue recover.").into());
         }
+        if !segment.needs_indexes && scan.index_fault.is_none() {
+            return Ok(Vec::new());
+        }
         let indexes = [
             (FileKind::Index, scan.offset_index),
             (FileKind::TimeIndex, scan.time_index),
         ];
         let files = indexes.into_iter().filter_map(|(kind, index)| {
-            let content = match index {
-                RebuiltIndex::Bytes(bytes) => Content::new(bytes),
-                RebuiltIndex::Stored { len, sha256 } => Content {
-                    len,
-                    sha256,
-                    bytes: None,
-                },
-                RebuiltIndex::OnDisk { .. } => return None,
+            let RebuiltIndex::Bytes(bytes) = index else {
+                return None;
             };
+            let content = reader.contents.keep_bytes(bytes);
             Some(SideFile {
                 name: segment_file_name(segment.base_offset, kind),
                 content,

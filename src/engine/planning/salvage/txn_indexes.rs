@@ -14,8 +14,14 @@ use crate::terms::{Offset, limits};
 /// By base offset. The index of a lost segment is among them.
 pub(super) type TxnIndexes = BTreeMap<Offset, TxnIndex>;
 
-fn has(target: &LogTarget, base: Offset, kind: FileKind) -> bool {
-    target.entry(&segment_file_name(base, kind)).is_some()
+/// Checks whether neither a file nor a batch that was read shows an abort. A missing index then has no entries.
+pub(super) fn never_aborts(target: &LogTarget, found: &Inspection<'_>) -> bool {
+    let mut bases = target
+        .segments
+        .iter()
+        .map(|(base, _)| base)
+        .chain(&*found.log.leftovers);
+    found.aborts.is_empty() && !bases.any(|base| target.has(*base, FileKind::TxnIndex))
 }
 
 /// Checks whether Kafka's startup trusts the files of the segment that ends at `next`, instead of recovering it.
@@ -36,11 +42,10 @@ pub(super) fn read(
     found: &Inspection<'_>,
 ) -> TxnIndexes {
     let lost = found.log.leftovers.iter().map(|base| (*base, None));
-    let all = || bounds(target).chain(lost.clone());
-    let has_any = all().any(|(base, _)| has(target, base, FileKind::TxnIndex));
-    let never_aborts = found.aborts.is_empty() && !has_any;
+    let all = bounds(target).skip(found.skipped).chain(lost);
+    let never_aborts = never_aborts(target, found);
     let read = |(base, next): (Offset, Option<Offset>)| {
-        let bytes = if has(target, base, FileKind::TxnIndex) {
+        let bytes = if target.has(base, FileKind::TxnIndex) {
             let path = target
                 .path()
                 .join(segment_file_name(base, FileKind::TxnIndex));
@@ -50,7 +55,7 @@ pub(super) fn read(
         } else {
             // A segment without aborts has no such file. But the file can be deleted too, usually with the others.
             let has_others =
-                has(target, base, FileKind::Index) && has(target, base, FileKind::TimeIndex);
+                target.has(base, FileKind::Index) && target.has(base, FileKind::TimeIndex);
             (never_aborts && has_others).then(Vec::new)
         };
         let offsets = base..next.unwrap_or(found.end);
@@ -59,7 +64,7 @@ pub(super) fn read(
             TxnIndex::new(bytes.as_deref(), offsets, is_flushed(target, next)),
         )
     };
-    all().map(read).collect()
+    all.map(read).collect()
 }
 
 /// Returns the right entries of each index that has others, unless Kafka's startup rebuilds it and `is_rewritten` is
@@ -72,9 +77,10 @@ pub(super) fn corrected(
 ) -> Vec<(Offset, Vec<AbortedTxn>)> {
     let listed = indexes.values().flat_map(|it| &it.entries);
     let listed: BTreeMap<_, _> = listed.map(|it| (it.last_offset, *it)).collect();
-    let is_kept = |base, next| is_flushed(target, next) && has(target, base, FileKind::Index);
-    let checked =
-        bounds(target).filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
+    let is_kept = |base, next| is_flushed(target, next) && target.has(base, FileKind::Index);
+    let checked = bounds(target)
+        .skip(found.skipped)
+        .filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
     let wrong = checked.filter_map(|(base, next)| {
         let offsets = base..next.unwrap_or(found.end);
         let right = found

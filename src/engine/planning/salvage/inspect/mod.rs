@@ -1,4 +1,4 @@
-//! Reads a whole partition once, and chooses the repair of each damaged range on the way.
+//! Reads a partition once, and chooses the repair of each damaged range on the way.
 
 mod repairs;
 
@@ -7,23 +7,24 @@ use std::sync::atomic::Ordering;
 
 use super::assess::AssessedRange;
 use super::donors::Donors;
+use super::start::PassStart;
 use super::{Failure, SalvageSpec};
+use crate::engine::planning::log_driver::LogDriver;
 use crate::engine::planning::log_target::LogTarget;
-use crate::engine::read::dir_facts::read_whole;
+use crate::engine::planning::scan_cache::PartitionCache;
 use crate::engine::read::evidence::was_compacted;
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::engine::read::segment_file::{SegmentFile, segment_context};
 use crate::format::control_record::decode_end_txn_marker;
 use crate::format::file_name::{FileKind, PartitionFile, segment_file_name};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
-use crate::format::producer_snapshot;
 use crate::format::record_batch::BatchHeader;
 use crate::log::{
     BatchWalk, DamagedRange, Doubt, Found, SegmentContext, SegmentSource as _, shows_compaction,
 };
 use crate::plan::Content;
 use crate::plan::salvage::{Aborts, RangeRepair, Refusal, SalvagedRange, Transactions};
-use crate::terms::{Offset, limits};
+use crate::terms::Offset;
 
 /// Progress is counted, and cancellation is checked, after this many bytes.
 const PROGRESS_STEP: u64 = 1 << 20;
@@ -57,6 +58,9 @@ pub(super) struct Inspection<'a> {
     reader: &'a LogReader<'a>,
     target: &'a LogTarget,
     spec: &'a SalvageSpec,
+    cache: &'a PartitionCache,
+    /// The number of segments before the first one that is read.
+    pub(super) skipped: usize,
     pub(super) donors: Donors<'a>,
     /// The fields that all segments share.
     pub(super) log: SegmentContext,
@@ -98,12 +102,8 @@ struct Current<'a> {
 }
 
 impl<'a> Inspection<'a> {
-    pub(super) fn new(
-        reader: &'a LogReader<'a>,
-        target: &'a LogTarget,
-        spec: &'a SalvageSpec,
-        is_only_copy: bool,
-    ) -> Self {
+    pub(super) fn new(driver: &LogDriver<'a>, spec: &'a SalvageSpec, is_only_copy: bool) -> Self {
+        let (reader, target) = (driver.reader, driver.target);
         let names = target
             .entries
             .iter()
@@ -119,6 +119,8 @@ impl<'a> Inspection<'a> {
             reader,
             target,
             spec,
+            cache: driver.cache,
+            skipped: 0,
             donors: Donors::new(reader, target, spec),
             log: SegmentContext {
                 keeps_ambiguous: spec.keeps_ambiguous,
@@ -144,12 +146,47 @@ impl<'a> Inspection<'a> {
         }
     }
 
-    pub(super) fn read_log(&mut self, source: Source<'_>) -> Result<(), Failure> {
+    /// Takes the state of the log before `start` from the files around it.
+    fn skip_to(&mut self, start: &PassStart) {
+        let (target, end) = (self.target, start.before.next_offset());
+        self.skipped = start.skipped;
+        (self.before, self.before_place) = (Some(start.before), Some(start.before_place));
+        self.snapshots.retain(|it| *it >= end);
+        let epochs = self.log.epochs.iter();
+        self.seen_epochs
+            .extend(epochs.filter(|it| it.start_offset < end));
+        self.transactions.start_with(&start.producers);
+        self.aborts.start_with(&start.producers);
+        // Compaction works from the start of a log, so it has reached these segments before any later one.
+        let earlier = target
+            .segments
+            .get(start.skipped.saturating_sub(2)..start.skipped);
+        self.is_dense = self.is_dense
+            && !shows_compaction(&start.before, start.before.base_offset)
+            && !was_compacted(
+                self.reader.storage,
+                &target.path(),
+                earlier.unwrap_or_default(),
+                end,
+            );
+    }
+
+    /// Reads the log from the snapshot before the offset `suspect`, or all of it if that is `None`.
+    pub(super) fn read_log(
+        &mut self,
+        source: Source<'_>,
+        suspect: Option<Offset>,
+    ) -> Result<(), Failure> {
+        if let Some(start) =
+            suspect.and_then(|it| PassStart::find(self.reader.storage, self.target, it))
+        {
+            self.skip_to(&start);
+        }
         let mut snapshots = self.snapshots.clone().into_iter().peekable();
-        let mut segments = self.target.segments.as_slice();
+        let mut segments = self.target.segments.get(self.skipped..).unwrap_or_default();
         while let Some((&(base, _), later)) = segments.split_first() {
             while let Some(offset) = snapshots.next_if(|it| *it <= base) {
-                self.read_snapshot(source, offset, offset == base);
+                self.read_snapshot(offset, offset == base);
             }
             self.end = base;
             self.log.is_gapless = self.is_dense;
@@ -161,23 +198,14 @@ impl<'a> Inspection<'a> {
         // A snapshot after the end describes batches that are gone, so it proves nothing about the gaps.
         let end = self.end;
         for offset in snapshots.take_while(|it| *it <= end) {
-            self.read_snapshot(source, offset, false);
+            self.read_snapshot(offset, false);
         }
         Ok(())
     }
 
     /// A snapshot that cannot be read is no evidence.
-    fn read_snapshot(&mut self, source: Source<'_>, offset: Offset, is_here: bool) {
-        let path = source
-            .dir
-            .join(segment_file_name(offset, FileKind::Snapshot));
-        let bytes = read_whole(
-            self.reader.storage,
-            &path,
-            limits::PRODUCER_SNAPSHOT.bytes(),
-        )
-        .unwrap_or_default();
-        if let Ok(entries) = producer_snapshot::decode(&bytes) {
+    fn read_snapshot(&mut self, offset: Offset, is_here: bool) {
+        if let Some(entries) = self.target.snapshot(self.reader.storage, offset) {
             self.transactions.on_snapshot(offset, &entries, is_here);
         }
     }
@@ -190,9 +218,12 @@ impl<'a> Inspection<'a> {
     ) -> Result<(), Failure> {
         let (base_offset, len) = (context.base_offset, context.len);
         let name = segment_file_name(base_offset, FileKind::Log);
+        let known = self.cache.batches.get(base_offset, &());
+        let is_known = known.is_some();
+        let file = SegmentFile::open(self.reader.storage, &source.dir.join(&name), len)?;
         let mut segment = Current {
             context,
-            file: SegmentFile::open(self.reader.storage, &source.dir.join(&name), len)?,
+            file: file.remembering(known.unwrap_or_default()),
             damaged: DamagedSegment {
                 base_offset,
                 len,
@@ -237,6 +268,11 @@ impl<'a> Inspection<'a> {
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
         if !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty() {
             self.segments.push(segment.damaged);
+            if !is_known {
+                let valid = segment.file.into_valid();
+                let bytes = size_of_val(valid.as_slice());
+                self.cache.batches.insert(base_offset, (), &valid, bytes);
+            }
         }
         self.check_cancelled()
     }
