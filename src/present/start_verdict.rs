@@ -1,9 +1,7 @@
-//! The verdict on starting a broker. `preflight`, `status` and the dashboard all take it from here.
+//! Words the verdict on starting a broker.
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
-
-use serde::Serialize;
 
 use super::account;
 use super::startup::last_stop::LAST_STOP;
@@ -11,11 +9,12 @@ use super::text::{bytes, capitalized, count, plural};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
 use crate::plan::loss::{LossAccount, LossEntry, Unchecked};
+pub(crate) use crate::plan::preflight::verdict::{
+    CONFIG_UNCHECKED, Impact, StartVerdict, is_unreadable,
+};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::terms::Order;
 
-/// The rule that reports a configuration which could not be checked.
-pub(crate) const CONFIG_UNCHECKED: &str = "config_unchecked";
 /// The rule that reports that no batch was read.
 pub(crate) const BATCHES_UNREAD: &str = "batches_unread";
 /// The rule that reports a segment which an interrupted job left half split.
@@ -25,65 +24,6 @@ pub(crate) const LOG_RULE: &str = "log";
 
 /// The preflight rules report these in full, so the scan's copies are dropped.
 const BY_RULES: [FindingCode; 2] = [FindingCode::DuplicatePartition, FindingCode::IndexMissing];
-
-/// Whether the broker can be started. The names in JSON are a contract.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum StartVerdict {
-    /// Startup fails or loses data.
-    DoNotStart,
-    /// Kafka starts, but there is a warning, something stays damaged, or something was not checked.
-    StartWithCare,
-    /// Everything was checked and no problem was found.
-    SafeToStart,
-}
-
-impl StartVerdict {
-    /// Returns the verdict as people read it.
-    pub(crate) fn label(self) -> &'static str {
-        match self {
-            Self::DoNotStart => "DO NOT START",
-            Self::StartWithCare => "START WITH CARE",
-            Self::SafeToStart => "SAFE TO START",
-        }
-    }
-}
-
-/// What a problem means for the next startup, worst first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Impact {
-    /// Startup fails, in whole or in part.
-    Fatal,
-    /// Startup loses data.
-    DataLoss,
-    /// Records are damaged, and startup leaves them in place.
-    Damage,
-    /// Startup succeeds, but the operator should know.
-    Warning,
-    /// A check did not run.
-    Unchecked,
-    /// Harmless.
-    Note,
-}
-
-impl Impact {
-    pub(crate) fn of(problem: &Problem) -> Self {
-        let finding = &problem.finding;
-        match finding.severity {
-            Severity::Fatal => Self::Fatal,
-            Severity::Loss if finding.survives_startup() => Self::Damage,
-            Severity::Loss => Self::DataLoss,
-            _ if is_unreadable(problem)
-                || finding.code == FindingCode::NotLookedAt
-                || problem.rule == CONFIG_UNCHECKED =>
-            {
-                Self::Unchecked
-            }
-            Severity::Warning => Self::Warning,
-            Severity::Routine => Self::Note,
-        }
-    }
-}
 
 /// A verdict and its main reason.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,7 +36,7 @@ pub(crate) struct Assessment {
 }
 
 impl Assessment {
-    /// Assesses a host. Each check that did not run must be among `problems`, as [`FindingCode::NotLookedAt`].
+    /// Returns the verdict on `problems`, with its main reason.
     pub(crate) fn of(problems: &[Problem]) -> Self {
         let with = |impact: Impact| -> Vec<&Problem> {
             let matching = problems.iter().filter(|it| Impact::of(it) == impact);
@@ -105,13 +45,12 @@ impl Assessment {
         let (fatal, loss) = (with(Impact::Fatal), with(Impact::DataLoss));
         let (damage, warnings) = (with(Impact::Damage), with(Impact::Warning));
         let unchecked = with(Impact::Unchecked);
-        let verdict = if !fatal.is_empty() || !loss.is_empty() {
-            StartVerdict::DoNotStart
-        } else if damage.is_empty() && warnings.is_empty() && unchecked.is_empty() {
-            StartVerdict::SafeToStart
-        } else {
-            StartVerdict::StartWithCare
-        };
+        // The segments after a truncation are shown as a part of it.
+        let counted = warnings
+            .iter()
+            .filter(|it| it.finding.code != FindingCode::SegmentDropped)
+            .count()
+            .max(warnings.len().min(1));
         let main = failure_reason(&fatal)
             .or_else(|| loss_reason(&loss))
             .or_else(|| unreadable_reason(&unchecked))
@@ -120,12 +59,12 @@ impl Assessment {
         let (reason, cause) = match main {
             Some((reason, cause)) => (reason, Some(cause)),
             None => (
-                caution_reason(warnings.len(), unchecked.len()),
+                caution_reason(counted, unchecked.len()),
                 warnings.first().or(unchecked.first()).copied(),
             ),
         };
         Self {
-            verdict,
+            verdict: StartVerdict::of(problems),
             reason,
             cause: cause.cloned(),
         }
@@ -133,6 +72,15 @@ impl Assessment {
 
     /// Takes the statements about records from the loss account of a start. The verdict stays.
     pub(crate) fn with_account(mut self, loss: &LossAccount) -> Self {
+        if self.verdict == StartVerdict::DoNotStart
+            && self
+                .cause
+                .as_ref()
+                .is_some_and(|it| it.rule == super::leaders::REMOVED_HEAD)
+        {
+            self.reason = super::leaders::spreading_text(loss);
+            return self;
+        }
         let partition = self.cause.as_ref().and_then(|it| it.partition.as_deref());
         let mut statements = account::outlook(loss, partition);
         let is_about_records = self.cause.as_ref().is_some_and(|cause| {
@@ -303,11 +251,6 @@ fn loss_reason<'a>(problems: &[&'a Problem]) -> Option<(String, &'a Problem)> {
         ),
     };
     Some((reason, cause))
-}
-
-/// Checks whether the problem is that krescue could not read a file.
-pub(crate) fn is_unreadable(problem: &Problem) -> bool {
-    problem.finding.code == FindingCode::Unreadable
 }
 
 fn unreadable_reason<'a>(unchecked: &[&'a Problem]) -> Option<(String, &'a Problem)> {

@@ -1,7 +1,8 @@
 //! `preflight`: checks whether the broker can be started or stopped, and plans repairs.
 
 use std::io::Write;
-use std::sync::Arc;
+use std::sync::mpsc::RecvTimeoutError;
+use std::time::{Duration, Instant};
 
 use super::findings::{
     layout, verdict_style, worst_style, write_account, write_answer, write_findings,
@@ -10,27 +11,31 @@ use super::findings::{
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
 use crate::cli::output::Style;
+use crate::cli::planning::follow;
 use crate::cli::planning::only_candidate_with_notes;
-use crate::cli::planning::{ScanProgress, make_plan};
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
-use crate::disk::ReadOnce;
-use crate::engine::Reading;
-use crate::log::FindingCode;
+use crate::engine::{DraftPlan, PlanHandle, Reading};
+use crate::log::Severity;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult};
+use crate::ops::check::{CheckObserver, Checked, Depth, FailPolicy, HostFacts, check, exit_of};
 use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
-use crate::ops::preflight::facts::running_broker;
-use crate::ops::preflight::start::{Depth, FailPolicy, StartCheck, exit_of};
-use crate::ops::preflight::stop::{Checked, check_failed_dir, check_shutdown};
+use crate::ops::preflight::Ports;
+use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Layout, Occasion, printable};
-use crate::present::start_verdict::StartVerdict;
+use crate::present::host_report::{HostReport, Stage};
+use crate::present::start_verdict::{LOG_RULE, StartVerdict};
 use crate::present::text::plural;
 
 /// The answer for a running broker whose next startup nothing forbids.
 const RUNNING: &str = "The broker is running, and preflight checks a stopped one. Use krescue status for its health, \
     or krescue preflight --stop before you stop it. Anything below is about its next startup.";
+
+/// How long the scan may take before a step that is already certain is printed.
+const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
 
 pub(in crate::cli) fn preflight(
     context: &Context,
@@ -52,6 +57,7 @@ pub(in crate::cli) fn preflight(
     if wants_plan(args) {
         check_stopped(&inspection)?;
     }
+    inspection.take_snapshot();
     inspection.read_zookeeper(context);
     if args.stop {
         let checked = check_shutdown(context, &inspection, args.grace);
@@ -79,83 +85,183 @@ fn start(
     } else {
         Depth::Batches
     };
-    let once = ReadOnce::of(&inspection.log_dirs);
-    let check = StartCheck::run_rules(run.context, inspection, depth);
-    let line = check
-        .broker()
-        .run_line(run.context, "preflight", check.reading);
-    write_json(run, Some(&line), &check.by_rules)?;
-    let plan = match check.spec(run.context) {
-        Some(spec) => Some(make_plan(spec, |line| run.progress_line(line))?.plan),
-        None => None,
+    let (context, reading) = (run.context, depth.reading(inspection));
+    if reading != Reading::Structure {
+        inspection.ask_cluster(context);
+    }
+    let line = inspection.run_line(context, "preflight", reading);
+    write_json(run, Some(&line), &[])?;
+    let mut printer = Printer {
+        run,
+        wants_step: !wants_plan(args),
+        early_step: None,
     };
-    let result = check.result(run.context, plan.as_ref());
-    drop(once);
-    let verdict = result.assessment.verdict;
-    let mut listed = result.problems.clone();
-    let is_running = running_broker(check.broker()).is_some();
-    let (style, headline) = if is_running && verdict != StartVerdict::DoNotStart {
-        listed.retain(|it| it.finding.code != FindingCode::LockHeld);
-        (Style::Plain, RUNNING.to_owned())
-    } else {
-        (verdict_style(verdict), result.assessment.headline())
-    };
-    if run.json {
-        run.note(&printable(&headline))?;
-    } else {
-        write_answer(run.out, style, &headline)?;
-        write_last_stop(run.out, check.last_stop.as_ref())?;
-        write_findings(run.out, &listed, Occasion::Startup, layout())?;
-        write_account(run.out, &result.loss)?;
-        let settings = &run.context.settings;
+    let Checked {
+        report, by_rules, ..
+    } = check(
+        &HostFacts::read(context, inspection, Ports::Try),
+        depth,
+        &mut printer,
+    )?;
+    if !run.json {
+        write_account(run.out, &report.loss)?;
+        let settings = &context.settings;
         if settings.config.is_none()
             && settings.log_dirs.is_none()
             && !crate::cli::output::verbose()
         {
-            let found = &check.broker().candidate;
-            writeln!(run.out, "\nChecked: {}", printable(&found.label()))?;
+            writeln!(
+                run.out,
+                "\nChecked: {}",
+                printable(&inspection.candidate.label())
+            )?;
         }
         write_provenance(run.out, &line)?;
     }
     if wants_plan(args) {
-        return fix(run, &check);
+        return fix(run, inspection, &by_rules);
     }
-    let exit = result.exit(match args.fail_on {
+    let policy = match args.fail_on {
         None => FailPolicy::Findings,
         Some(FailOn::Loss) => FailPolicy::Loss,
         Some(FailOn::Warning) => FailPolicy::Warning,
-    });
-    write_json(run, None, &result.by_partitions)?;
-    // Finding the step can take as long as reading the damaged partitions.
-    run.out.flush()?;
-    let context = run.context;
-    let mut progress = ScanProgress(|line| run.progress_line(line));
-    let next = check
-        .next_step(context, (&result, plan.map(Arc::new)), &mut progress)
-        .shown;
+    };
+    let exit = policy.exit(&report, depth);
     if run.json {
-        let mut advice =
-            Advice::of(&next, Some(&result.loss)).with_last_stop(check.last_stop.as_ref());
-        advice.set_verdict(&result.assessment);
+        let mut advice = Advice::of(report.next_step(), Some(&report.loss))
+            .with_last_stop(report.last_stop.as_ref());
+        advice.set_verdict(&report.assessment);
         JsonReport::new(run.out).end(&Summary {
             exit,
             advice,
             ..Summary::empty()
         })?;
     } else {
-        write_next_step(run.out, &next)?;
+        write_next_step(run.out, report.next_step())?;
     }
     Ok(exit)
+}
+
+/// Shows only the progress of a check.
+pub(super) struct CheckProgress {
+    pub(super) wants_step: bool,
+}
+
+impl Observer for CheckProgress {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        follow(handle, |_| Ok(()))
+    }
+}
+
+impl CheckObserver for CheckProgress {
+    fn wants_step(&self) -> bool {
+        self.wants_step
+    }
+}
+
+/// Prints each part of a report as soon as it is known.
+struct Printer<'a, 'r> {
+    run: &'a mut PlanRun<'r>,
+    wants_step: bool,
+    /// The note about a step that need not wait for the scan.
+    early_step: Option<String>,
+}
+
+impl Observer for Printer<'_, '_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        follow(handle, |line| self.run.progress_line(line))
+    }
+}
+
+impl CheckObserver for Printer<'_, '_> {
+    fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        if let Some(note) = self
+            .early_step
+            .take()
+            .filter(|_| outlasts(&handle, EARLY_STEP_DELAY))
+        {
+            self.run.note(&printable(&note))?;
+            self.run.out.flush()?;
+        }
+        self.follow(handle)
+    }
+
+    fn on_partial(&mut self, partial: &Checked) -> Result<(), OpError> {
+        let report = &partial.report;
+        match (report.stage, &report.next) {
+            (Stage::Rules, None) => write_json(self.run, None, &report.problems)?,
+            (Stage::Rules, Some(_)) => self.early_step = early_step(report),
+            _ => write_verdict(self.run, partial)?,
+        }
+        Ok(self.run.out.flush()?)
+    }
+
+    fn wants_step(&self) -> bool {
+        self.wants_step
+    }
+}
+
+/// Waits for at most `time`, and returns whether the scan is still running.
+fn outlasts(handle: &PlanHandle, time: Duration) -> bool {
+    let start = Instant::now();
+    while let Some(left) = time.checked_sub(start.elapsed()) {
+        if let Err(RecvTimeoutError::Disconnected) = handle.events().recv_timeout(left) {
+            return false;
+        }
+    }
+    true
+}
+
+fn early_step(report: &HostReport) -> Option<String> {
+    let step = report.next_step();
+    let verdict = report.verdict().map(|_| report.assessment.headline() + " ");
+    let command = step
+        .command()
+        .map(|it| format!(" Stop the scan with Ctrl-C, and run: {it}"));
+    Some(format!(
+        "{}This step need not wait for the scan: {}{}",
+        verdict.unwrap_or_default(),
+        step.text()?,
+        command.unwrap_or_default()
+    ))
+}
+
+/// Prints the verdict, and the problems that have not been printed yet.
+fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError> {
+    let report = &checked.report;
+    let verdict = report.assessment.verdict;
+    let mut listed = report.problems.clone();
+    let is_running = listed.iter().any(|it| report.is_own_lock(it));
+    let (style, headline) = if is_running && verdict != StartVerdict::DoNotStart {
+        listed.retain(|it| !report.is_own_lock(it));
+        (Style::Plain, RUNNING.to_owned())
+    } else {
+        (verdict_style(verdict), report.assessment.headline())
+    };
+    if run.json {
+        run.note(&printable(&headline))?;
+        listed.truncate(listed.len().saturating_sub(checked.skipped));
+        listed.retain(|it| it.rule == LOG_RULE || !checked.by_rules.contains(it));
+        return write_json(run, None, &listed);
+    }
+    write_answer(run.out, style, &headline)?;
+    write_last_stop(run.out, report.last_stop.as_ref())?;
+    Ok(write_findings(
+        run.out,
+        &listed,
+        Occasion::Startup,
+        layout(),
+    )?)
 }
 
 /// Prints the result of `--stop` or `--failed`. Their notes are part of the answer, so none is hidden.
 fn write_checked(
     run: &mut PlanRun<'_>,
     inspection: &Inspection,
-    checked: &Checked,
+    checked: &stop::Checked,
     occasion: Occasion,
 ) -> Result<Exit, OpError> {
-    let Checked { headline, problems } = checked;
+    let stop::Checked { headline, problems } = checked;
     let line = inspection.run_line(run.context, "preflight", Reading::Structure);
     let exit = exit_of(problems);
     if run.json {
@@ -189,12 +295,17 @@ fn write_json(
 }
 
 /// Plans the repairs, and applies them on request.
-fn fix(run: &mut PlanRun<'_>, check: &StartCheck<'_>) -> Result<Exit, OpError> {
-    run.unfixed_problems = check.unrepairable();
+fn fix(
+    run: &mut PlanRun<'_>,
+    inspection: &Inspection,
+    problems: &[Problem],
+) -> Result<Exit, OpError> {
+    let remains = |it: &&Problem| it.finding.severity > Severity::Routine && it.fixes.is_empty();
+    run.unfixed_problems = problems.iter().filter(remains).count();
     if !run.json {
         writeln!(run.out)?;
     }
-    let exit = run.plan_and_show(check.broker())?;
+    let exit = run.plan_and_show(inspection)?;
     if run.unfixed_problems > 0 {
         let problems = plural(run.unfixed_problems as u64, "problem", "problems");
         run.note(&format!(

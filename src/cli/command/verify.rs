@@ -7,19 +7,21 @@ use super::findings::{
     layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
 };
 use super::plan_run::PlanRun;
+use super::preflight::CheckProgress;
 use crate::cli::args::VerifyArgs;
 use crate::cli::output::{self, Style};
-use crate::cli::planning::{ScanProgress, make_plan};
+use crate::cli::planning::follow;
 use crate::cli::report::{Advice, JsonReport, Line, ProgressReport, Report, Summary, VerifiedLine};
 use crate::cli::signals::StopSignal;
 use crate::engine::{Reading, VerifiedLog};
 use crate::format::file_name::DirName;
 use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
+use crate::ops::check::{Depth, HostFacts, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::request::Request;
-use crate::ops::preflight::start::{Depth, StartCheck};
+use crate::ops::preflight::Ports;
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
 use crate::present::findings::{Occasion, code_name};
@@ -38,6 +40,10 @@ pub(in crate::cli) fn verify(
         return Ok(exit);
     }
     let mut inspection = Inspection::open(context, ReadWhileRunning::ReadBatches)?;
+    // A running broker deletes segments while a long verification reads others.
+    if inspection.presence.is_down() {
+        inspection.take_snapshot();
+    }
     let wants_plan = args.fix || answers.apply;
     if wants_plan {
         check_stopped(&inspection)?;
@@ -86,12 +92,16 @@ fn read(
     args: &VerifyArgs,
 ) -> Result<VerifyResult, OpError> {
     let context = run.context;
-    let listing = make_plan(inspection.structure_spec(context), |_| Ok(()))?.plan;
+    let listing = follow(
+        inspection.start_plan(inspection.structure_spec(context))?,
+        |_| Ok(()),
+    )?
+    .plan;
     let verification =
         Verification::prepare(context, inspection, &listing, &args.partition, args.resume)?;
     let stop = StopSignal::on_signals();
     let mut progress = ProgressReport::start();
-    let result = verification.run(|handle| {
+    verification.run(|handle| {
         if stop.was_received() {
             handle.cancel();
         }
@@ -99,9 +109,7 @@ fn read(
             Some(line) => run.progress_line(line),
             None => Ok(()),
         }
-    });
-    progress.end();
-    result
+    })
 }
 
 fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {
@@ -137,12 +145,16 @@ fn next_step(
     } else if result.exit() == Exit::Ok {
         return Ok(NextStep::NOTHING);
     }
-    let mut progress = ScanProgress(|_| Ok(()));
+    let mut progress = CheckProgress { wants_step: true };
     // A salvage rewrites the indexes of its segments, so the damage comes first.
     let of_broker =
         if inspection.presence.is_down() && (wrong.is_empty() || result.unrepairable() > 0) {
-            let check = StartCheck::run_rules(context, inspection, Depth::Batches);
-            check.finish(context, &mut progress)?.1.shown
+            inspection.ask_cluster(context);
+            let facts = HostFacts::read(context, inspection, Ports::Try);
+            check(&facts, Depth::Batches, &mut progress)?
+                .report
+                .next_step()
+                .clone()
         } else {
             NextStep::NOTHING
         };

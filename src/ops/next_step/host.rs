@@ -21,13 +21,14 @@ use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
-use crate::plan::TruncationTarget;
 use crate::plan::loss::{Cause, LossAccount, RecordState, Unchecked};
 use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
+use crate::plan::{OnLoss, TruncationTarget};
 use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
-use crate::present::start_verdict::{BATCHES_UNREAD, HALF_SPLIT, Impact};
+use crate::present::offline::options::PartitionRepairs;
+use crate::present::start_verdict::{BATCHES_UNREAD, HALF_SPLIT, Impact, is_unreadable};
 use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::present::text::with_period;
 
@@ -41,7 +42,7 @@ pub(crate) struct Situation<'a> {
 }
 
 /// A step that may settle some problems.
-enum Candidate {
+pub(super) enum Candidate {
     /// The step, what it does, and the code of the problem.
     Try(Box<Step>, String, FindingCode),
     Decided(Box<Proposal>),
@@ -93,6 +94,8 @@ pub(crate) fn drop_covered_advice<'f>(
 
 impl Advisor<'_> {
     /// Returns the step that brings the broker closest to a safe start, and loses the least.
+    ///
+    /// Without a scan, it tries no repair that reads batches, and names the check that does.
     pub(crate) fn for_broker(&mut self, found: Situation<'_>) -> Proposal {
         let proposal = self.for_files(found);
         let code = code_name(FindingCode::OtherReplicas);
@@ -101,6 +104,14 @@ impl Advisor<'_> {
         let election = waits
             .then(|| propose_election(&self.context, self.inspection, (found.problems, &code)));
         election.flatten().map_or(proposal, Proposal::from)
+    }
+
+    /// Returns the step that is needed whatever a scan will find, if there is one.
+    pub(crate) fn before_scan(&mut self, found: Situation<'_>) -> Option<Proposal> {
+        let is_certain = found.blocking().any(|it| remedy(it) == Remedy::Host)
+            || found.serious().any(|it| remedy(it) == Remedy::FreeSpace);
+        let is_readable = !found.blocking().any(is_unreadable);
+        (is_certain && is_readable).then(|| self.for_files(found))
     }
 
     fn for_files(&mut self, found: Situation<'_>) -> Proposal {
@@ -124,6 +135,9 @@ impl Advisor<'_> {
             let code = code_name(split.finding.code);
             return NextStep::outside(Some(&code), &split.finding.next).into();
         }
+        if self.scan.is_none() && !files.is_empty() {
+            return self.find_repair(FindingCode::Unreadable);
+        }
         if let Some(proposal) = self.repair_unreadable(found, &files) {
             return proposal;
         }
@@ -131,6 +145,7 @@ impl Advisor<'_> {
             Self::fix,
             Self::metadata,
             Self::indexes,
+            Self::refetch,
             Self::gap_at_end,
             Self::recovery,
         ];
@@ -223,6 +238,10 @@ impl Advisor<'_> {
             Ok(inspection) => inspection,
             Err(error) => return Proposal::outside(&error),
         };
+        inspection.take_snapshot();
+        if self.inspection.skips_batches() {
+            inspection.skip_batches();
+        }
         inspection.ask_cluster(&self.context);
         Advisor::new(&self.context, &inspection, None, &mut self.observer)
             .free_space(&dir, shortage(&inspection, found.facts, &dir, 0))
@@ -268,6 +287,9 @@ impl Advisor<'_> {
             .filter_map(|it| it.partition().cloned())
             .collect::<BTreeSet<_>>();
         partitions.first()?;
+        if self.scan.is_none() {
+            return Some(Candidate::Decided(self.find_repair(code).into()));
+        }
         let step = self.step(Request::RebuildIndexes(
             partitions.into_iter().collect::<Vec<_>>(),
             wrong,
@@ -291,28 +313,32 @@ impl Advisor<'_> {
 
     fn recovery(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let problems = found.serious().filter(|it| remedy(it) == Remedy::Recover);
-        let code = problems
-            .clone()
-            .max_by_key(|it| it.finding.severity)?
-            .finding
-            .code;
-        let mut base = Recovery::default();
+        // Among warnings, damage that Kafka would refetch matters most.
+        let worst = problems.map(|it| &it.finding).max_by_key(|it| {
+            (
+                it.severity,
+                it.severity == Severity::Warning && it.damage.is_some(),
+            )
+        })?;
+        let code = worst.code;
         if self.scan.is_none() {
-            // Without a scan, only the partitions that are known to be damaged are read.
-            let damaged = problems.filter(|it| it.finding.severity >= Severity::Loss);
-            let names = damaged.filter_map(|it| it.partition.as_deref());
-            base.partitions = names
-                .filter_map(|it| DirName::parse(it).partition().cloned())
-                .collect();
-            base.partitions.sort();
-            base.partitions.dedup();
-            base.partitions.first()?;
+            return (worst.severity >= Severity::Loss)
+                .then(|| Candidate::Decided(self.find_repair(code).into()));
         }
-        match self.repair_step(base) {
+        match self.repair_step(Recovery::default()) {
             // Recovering the other partitions does not bring the start closer.
             Ok(RepairStep::Recover(..) | RepairStep::Wait(_)) if self.is_beyond_repair() => None,
             Ok(RepairStep::Recover(step, action) | RepairStep::Salvage(step, action)) => {
-                Some(Candidate::Try(step, action, code))
+                let salvages = |it: &PartitionRepairs| {
+                    it.best().is_some_and(|it| it.decision == OnLoss::Salvage)
+                };
+                let is_optional = found.serious().all(|it| Impact::of(it) > Impact::Damage);
+                let why = if is_optional && self.repairs.iter().any(salvages) {
+                    ", which is faster than refetching"
+                } else {
+                    ""
+                };
+                Some(Candidate::Try(step, action + why, code))
             }
             Ok(RepairStep::Wait(proposal)) => Some(Candidate::Decided(proposal)),
             Ok(RepairStep::Nothing) => None,
@@ -376,6 +402,9 @@ impl Advisor<'_> {
         if found.has_unread_batches() {
             return self.check_batches();
         }
+        if let Some(first) = super::refetch::before_start(found) {
+            return first;
+        }
         let with_rule = |rule| found.problems.iter().find(|it| it.rule == rule);
         if let Some(problem) = with_rule(FIRST_LEADER) {
             return outside(problem);
@@ -397,6 +426,12 @@ impl Advisor<'_> {
             return Some(format!("docker start {}", crate::terms::shell::quote(name)));
         }
         Some(UnitCommands::of(self.inspection.candidate.unit.as_ref()?).start)
+    }
+
+    fn find_repair(&self, code: FindingCode) -> Proposal {
+        let options = repeated_options(&self.context);
+        let text = format!("Find the repair that loses the least: krescue{options} preflight");
+        NextStep::outside(Some(&code_name(code)), text).into()
     }
 
     fn check_batches(&self) -> Proposal {

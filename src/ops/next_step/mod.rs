@@ -3,6 +3,7 @@
 mod by_hand;
 mod failing_disk;
 mod host;
+mod refetch;
 mod refusal;
 mod remedy;
 mod repair;

@@ -2,7 +2,6 @@
 //! state.
 
 use crate::cluster::PartitionImage;
-use crate::disk::RealStorage;
 use crate::engine::read_follower_logs;
 use crate::format::quorum_state::QuorumState;
 use crate::ops::broker::Inspection;
@@ -17,7 +16,7 @@ pub(super) fn ends(inspection: &Inspection, facts: &StartupFacts) -> Option<Vec<
         return None;
     }
     let image = facts.image.as_ref();
-    let logs = read_follower_logs(&RealStorage, &inspection.log_dirs).into_iter();
+    let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs).into_iter();
     let end = logs.map(|(partition, held)| ReplicaEnd {
         isr: image
             .and_then(|image| image.partition(&partition))

@@ -3,40 +3,32 @@
 //! The status uses no network and binds no port. The only batches that it reads are the last headers of each partition, on
 //! request and only while the broker is stopped.
 
-mod decisions;
 mod log_ends;
 pub(crate) mod merge;
 pub(crate) mod textfile;
-mod verdict;
 
 use std::path::{Path, PathBuf};
 
-use self::decisions::OpenDecisions;
 use crate::engine::{JobState, JobSummary, LiveStore, list_jobs};
-use crate::log::{FindingCode, Severity};
+use crate::log::Severity;
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
 use crate::ops::broker::facts::metadata_lines;
-use crate::ops::broker::inspection::{broken_dir, has_problems};
+use crate::ops::broker::inspection::broken_dir;
 use crate::ops::broker::{Inspection, Presence};
-use crate::ops::next_step::{Advisor, Situation, drop_covered_advice};
-use crate::ops::offline::account::{Books, Effort};
-use crate::ops::offline::inventory::Inventory;
-use crate::ops::offline::prepare::Unobserved;
-use crate::ops::offline::{killed_job_advice, repeated_options};
-use crate::ops::preflight::checks::{log_problems, version_check};
-use crate::ops::preflight::facts::next_startup_problems;
-use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::check::{
+    CheckObserver, Checked, Depth, HostFacts, OpenDecisions, check, exit_of, version_check,
+};
+use crate::ops::offline::killed_job_advice;
+use crate::ops::preflight::Ports;
 use crate::ops::scan::host_problems;
-use crate::ops::startup::last_stop::problems_and_last_stop;
-use crate::ops::startup::probe::{StartupProbe, probe_startup};
-use crate::ops::{Context, Exit, clock};
+use crate::ops::startup::probe::StartupProbe;
+use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::{LossAccount, Outlook};
+use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
-use crate::present::next_step::NextStep;
-use crate::present::start_verdict::{Assessment, LOG_RULE, StartVerdict, problem_of};
-use crate::present::startup::last_stop::LastStop;
+use crate::present::host_report::HostReport;
+use crate::present::start_verdict::Assessment;
 use crate::present::startup::summary::status_boot;
 use crate::present::status::situation::{failure, state_text};
 use crate::present::status::{
@@ -61,81 +53,40 @@ pub(crate) struct StatusReport {
     pub(crate) state_text: String,
     /// The problems that are more than harmless notes, and the assumption about the Kafka version if one was made.
     pub(crate) problems: Vec<Problem>,
-    /// What is known to be lost if the broker starts now.
-    pub(crate) loss: LossAccount,
     pub(crate) exit: Exit,
-    pub(crate) last_stop: Option<LastStop>,
-    facts: StartupFacts,
-    assessed: Vec<Problem>,
+    pub(crate) host: HostReport,
 }
 
-impl StatusReport {
-    /// Chooses the next step. If that is a repair, its trial plan reads the partitions that are known to be damaged.
-    pub(crate) fn next_step(&self, context: &Context, inspection: &Inspection) -> NextStep {
-        if self.status.boot.is_some() {
-            let text = format!(
-                "Follow the startup: krescue{} watch",
-                repeated_options(context)
-            );
-            return NextStep::outside(None, text);
-        }
-        let situation = Situation {
-            facts: &self.facts,
-            problems: &self.assessed,
-            loss: &self.loss,
-        };
-        Advisor::new(context, inspection, None, &mut Unobserved)
-            .for_broker(situation)
-            .shown
-    }
-}
-
-/// Inspects a broker. `listing` is a plan made from [`Inspection::structure_spec`].
+/// Checks the names and sizes of a broker, and adds its totals and its unfinished work.
+///
+/// # Errors
+///
+/// Those of [`check`].
 pub(crate) fn inspect(
     context: &Context,
-    inspection: &Inspection,
-    listing: &RecoveryPlan,
+    inspection: &mut Inspection,
     log_ends: LogEnds,
-) -> StatusReport {
-    // The stored plans are as large as the facts, so they are read and freed first.
-    let decisions = OpenDecisions::of(context, inspection, listing);
-    let facts = startup_facts(
-        context,
-        inspection,
-        Ports::Look.if_stopped(&inspection.presence),
-    );
-    let (by_rules, last_stop) = if inspection.presence.is_running() {
-        (next_startup_problems(inspection, &facts), None)
-    } else {
-        problems_and_last_stop(context, inspection, &facts)
-    };
-    let found = Problems::collect(inspection, listing, by_rules);
-    let assessed = verdict::problems(inspection, &found.assessed, decisions.as_ref());
-    let books = Books {
-        context,
-        inspection,
-        inventory: Inventory::of(inspection, &facts),
-    };
-    let known = books.account(Some(listing), Outlook::StartNow, Effort::Given);
-    let mut loss = LossAccount {
-        entries: decisions
-            .as_ref()
-            .map(|it| it.loss.clone())
-            .unwrap_or_default(),
-        unchecked: known.unchecked,
-    };
-    loss.merge(known.entries);
-    let is_stopped = !inspection.presence.is_running();
-    let assessment = is_stopped.then(|| Assessment::of(&assessed).with_account(&loss));
-    let verdict = assessment.as_ref().map(|it| it.verdict);
-    let exit = if found.is_serious() || verdict == Some(StartVerdict::DoNotStart) {
-        Exit::Findings
-    } else {
-        Exit::Ok
-    };
+    observer: &mut dyn CheckObserver,
+) -> Result<StatusReport, OpError> {
+    inspection.take_snapshot();
+    inspection.skip_batches();
+    let inspection = &*inspection;
+    let facts = HostFacts::read(context, inspection, Ports::Look);
+    let mut checked = check(&facts, Depth::Structure, observer)?;
+    let (facts, host) = (facts.startup, &checked.report);
+    let listing = checked
+        .plan
+        .as_deref()
+        .ok_or_else(|| OpError::failed("the log dirs were not listed"))?;
+    checked.by_rules.retain(|it| !host.is_own_lock(it));
+    let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !host.is_own_lock(it);
+    let shown = host.problems.iter().filter(is_shown).cloned();
+    let problems: Vec<_> = shown.chain(version_check(inspection)).collect();
+    let exit = exit_of(&problems);
+    let assessment = (!inspection.presence.is_running()).then_some(&host.assessment);
     let unreadable = inspection.unreadable_dirs(&facts);
-    let seen = probe_startup(inspection, listing);
-    let (state, progress) = if let StartupProbe::Starting(report) = &seen {
+
+    let (state, progress) = if let StartupProbe::Starting(report) = &checked.probe {
         (starting_text(report), Some(status_boot(report)))
     } else {
         let text = state_text(&inspection.presence.summary(), listing, &unreadable);
@@ -153,10 +104,10 @@ pub(crate) fn inspect(
         .unwrap_or_default();
     let running = jobs.iter().filter(|job| job.state == JobState::Running);
     let status = Status {
-        situation: alarm(inspection, &found, decisions.as_ref()).unwrap_or_else(|| state.clone()),
-        verdict,
-        verdict_text: assessment.as_ref().map(Assessment::headline),
-        damaged: found.assessed.iter().filter_map(KnownDamage::of).collect(),
+        situation: alarm(inspection, &checked).unwrap_or_else(|| state.clone()),
+        verdict: assessment.map(|it| it.verdict),
+        verdict_text: assessment.map(Assessment::headline),
+        damaged: host.problems.iter().filter_map(KnownDamage::of).collect(),
         logs: total(partitions().count() as u64),
         segments: total(partitions().map(|log| log.segments.len() as u64).sum()),
         bytes: total(partitions().map(segment_bytes).sum()),
@@ -165,11 +116,12 @@ pub(crate) fn inspect(
             .iter()
             .map(|it| it.display().to_string())
             .collect(),
-        findings: found.listed.len() as u64,
-        preflight: PreflightCounts::of(&found.by_rules),
+        findings: (host_problems(inspection, listing).len()
+            + partitions().flat_map(|log| &log.findings).count()) as u64,
+        preflight: PreflightCounts::of(&checked.by_rules),
         crash_cost_bytes: total(crash_cost(&facts, inspection.presence.is_running())),
-        undecided_asks: decisions.as_ref().and_then(OpenDecisions::count),
-        booting: seen.is_starting(),
+        undecided_asks: checked.decisions.as_ref().and_then(OpenDecisions::count),
+        booting: checked.probe.is_starting(),
         boot: progress,
         not_seen: not_checked(context, inspection, &facts, ends.is_some()),
         metadata: metadata(inspection),
@@ -187,16 +139,13 @@ pub(crate) fn inspect(
             .flatten(),
         exit: exit.code(),
     };
-    StatusReport {
+    Ok(StatusReport {
         status,
         state_text: state,
-        problems: found.into_shown(inspection),
-        loss,
-        facts,
-        assessed,
+        problems,
         exit,
-        last_stop,
-    }
+        host: checked.report,
+    })
 }
 
 fn starting_text(report: &BootReport) -> String {
@@ -207,79 +156,16 @@ fn starting_text(report: &BootReport) -> String {
     format!("The broker is starting: {progress}.")
 }
 
-/// The problems of a host, from its two sources.
-struct Problems {
-    by_rules: Vec<Problem>,
-    /// Every finding of the host, the log dirs and the partitions.
-    listed: Vec<Problem>,
-    /// What the verdict rests on: `by_rules`, and the findings of partitions that those do not repeat.
-    assessed: Vec<Problem>,
-}
-
-impl Problems {
-    fn collect(inspection: &Inspection, listing: &RecoveryPlan, by_rules: Vec<Problem>) -> Self {
-        let mut assessed = by_rules.clone();
-        assessed.extend(log_problems(listing, &by_rules));
-        inspection.mark_unknown(&mut assessed);
-        let of_logs = assessed.iter_mut().filter(|it| it.rule == LOG_RULE);
-        drop_covered_advice(&inspection.presence, of_logs.map(|it| &mut it.finding));
-        let mut listed = host_problems(inspection, listing);
-        for dir in &listing.log_dirs {
-            for log in &dir.partitions {
-                let found = log.findings.iter().map(|it| problem_of(it, &dir.path));
-                listed.extend(found.map(|problem| problem.partition(&log.dir_name)));
-            }
-        }
-        for problem in &mut listed {
-            problem.finding = inspection.unknown_if_denied(problem.finding.clone());
-        }
-        Self {
-            by_rules,
-            listed,
-            assessed,
-        }
-    }
-
-    fn is_serious(&self) -> bool {
-        let all = self.listed.iter().chain(&self.by_rules);
-        has_problems(all.map(|problem| &problem.finding))
-    }
-
-    fn into_shown(self, inspection: &Inspection) -> Vec<Problem> {
-        let is_serious = |problem: &Problem| problem.finding.severity > Severity::Routine;
-        let mut shown: Vec<Problem> = self.assessed.into_iter().filter(is_serious).collect();
-        // The rules report most findings of the host and the log dirs in their own words.
-        let is_repeat = |problem: &Problem| {
-            let (code, text) = (problem.finding.code, &problem.finding.text);
-            let is_same = |other| {
-                other == code || (code, other) == (FindingCode::LogDir, FindingCode::MetaProperties)
-            };
-            shown.iter().any(|it| {
-                it.finding.text == *text || (is_same(it.finding.code) && it.dir == problem.dir)
-            })
-        };
-        let mut others = self.listed;
-        others.retain(|it| it.partition.is_none() && is_serious(it) && !is_repeat(it));
-        shown.extend(others);
-        shown.extend(version_check(inspection));
-        shown
-    }
-}
-
 /// Returns what matters more than the broker's state: an open decision, or a reason why startup fails.
-fn alarm(
-    inspection: &Inspection,
-    found: &Problems,
-    decisions: Option<&OpenDecisions>,
-) -> Option<String> {
+fn alarm(inspection: &Inspection, checked: &Checked) -> Option<String> {
     let mut open = LossAccount::default();
-    open.merge(decisions.into_iter().flat_map(|it| it.loss.clone()));
+    open.merge(checked.decisions.iter().flat_map(|it| it.loss.clone()));
     let reason = account::outlook(&open, None).into_iter().next();
-    let danger = reason.map(|it| format!("{}: {it}", StartVerdict::DoNotStart.label()));
+    let danger = reason.map(|it| format!("{}: {it}", checked.report.assessment.verdict.label()));
     match (&inspection.presence, danger) {
         (Presence::Running { .. }, _) | (Presence::Unknown { .. }, None) => None,
         (_, Some(danger)) => Some(format!("{danger}. Choose a repair with krescue recover.")),
-        (Presence::Down, None) => failure(&found.by_rules, &found.listed),
+        (Presence::Down, None) => failure(&checked.by_rules, &checked.report.problems),
     }
 }
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use self::metadata::{MetadataResult, is_metadata_log, verify_metadata_log};
 use crate::engine::{
     DraftPlan, EngineError, JobEvent, LogState, PlanHandle, Reading, VerifiedLog, VerifyStore,
-    WrongIndex, is_wrong_index, plan_indexes, start_plan, verify_stamp,
+    WrongIndex, is_wrong_index, plan_indexes, verify_stamp,
 };
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
@@ -134,7 +134,7 @@ impl<'a> Verification<'a> {
             spec.state_dir = overflow_dir(self.context);
             let names = self.pending.values();
             spec.selection = Some(names.filter_map(|it| it.topic_partition.clone()).collect());
-            let handle = start_plan(spec)?;
+            let handle = self.inspection.start_plan(spec)?;
             self.follow(&handle, on_tick)?;
             match handle.join() {
                 Ok(made) => self.add_results(&made.plan),

@@ -6,6 +6,7 @@ use super::options::{PartitionRepairs, Repair};
 use super::salvage::repairs_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount, RecordState};
+use crate::plan::preflight::verdict::is_refetched;
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::loss::{age_text, decision};
 use crate::present::text::{self, with_period};
@@ -129,7 +130,9 @@ impl Trials<'_> {
             loss: LossAccount::of_log(scanned, self.holders),
             outcome: Ok(later.to_owned()),
         });
-        options.order_by_key(rank);
+        // Refetching the whole replica would be slower than starting Kafka, which refetches only its end.
+        let needs_only_end = is_refetched(scanned, &LossAccount::of_log(scanned, self.holders));
+        options.order_by_key(|it| (rank(it), needs_only_end && it.decision == OnLoss::SetAside));
         Some(options)
     }
 

@@ -63,7 +63,7 @@ fn each_check_prints_the_command_that_makes_progress() {
 }
 
 #[test]
-fn status_repairs_the_damage_that_an_earlier_check_found() {
+fn status_leads_to_the_repair_of_damage_that_an_earlier_check_found() {
     let broker = Broker::sole();
     states::flip_bit(&broker);
     broker.run("preflight").exits(3);
@@ -76,9 +76,14 @@ fn status_repairs_the_damage_that_an_earlier_check_found() {
         (&entry["first_offset"], &entry["last_offset"]),
         (&json!(157), &Value::Null)
     );
-    let step = "recover --partition plain-0 --decide plain-0=salvage";
-    assert_eq!(broker.step(&status).as_deref(), Some(step));
-    broker.follow(&status);
+    assert_eq!(broker.step(&status), None);
+    assert!(
+        status["next_text"]
+            .as_str()
+            .unwrap()
+            .ends_with(" preflight")
+    );
+    broker.follow(&broker.verdict());
     assert_eq!(broker.verdict()["verdict"], "safe_to_start");
 }
 

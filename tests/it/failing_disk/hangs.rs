@@ -1,5 +1,8 @@
 //! Commands on a broker of which one disk does not answer.
 
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+
 use serde_json::Value;
 
 use super::FailingDisk;
@@ -48,4 +51,24 @@ fn preflight_forbids_the_start_on_a_disk_that_hangs() {
 #[test]
 fn status_ends_although_every_read_hangs() {
     lines_despite("hang read /t-0\nhang read /u-0", "status", "status");
+}
+
+#[test]
+fn a_certain_step_is_printed_while_the_scan_still_runs() {
+    let Some(disk) = FailingDisk::mount() else {
+        return;
+    };
+    std::fs::remove_file(disk.tree.path("disk/recovery-point-offset-checkpoint")).unwrap();
+    disk.set(&format!("hang read {}", super::segment_path(1000)));
+    let mut command = super::command(&disk.tree, "d1,unmounted", "preflight");
+    command.stdout(Stdio::null()).stderr(Stdio::piped());
+    let mut child = command.spawn().unwrap();
+    let mut lines = BufReader::new(child.stderr.take().unwrap())
+        .lines()
+        .map(Result::unwrap);
+    let first = lines.find(|it| it.contains("START")).unwrap();
+    disk.set("");
+    assert!(first.contains("need not wait for the scan"), "{first}");
+    assert!(lines.any(|it| it.starts_with("DO NOT START")));
+    assert_eq!(child.wait().unwrap().code(), Some(3));
 }

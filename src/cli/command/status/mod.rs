@@ -9,17 +9,15 @@ use serde::Serialize;
 
 pub(super) use self::text::write_log_dirs;
 use super::findings::write_next_step;
+use super::preflight::CheckProgress;
 use crate::cli::args::StatusArgs;
-use crate::cli::planning::make_plan;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, RunLine};
-use crate::disk::ReadOnce;
 use crate::engine::Reading;
 use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates};
 use crate::ops::status::textfile::write_metrics;
 use crate::ops::status::{LogEnds, inspect};
 use crate::ops::{Context, Exit, OpError};
-use crate::present::next_step::NextStep;
 use crate::present::status::Status;
 
 /// The one line of `status --json`.
@@ -43,37 +41,35 @@ pub(in crate::cli) fn status(
         return merge::merge(input, args.json, out);
     }
     let candidate = only_candidate_with_notes(find_candidates(context)?)?;
-    let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
-    let once = ReadOnce::of(&inspection.log_dirs);
-    let listing = make_plan(inspection.structure_spec(context), |_| Ok(()))?.plan;
+    let mut inspection =
+        Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
     let log_ends = if args.json {
         LogEnds::Read
     } else {
         LogEnds::Skip
     };
-    let report = inspect(context, &inspection, &listing, log_ends);
-    drop(once);
+    // A timer that only writes the metrics must not start a trial plan.
+    let mut progress = CheckProgress {
+        wants_step: args.prometheus.is_none() || args.json,
+    };
+    let report = inspect(context, &mut inspection, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
         write_metrics(context, &inspection, &report.status, path)?;
     }
     let run = inspection.run_line(context, "status", Reading::Structure);
-    // A timer that only writes the metrics must not start a trial plan.
-    let next = if args.prometheus.is_some() && !args.json {
-        NextStep::NOTHING
-    } else {
-        report.next_step(context, &inspection)
-    };
+    let next = report.host.next_step();
     if args.json {
         let line = StatusLine {
             kind: "status",
             run: &run,
             status: &report.status,
-            advice: Advice::of(&next, Some(&report.loss)).with_last_stop(report.last_stop.as_ref()),
+            advice: Advice::of(next, Some(&report.host.loss))
+                .with_last_stop(report.host.last_stop.as_ref()),
         };
         write_json_line(out, &line)?;
     } else {
         text::write_status(out, &inspection, &report, &run)?;
-        write_next_step(out, &next)?;
+        write_next_step(out, next)?;
     }
     Ok(report.exit)
 }

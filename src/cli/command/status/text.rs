@@ -28,11 +28,11 @@ pub(super) fn write_status(
     } else {
         write_answer(out, Style::Heading, &report.state_text)?;
     }
-    write_last_stop(out, report.last_stop.as_ref())?;
+    write_last_stop(out, report.host.last_stop.as_ref())?;
     write_log_dirs(out, &status.dirs, &inspection.presence)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {
-        write_account(out, &report.loss)?;
+        write_account(out, &report.host.loss)?;
     }
     write_work(out, status)?;
     write_provenance(out, run)?;

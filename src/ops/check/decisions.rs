@@ -1,14 +1,18 @@
-//! Finds the partitions that still need a decision, according to the stored plans.
+//! Finds in the stored plans which partitions still need a decision, and which losses were decided.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use super::HostFacts;
 use crate::engine::PlanStore;
 use crate::format::file_name::PartitionFile;
+use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
-use crate::plan::loss::{Holders, LossAccount, LossEntry};
+use crate::plan::loss::{Holders, LossAccount, LossEntry, has_lost_tail};
+use crate::plan::preflight::{Problem, StartupEffect};
 use crate::plan::{FileStamp, LossDecision, OnLoss, PartitionPlan, RecoveryPlan, Verdict};
+use crate::present::start_verdict::Impact;
 use crate::terms::{Order, TopicPartition};
 
 /// How many stored plans are searched for partitions that the newest plan does not cover.
@@ -16,13 +20,13 @@ const MAX_PLANS: usize = 16;
 
 /// The partitions that need a decision, each according to the newest plan that covers it.
 #[derive(Debug, Default)]
-pub(super) struct OpenDecisions {
+pub(crate) struct OpenDecisions {
     /// The partition's name and its loss. Only partitions whose segments are unchanged since the plan are listed.
-    pub(super) open: Vec<(String, LossDecision)>,
+    open: Vec<(String, LossDecision)>,
     /// The same for decisions that were planned but not applied. Startup still deletes records of these logs.
-    pub(super) unapplied: Vec<(String, LossDecision)>,
+    unapplied: Vec<(String, LossDecision)>,
     /// What startup would delete from the partitions in `open`.
-    pub(super) loss: Vec<LossEntry>,
+    pub(crate) loss: Vec<LossEntry>,
     /// Whether a partition needed a decision, but its segments have changed since.
     changed_since: bool,
 }
@@ -90,12 +94,79 @@ impl OpenDecisions {
         }
     }
 
+    /// Adds a problem for each partition whose loss is not among `problems`.
+    pub(super) fn add_to(&self, problems: &mut Vec<Problem>) {
+        let losses = problems
+            .iter()
+            .filter(|it| Impact::of(it) == Impact::DataLoss);
+        let known: BTreeSet<_> = losses.filter_map(|it| it.partition.clone()).collect();
+        let all = self.open.iter().chain(&self.unapplied);
+        for (name, ask) in all.filter(|(name, _)| !known.contains(name)) {
+            let text = "An earlier plan found that startup deletes records of this partition. Its segments have not changed since.";
+            let mut problem =
+                Problem::new(FindingCode::SegmentDropped, StartupEffect::Nothing, text)
+                    .severity(Severity::Loss)
+                    .partition(name);
+            // After a decision, the numbers are those of the decision and not Kafka's.
+            problem.finding.lost_records = ask.lost_records.filter(|_| !ask.accepted);
+            problems.push(problem);
+        }
+    }
+
     /// Counts the open decisions. Returns `None` if that is unknown, because the partitions have changed since the last
     /// plan.
-    pub(super) fn count(&self) -> Option<u64> {
+    pub(crate) fn count(&self) -> Option<u64> {
         let known = !(self.open.is_empty() && self.changed_since);
         known.then_some(self.open.len() as u64)
     }
+}
+
+/// Accepts each lost tail of a sole replica that the last job cut on the operator's decision. Startup loses nothing more,
+/// and the operator has confirmed that loss already.
+pub(super) fn accept_confirmed_cuts(
+    facts: &HostFacts<'_>,
+    scan: &RecoveryPlan,
+    problems: &mut [Problem],
+    loss: &mut LossAccount,
+) -> Option<()> {
+    let is_open =
+        |it: &Problem| has_lost_tail(&it.finding) && it.finding.severity == Severity::Loss;
+    problems.iter().find(|it| is_open(it))?;
+    let job = facts
+        .inspection
+        .last_job(facts.context)
+        .filter(|it| it.spec.undoes.is_none())?;
+    let store = PlanStore::new(&facts.context.settings.state_dir.as_ref()?.value);
+    let applied = store.find(&job.spec.plan).ok()?.plan;
+    let ends = |log: &PartitionPlan| (log.dir_name.clone(), log.log_end_offset, log.high_watermark);
+    let decided = applied
+        .partitions()
+        .filter(|log| matches!(&log.verdict, Verdict::Ask(ask) if ask.accepted));
+    let decided: BTreeSet<_> = decided.map(ends).collect();
+    let holders = facts.inspection.holders();
+    let cut = scan.partitions().filter(|log| {
+        matches!(log.verdict, Verdict::Nothing | Verdict::Recover)
+            && decided.contains(&ends(log))
+            && log
+                .topic_partition
+                .as_ref()
+                .is_some_and(|it| holders(it).is_sole_replica())
+    });
+    let cut: BTreeMap<_, _> = cut.map(|log| (&log.dir_name, log.log_end_offset)).collect();
+    for problem in problems {
+        if is_open(problem)
+            && problem
+                .partition
+                .as_ref()
+                .is_some_and(|it| cut.contains_key(it))
+        {
+            problem.finding.accept();
+        }
+    }
+    for entry in &mut loss.entries {
+        entry.accepted |= cut.get(&entry.partition) == Some(&entry.first_offset);
+    }
+    Some(())
 }
 
 /// Checks whether the `.log` files are unchanged since the plan `then`.

@@ -1,0 +1,309 @@
+//! The one check of a stopped, starting or running broker: its problems, verdict, loss account and next step.
+
+mod decisions;
+mod exit;
+mod problems;
+
+use std::sync::Arc;
+
+pub(crate) use self::decisions::OpenDecisions;
+use self::decisions::accept_confirmed_cuts;
+pub(crate) use self::exit::{FailPolicy, exit_of};
+pub(crate) use self::problems::version_check;
+use self::problems::{add_scanned, defer_epoch_repairs, settle_refetched, skipped_checks};
+use crate::engine::{DraftPlan, PlanHandle, Reading};
+use crate::mirror::GROUPS_TOPIC;
+use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
+use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::leaders::startup::{Leadership, last_copies};
+use crate::ops::next_step::{Advisor, Proposal, Situation, Step};
+use crate::ops::offline::account::{Books, Effort};
+use crate::ops::offline::inventory::Inventory;
+use crate::ops::offline::prepare::{Observer, Unobserved};
+use crate::ops::offline::repeated_options;
+use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::startup::last_stop::problems_and_last_stop;
+use crate::ops::startup::probe::{StartupProbe, probe_startup};
+use crate::ops::{Context, OpError};
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::{Cause, Copies, LossAccount, Outlook};
+use crate::plan::preflight::{Problem, StartupFacts};
+use crate::present::host_report::{BrokerState, HostReport, Stage};
+use crate::present::next_step::NextStep;
+use crate::present::offline::options::PartitionRepairs;
+use crate::present::start_verdict::Assessment;
+use crate::present::status::segment_bytes;
+
+/// A check names the consumer groups of a loss only if their commits on disk are no larger than this. A plan always does.
+const MAX_COMMIT_BYTES: u64 = 4 << 20;
+
+/// How much of the partitions the caller wants read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Depth {
+    /// Names, sizes and small files.
+    Structure,
+    /// Also the batches that startup would read. They are read only while the broker is stopped.
+    Batches,
+}
+
+impl Depth {
+    /// Returns what a check of this depth reads of the broker.
+    pub(crate) fn reading(self, inspection: &Inspection) -> Reading {
+        if self == Self::Batches && inspection.presence.is_down() {
+            Reading::AsBoot
+        } else {
+            Reading::Structure
+        }
+    }
+}
+
+/// What a check starts from. All else is read on first use, through the inspection's snapshot.
+pub(crate) struct HostFacts<'a> {
+    pub(crate) context: &'a Context,
+    /// It proves no copy of a record unless it has asked the cluster.
+    pub(crate) inspection: &'a Inspection,
+    pub(crate) startup: StartupFacts,
+}
+
+impl<'a> HostFacts<'a> {
+    pub(crate) fn read(context: &'a Context, inspection: &'a Inspection, ports: Ports) -> Self {
+        let startup = startup_facts(context, inspection, ports.if_stopped(&inspection.presence));
+        Self {
+            context,
+            inspection,
+            startup,
+        }
+    }
+
+    fn situation<'r>(&'r self, report: &'r HostReport) -> Situation<'r> {
+        Situation {
+            facts: &self.startup,
+            problems: &report.problems,
+            loss: &report.loss,
+        }
+    }
+}
+
+/// Follows a check. [`Observer::follow`] receives the trial plans of the next step.
+pub(crate) trait CheckObserver: Observer {
+    /// Waits for the scan that the verdict rests on.
+    fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.follow(handle)
+    }
+
+    /// Takes the result so far, whenever it has grown. An error ends the check.
+    fn on_partial(&mut self, _partial: &Checked) -> Result<(), OpError> {
+        Ok(())
+    }
+
+    /// Returns whether the check chooses a next step, which takes trial plans.
+    fn wants_step(&self) -> bool {
+        true
+    }
+}
+
+impl CheckObserver for Unobserved {}
+
+/// A report, and what it was made from.
+#[derive(Debug)]
+pub(crate) struct Checked {
+    pub(crate) report: HostReport,
+    /// The problems as the preflight rules gave them.
+    pub(crate) by_rules: Vec<Problem>,
+    /// How many of the report's last problems are skipped checks.
+    pub(crate) skipped: usize,
+    /// The scan or the listing. It is `None` before the scan.
+    pub(crate) plan: Option<Arc<RecoveryPlan>>,
+    /// The request of the next step, if that is a plan.
+    pub(crate) step: Option<Step>,
+    /// The repair options that were compared.
+    pub(crate) repairs: Vec<PartitionRepairs>,
+    /// What stored plans found. They stand in for the batches if those are not read.
+    pub(crate) decisions: Option<OpenDecisions>,
+    pub(crate) probe: StartupProbe,
+}
+
+/// Runs only the preflight rules.
+pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
+    let (mut problems, last_stop) =
+        problems_and_last_stop(facts.context, facts.inspection, &facts.startup);
+    if facts.inspection.skips_batches() {
+        defer_epoch_repairs(facts.context, &mut problems);
+    }
+    HostReport {
+        stage: Stage::Rules,
+        broker: match facts.inspection.presence {
+            Presence::Down => BrokerState::Stopped,
+            Presence::Running { .. } => BrokerState::Running,
+            Presence::Unknown { .. } => BrokerState::Unknown,
+        },
+        assessment: Assessment::of(&problems),
+        problems,
+        loss: LossAccount::default(),
+        last_stop,
+        next: None,
+    }
+}
+
+/// Checks a broker.
+///
+/// # Errors
+///
+/// The scan failed or was cancelled, or `observer` returned an error.
+pub(crate) fn check(
+    facts: &HostFacts<'_>,
+    depth: Depth,
+    observer: &mut dyn CheckObserver,
+) -> Result<Checked, OpError> {
+    let (context, inspection) = (facts.context, facts.inspection);
+    let reading = depth.reading(inspection);
+    let is_scan = reading != Reading::Structure;
+    let report = check_rules(facts);
+    let mut checked = Checked {
+        by_rules: report.problems.clone(),
+        report,
+        skipped: 0,
+        plan: None,
+        step: None,
+        repairs: Vec::new(),
+        decisions: None,
+        probe: StartupProbe::Unknown,
+    };
+    observer.on_partial(&checked)?;
+    if is_scan && observer.wants_step() {
+        let mut advisor = Advisor::new(context, inspection, None, observer);
+        if let Some(proposal) = advisor.before_scan(facts.situation(&checked.report)) {
+            checked.set_step(proposal);
+            observer.on_partial(&checked)?;
+        }
+    }
+    let mut spec = inspection.spec(context);
+    spec.reading = reading;
+    let plan = observer.scan(inspection.start_plan(spec)?)?.plan;
+    checked.probe = probe_startup(inspection, &plan);
+    if checked.probe.is_starting() == Some(true) {
+        checked.report.broker = BrokerState::Starting;
+    }
+    if !is_scan {
+        checked.decisions = OpenDecisions::of(context, inspection, &plan);
+    }
+    let plan = Arc::new(plan);
+    checked.plan = Some(Arc::clone(&plan));
+    let books = Books {
+        context,
+        inspection,
+        inventory: Inventory::of(inspection, &facts.startup),
+    };
+    checked.judge(facts, &books, &plan, reading);
+    observer.on_partial(&checked)?;
+    if is_scan && commit_bytes(&plan) <= MAX_COMMIT_BYTES {
+        books.name_groups(&mut checked.report.loss, Some(&plan));
+    }
+    if checked.report.broker == BrokerState::Starting {
+        let text = format!(
+            "Follow the startup: krescue{} watch",
+            repeated_options(context)
+        );
+        checked.set_step(NextStep::outside(None, text).into());
+    } else if observer.wants_step() {
+        let mut advisor = Advisor::new(context, inspection, is_scan.then_some(plan), observer);
+        let proposal = advisor.for_broker(facts.situation(&checked.report));
+        checked.repairs = advisor.repairs;
+        checked.set_step(proposal);
+    }
+    checked.report.stage = Stage::Complete;
+    Ok(checked)
+}
+
+impl Checked {
+    fn set_step(&mut self, proposal: Proposal) {
+        self.report.next = Some(proposal.shown);
+        self.step = proposal.step;
+    }
+
+    /// Completes the problems and the loss account with what `plan` has read, and gives the verdict.
+    fn judge(
+        &mut self,
+        facts: &HostFacts<'_>,
+        books: &Books<'_>,
+        plan: &RecoveryPlan,
+        reading: Reading,
+    ) {
+        let (context, inspection) = (facts.context, facts.inspection);
+        let problems = &mut self.report.problems;
+        add_scanned(facts, plan, problems);
+        let (leadership, effort) = match reading {
+            Reading::Structure => (Leadership::default(), Effort::Given),
+            _ => (
+                Leadership::assess(context, (inspection, &facts.startup), Some(plan)),
+                Effort::Full,
+            ),
+        };
+        let mut loss = books.account(Some(plan), Outlook::StartNow, effort);
+        if let Some(decisions) = self
+            .decisions
+            .as_ref()
+            .filter(|_| !inspection.presence.is_running())
+        {
+            decisions.add_to(problems);
+            // A stored plan has counted the records, so its entries take precedence.
+            let listed = std::mem::replace(&mut loss.entries, decisions.loss.clone());
+            loss.merge(listed);
+        }
+        accept_confirmed_cuts(facts, plan, problems, &mut loss);
+        settle_refetched(plan, &loss, problems);
+        problems.extend(last_copies(context, Some(plan), &loss));
+        leadership.settle(problems);
+        problems.extend(leadership.problems);
+        if inspection.presence.is_down() {
+            let missing = MissingRecords::find(
+                context,
+                inspection,
+                &facts.startup,
+                Some(plan),
+                self.report.last_stop.as_ref(),
+            );
+            problems.extend(missing.problems);
+            loss.merge(missing.losses);
+        }
+        let skipped = skipped_checks(inspection, reading, &self.by_rules);
+        self.skipped = skipped.len();
+        problems.extend(skipped);
+        loss.merge(leadership.losses);
+        let mut assessment = Assessment::of(problems).with_account(&loss);
+        if reading == Reading::Structure
+            && loss
+                .of_cause(Cause::StartupRecovery)
+                .any(|it| it.other_copies == Copies::Unknown)
+        {
+            assessment.reason += ". The other brokers were not asked for a copy";
+        }
+        self.report.assessment = assessment;
+        self.report.loss = loss;
+        self.report.stage = Stage::Scanned;
+    }
+}
+
+/// Returns the size of the partitions in which consumer groups commit.
+fn commit_bytes(plan: &RecoveryPlan) -> u64 {
+    let logs = plan.partitions().filter(|log| {
+        log.topic_partition
+            .as_ref()
+            .is_some_and(|it| it.topic == GROUPS_TOPIC)
+    });
+    logs.map(segment_bytes).sum()
+}
+
+/// Inspects the broker of `earlier` again, and checks its names and sizes.
+pub(crate) fn check_structure(
+    context: &Context,
+    earlier: &Inspection,
+) -> Result<HostReport, OpError> {
+    let candidate = earlier.candidate.clone();
+    let mut inspection =
+        Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)?;
+    inspection.take_snapshot();
+    inspection.read_zookeeper(context);
+    let facts = HostFacts::read(context, &inspection, Ports::Try);
+    Ok(check(&facts, Depth::Structure, &mut Unobserved)?.report)
+}

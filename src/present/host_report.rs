@@ -1,0 +1,76 @@
+//! The result of checking a broker. The commands, the metrics and the dashboard show it, and judge nothing themselves.
+
+use std::path::Path;
+
+use super::next_step::NextStep;
+use super::start_verdict::{Assessment, Impact, StartVerdict};
+use super::startup::last_stop::LastStop;
+use crate::log::{FindingCode, Severity};
+use crate::plan::loss::{LossAccount, has_lost_tail};
+use crate::plan::preflight::Problem;
+
+/// How far a check has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Stage {
+    /// The preflight rules have run. No partition has been scanned.
+    Rules,
+    /// The verdict is final. The next step is being chosen.
+    Scanned,
+    Complete,
+}
+
+/// What the broker was doing when it was checked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BrokerState {
+    Stopped,
+    Starting,
+    Running,
+    Unknown,
+}
+
+/// What a check has found so far. Unless the broker is stopped, the verdict is about its next startup.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct HostReport {
+    pub(crate) stage: Stage,
+    pub(crate) broker: BrokerState,
+    /// Every problem, followed by the checks that were skipped.
+    pub(crate) problems: Vec<Problem>,
+    pub(crate) assessment: Assessment,
+    /// What is lost if the broker starts now.
+    pub(crate) loss: LossAccount,
+    pub(crate) last_stop: Option<LastStop>,
+    /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
+    pub(crate) next: Option<NextStep>,
+}
+
+impl HostReport {
+    /// Returns the verdict, or `None` while the scan can still change it.
+    pub(crate) fn verdict(&self) -> Option<StartVerdict> {
+        // Whether a lost tail forbids the start depends on who leads.
+        let forbids =
+            |it: &Problem| Impact::of(it) <= Impact::DataLoss && !has_lost_tail(&it.finding);
+        (self.stage > Stage::Rules || self.problems.iter().any(forbids))
+            .then_some(self.assessment.verdict)
+    }
+
+    /// Returns the next step, which is to do nothing if none was chosen.
+    pub(crate) fn next_step(&self) -> &NextStep {
+        static NOTHING: NextStep = NextStep::NOTHING;
+        self.next.as_ref().unwrap_or(&NOTHING)
+    }
+
+    /// Returns a log dir whose volume lacks space.
+    pub(crate) fn full_dir(&self) -> Option<&Path> {
+        let is_full = |it: &&Problem| {
+            it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine
+        };
+        self.problems.iter().find(is_full)?.dir.as_deref()
+    }
+
+    /// Checks whether `problem` only says that the broker is running, which matters only to someone who would start it.
+    pub(crate) fn is_own_lock(&self, problem: &Problem) -> bool {
+        matches!(self.broker, BrokerState::Starting | BrokerState::Running)
+            && (problem.finding.code, problem.finding.severity)
+                == (FindingCode::LockHeld, Severity::Warning)
+    }
+}
