@@ -13,7 +13,7 @@ const ARCHIVE: &[u8] = include_bytes!("../../demo-data/broker.tar.zst");
 pub(crate) const ANSWERS: &str = "answers.jsonl";
 const HOST: &str = "kafka-03";
 
-/// Unpacks the broker of `krescue demo` into `folder`, which must exist and be empty.
+/// Unpacks a crashed broker, whose partitions all have three replicas, into `folder`, which must exist and be empty.
 ///
 /// The folder is marked as a demo. Commands that run on it use the demo's clock, which starts now at [`DemoTree::now`].
 /// They get the recorded answers of the other brokers and open no network connection.
@@ -23,6 +23,14 @@ const HOST: &str = "kafka-03";
 /// A file cannot be written.
 pub fn write_broker(folder: &Path) -> Result<DemoTree, DemoError> {
     write_with_answers(ARCHIVE, folder)
+}
+
+/// Unpacks the broker of `krescue demo`: the same one, but with the only replica of the damaged `payments-1`.
+#[cfg(feature = "tui")]
+pub(crate) fn write_only_copy(folder: &Path) -> Result<DemoTree, DemoError> {
+    let tree = write_broker(folder)?;
+    crate::disk::unpack(include_bytes!("../../demo-data/only-copy.tar.zst"), folder)?;
+    Ok(tree)
 }
 
 /// Takes the staged damage out of that broker: corrects the flipped bit, and trims the two tails where Kafka does.

@@ -22,7 +22,7 @@ mod tree;
 pub(crate) use broker::ANSWERS;
 pub use broker::write_broker;
 #[cfg(feature = "tui")]
-pub(crate) use broker::write_no_leader;
+pub(crate) use broker::{write_no_leader, write_only_copy};
 #[cfg(feature = "tui")]
 pub(crate) use dying_disk::{is_evacuated, retire_disk, write_dying_disk};
 #[cfg(feature = "tui")]

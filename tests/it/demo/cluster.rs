@@ -175,3 +175,26 @@ fn retention_verdicts_do_not_change_for_six_hours() {
     folder.started_at(wall_clock() - Duration::from_hours(6));
     assert_eq!(verdicts(), at_start);
 }
+
+#[test]
+fn the_default_demo_loses_records_without_a_salvage() {
+    let temp = tempfile::tempdir().unwrap();
+    let config = crate::support::demo::write_only_copy(temp.path()).config;
+    let config = config.display().to_string();
+    let folder = Folder { temp, config };
+    let before = folder.run("preflight --json").exits(3).summary();
+    assert_eq!(before["verdict"], "do_not_start");
+    let entries = before["loss_account"]["entries"].as_array().unwrap().iter();
+    let lost =
+        entries.filter(|it| it["cause"] == "startup_recovery" && it["other_copies"] == "none");
+    let lost: Vec<_> = lost
+        .map(|it| json!([it["partition"], it["records"]]))
+        .collect();
+    assert_eq!(lost, [json!(["payments-1", 2441 - 1660])]);
+
+    folder
+        .run("recover --decide payments-1=salvage --apply --yes-to-all")
+        .exits(0);
+    let after = folder.run("preflight --json").exits(0).summary();
+    assert_eq!(after["verdict"], "safe_to_start");
+}

@@ -36,16 +36,12 @@ fn preflight_has_the_verdicts_and_exit_codes_of_its_table() {
     let page = include_str!("../../../docs/preflight.md");
     for row in table(page, "# Is it safe to start?") {
         let host = match row[1] {
-            "Startup fails or loses data" => Host::crashed(),
+            _ if row[0] == "DO NOT START" => Host::with_only_copy(),
+            "A warning, such as records that Kafka deletes and refetches" => Host::crashed(),
             _ => Host::recovered(),
         };
         let (mut line, mut lock) = ("preflight --json", None);
         match row[1] {
-            "A warning" => {
-                let segment = host.partition("orders-1").join("00000000000000001991.log");
-                let mut file = fs::File::options().append(true).open(segment).unwrap();
-                file.write_all(&[7; 30]).unwrap();
-            }
             "A skipped check" => line = "preflight --json --structure",
             "The broker is running" => lock = Some(hold_lock_as_broker(&host.broker.log_dirs[0])),
             _ => {}

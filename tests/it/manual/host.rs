@@ -19,6 +19,13 @@ impl Host {
         Self { home, broker }
     }
 
+    /// Returns the crashed broker with the only replica of its corrupt partition.
+    pub(super) fn with_only_copy() -> Self {
+        let home = tempfile::tempdir().unwrap();
+        let broker = crate::support::demo::write_only_copy(home.path());
+        Self { home, broker }
+    }
+
     /// Returns the broker after a recovery that has lost nothing.
     pub(super) fn recovered() -> Self {
         let host = Self::crashed();

@@ -36,7 +36,8 @@ fn the_broker_will_not_start() {
     assert_eq!(partition(&recovered, "orders-2")["log_end_offset"], 1888);
     assert_eq!(partition(&recovered, "payments-1")["verdict"], "ask");
     let undecided = book.json("preflight").exits(3);
-    assert_eq!(undecided.summary()["verdict"], "do_not_start");
+    // The leader has the records that Kafka would cut.
+    assert_eq!(undecided.summary()["verdict"], "start_with_care");
     book.leave_to_broker_tests("watch");
 
     book.json("--decide").exits(3);

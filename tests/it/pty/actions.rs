@@ -18,8 +18,10 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     terminal.type_keys("R");
     let screen = terminal.see("Enter Review the plan");
     let kafka = screen.lines().find(|it| it.contains("Do what Kafka would"));
-    assert!(kafka.unwrap().contains(" 0  Deletes 79.2 KiB"), "{screen}");
-    terminal.see_wrapped("The leader has these records.");
+    assert!(
+        kafka.unwrap().contains(" 781  Deletes 79.2 KiB"),
+        "{screen}"
+    );
     let gap = screen.lines().find(|it| it.contains("Truncate only the"));
     assert!(gap.unwrap().contains(" 123 "), "{screen}");
     let best = screen
@@ -69,7 +71,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     let temp = tempfile::tempdir().unwrap();
     let (home, state) = (temp.path().join("broker"), temp.path().join("state"));
     std::fs::create_dir(&home).unwrap();
-    let demo = krescue::demo::write_broker(&home).unwrap();
+    let demo = crate::support::demo::write_only_copy(&home);
     let config = demo.config.to_str().unwrap();
     let words = ["--config", config, "--state-dir", state.to_str().unwrap()];
     let words = [&words[..], &["--kafka-version", "4.4.0"]].concat();
@@ -77,7 +79,7 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     terminal.see("DO NOT START");
     terminal.type_keys("R");
     terminal.see("Repair payments-1");
-    terminal.type_keys("jjj");
+    terminal.type_keys("j");
     terminal.see("› Truncate only the damaged segment");
     terminal.type_keys("\r");
     let hash = plan_hash(&mut terminal);

@@ -315,9 +315,8 @@ fn the_recovery_pane_shows_the_losses_of_the_repair_dialog() {
     terminal.see("Next: press R");
     terminal.type_keys("2");
     let pane = terminal.see("Truncate only the damaged segment  loses");
-    // The leader has the records that Kafka would delete here.
     assert!(
-        pane.contains("Do what Kafka would do             loses nothing"),
+        pane.contains("Do what Kafka would do             loses 781"),
         "{pane}"
     );
     let option = "Truncate only the damaged segment";
@@ -344,6 +343,7 @@ fn the_recovery_pane_says_that_an_undo_restored_the_files() {
     terminal.see("Undo: ");
     confirm(&mut terminal);
     terminal.see("Restored the files from the backup.");
+    terminal.see("Next: press R to repair");
     quit(terminal);
 }
 
@@ -408,9 +408,11 @@ fn records_that_kafka_refetches_are_not_called_a_loss() {
     let (_temp, mut terminal) = demo(&[], (160, 45));
     terminal.see("Next: press R");
     terminal.type_keys("2");
-    terminal.wait_for("three partitions", |it| {
-        it.matches("none: refetch").count() == 3
+    terminal.wait_for("the two partitions with a leader", |it| {
+        it.matches("none: refetch").count() == 2
     });
+    terminal.type_keys("j");
+    terminal.see("› orders-2");
     terminal.type_keys("d");
     let screen = terminal.see("KIND");
     assert!(!screen.contains("Data loss"), "{screen}");

@@ -90,7 +90,7 @@ fn the_first_screen_leads_to_the_doomed_records() {
             .unwrap()
     };
     assert!(
-        row("1,668").contains("to refetch") && !row("1,659").contains("to refetch"),
+        row("1,668").contains("at risk") && !row("1,659").contains("at risk"),
         "{screen}"
     );
     assert!(
