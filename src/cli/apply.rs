@@ -70,7 +70,6 @@ pub(super) fn apply(
         for event in tail.events {
             began |= event.event == "step";
             if let Some(text) = event.text {
-                progress.end();
                 let _ = writeln!(output::stderr(), "krescue: {text}");
             }
             if let (Some(log_dir), Some(name), Some(state)) =
@@ -85,7 +84,6 @@ pub(super) fn apply(
         if signal.was_received() && !is_stopping {
             is_stopping = true;
             handle.request_stop()?;
-            progress.end();
             let _ = writeln!(
                 output::stderr(),
                 "krescue: job {job} will stop after its current step"
@@ -101,7 +99,6 @@ pub(super) fn apply(
         }
         handle.wait(TICK);
     };
-    progress.end();
     let (exit, cause) = ending(&state, &handle.stderr_path());
     let is_finished = matches!(exit, Exit::Ok | Exit::Findings);
     Ok(Applied {

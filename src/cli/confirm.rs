@@ -64,6 +64,7 @@ fn typed(question: &str, accepts: impl FnOnce(&str) -> bool) -> Result<(), OpErr
     if !typed.ends_with('\n') {
         writeln!(err)?;
     }
+    output::status_line::question_answered();
     if accepts(&typed) {
         return Ok(());
     }

@@ -4,7 +4,7 @@ use std::sync::mpsc::RecvTimeoutError;
 use std::time::Duration;
 
 use super::report::{ProgressLine, ProgressReport, RunLine};
-use crate::engine::{DraftPlan, PlanHandle, PlanSpec, Reading, start_plan};
+use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::ops::broker::{Candidate, Inspection, SearchResult, only_candidate};
 use crate::ops::offline::prepare::Observer;
 use crate::ops::{Context, OpError};
@@ -57,19 +57,7 @@ impl Inspection {
     }
 }
 
-/// Makes a plan and shows its progress. `on_line` gets the counters every 10 s, or more often on a terminal.
-///
-/// # Errors
-///
-/// The engine could not make the plan.
-pub(super) fn make_plan(
-    spec: PlanSpec,
-    on_line: impl FnMut(ProgressLine) -> Result<(), OpError>,
-) -> Result<DraftPlan, OpError> {
-    follow(start_plan(spec)?, on_line)
-}
-
-/// An observer that shows only the progress of scans, as [`make_plan`] does.
+/// An observer that shows only the progress of scans.
 pub(super) struct ScanProgress<F: FnMut(ProgressLine) -> Result<(), OpError>>(pub(super) F);
 
 impl<F: FnMut(ProgressLine) -> Result<(), OpError>> Observer for ScanProgress<F> {
@@ -93,7 +81,6 @@ pub(super) fn follow(
             on_line(line)?;
         }
     }
-    progress.end();
     Ok(handle.join()?)
 }
 

@@ -3,16 +3,15 @@
 use std::ffi::OsString;
 use std::io::{self, Write};
 
+use super::args::command::Command;
 use super::args::{
-    AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, Invocation, MetadataArgs,
-    MetadataCommand, QuarantineCommand, ReassignmentArgs, RecoverDonorArgs, ReferenceCommand,
-    StatusArgs, WatchArgs,
+    GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineCommand, StatusArgs,
 };
 use super::cluster_run::run_cluster_request;
 use super::command;
 use super::command::DumpDepth;
 use super::help;
-use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter};
+use super::output::{self, AsciiWriter, IgnoreBrokenPipe, TextWriter, status_line};
 use super::report::JsonReport;
 use crate::log::Finding;
 use crate::ops::broker::encoding::hidden_settings;
@@ -45,7 +44,7 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     }
     let options = invocation.output_options();
     output::configure(options);
-    let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(io::stdout().lock()));
+    let stdout = IgnoreBrokenPipe::new(io::BufWriter::new(status_line::stdout()));
     let mut out: Box<dyn Write> = if options.ascii && !invocation.prints_data() {
         Box::new(TextWriter(AsciiWriter(stdout)))
     } else if invocation.is_for_programs() {
@@ -53,15 +52,11 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> Exit {
     } else {
         Box::new(TextWriter(stdout))
     };
-    let ends_in_summary = match &invocation.added {
-        Some(AddedCommand::AcceptLoss(args)) => args.json,
-        Some(AddedCommand::Evacuate(args)) => args.json,
-        Some(AddedCommand::Elect(args)) => args.json,
-        Some(AddedCommand::Groups(args)) => args.json,
-        None => invocation.args.command.as_ref().is_some_and(prints_lines),
-    };
-    let exit = execute(invocation, &mut out).unwrap_or_else(|error| {
-        if ends_in_summary {
+    let heartbeat = invocation.heartbeat().map(status_line::start);
+    let result = execute(&invocation, &mut out);
+    drop(heartbeat);
+    let exit = result.unwrap_or_else(|error| {
+        if invocation.ends_in_summary() {
             let _ = JsonReport::new(&mut out).end_with_error(&error);
         }
         let _ = out.flush();
@@ -92,7 +87,7 @@ fn print_usage_error(error: &clap::Error, words: &[OsString]) {
     };
 }
 
-fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
+fn execute(invocation: &Invocation, out: &mut dyn Write) -> Result<Exit, OpError> {
     let log_file = invocation.output.log_file.as_deref();
     output::start_logging(log_file, invocation.console())?;
     if invocation.console() == output::Console::Text {
@@ -110,104 +105,57 @@ fn execute(invocation: Invocation, out: &mut dyn Write) -> Result<Exit, OpError>
         pid = std::process::id(),
         "Starting"
     );
-    let exit = match invocation.reference {
-        Some(ReferenceCommand::Explain { code, json }) => {
-            command::explain(code.as_deref(), json, out)?
-        }
-        Some(ReferenceCommand::Json | ReferenceCommand::Options) => {
-            out.write_all(
-                help::topic(&invocation.name)
-                    .unwrap_or_default()
-                    .to_string()
-                    .as_bytes(),
-            )?;
-            Exit::Ok
-        }
-        None => {
-            warn_of_unused_topic_config(&invocation.args);
-            if let Some(now) = invocation
-                .args
-                .global
-                .now
-                .filter(|now| (1..1_000_000_000).contains(&now.0))
-            {
-                output::warn(format!(
-                    "--now {} is a number of milliseconds, which means {}.",
-                    now.0,
-                    now.rfc3339()
-                ));
-            }
-            if !invocation.partition_paths.is_empty() {
-                let context = Context::read(&invocation.args.global, Flags::default())?;
-                check_partition_paths(&context, &invocation.partition_paths)?;
-            }
-            if let Some(incomplete) = &invocation.incomplete {
-                return Ok(command::list_choices(incomplete, &invocation.args.global));
-            }
-            let unreported = warn_of_hidden_settings(&invocation.args);
-            let exit = match invocation.added {
-                Some(added) => dispatch_added(added, &invocation.args.global, out),
-                None => dispatch(
-                    invocation.args,
-                    (
-                        &invocation.cleanup,
-                        &invocation.recover,
-                        &invocation.replicas,
-                    ),
-                    invocation.story,
-                    out,
-                ),
-            };
-            exit.inspect_err(|_| unreported.iter().for_each(warn))?
-        }
+    let unreported = check_options(invocation)?;
+    let exit = match &invocation.command {
+        Some(command) => dispatch(command, &invocation.global, out),
+        None => without_command(&invocation.global, out),
     };
+    let exit = exit.inspect_err(|_| unreported.iter().for_each(warn))?;
     out.flush()?;
     Ok(exit)
 }
 
-/// Returns whether a command prints JSON lines that must end with a `summary`, even after an error.
-fn prints_lines(command: &Command) -> bool {
-    match command {
-        Command::Scan(args) => args.json,
-        Command::Recover(args) => args.json,
-        Command::Watch(args) => args.json,
-        Command::Truncate(args) => args.json,
-        Command::Salvage(args) => args.json,
-        Command::Undo(args) => args.json,
-        Command::Metadata(args) => args.json,
-        Command::Mirror(args) => args.json,
-        Command::Volumes(args) => args.json,
-        Command::Replicas(args) => args.json,
-        Command::Cleanup(args) => args.json,
-        Command::Segments(args) => args.json,
-        Command::Preflight(args) => args.json,
-        Command::Verify(args) => args.json,
-        Command::Retention(args) => args.json,
-        Command::DeleteRecords(args) => args.json,
-        Command::Quota(args) => args.json,
-        Command::Cordon(args) => args.json,
-        Command::Move(args) => args.json,
-        Command::Balance(args) => args.json,
-        Command::Transactions(args) => args.json,
-        _ => false,
+/// Checks the options that all commands share. Returns a warning to print if the command fails.
+fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
+    let Invocation {
+        global, command, ..
+    } = invocation;
+    if matches!(
+        command,
+        Some(Command::Explain { .. } | Command::Json | Command::Options)
+    ) {
+        return Ok(None);
     }
-}
-
-fn watch(args: &WatchArgs, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
-    let context = Context::read(global, Flags::default())?;
-    command::watch(&context, args, global.record.as_deref(), out)
+    warn_of_unused_topic_config(invocation);
+    if let Some(now) = global.now.filter(|now| (1..1_000_000_000).contains(&now.0)) {
+        output::warn(format!(
+            "--now {} is a number of milliseconds, which means {}.",
+            now.0,
+            now.rfc3339()
+        ));
+    }
+    if !invocation.partition_paths.is_empty() {
+        let context = Context::read(global, Flags::default())?;
+        check_partition_paths(&context, &invocation.partition_paths)?;
+    }
+    if global.record.is_some() && !matches!(command, None | Some(Command::Watch(_))) {
+        return Err(OpError::usage(
+            "--record works only with the dashboard and with `krescue watch`",
+        ));
+    }
+    Ok(warn_of_hidden_settings(invocation))
 }
 
 /// Returns whether a command needs no warning about the files with settings, because it lists them among its findings.
-fn lists_setting_findings(args: &Args) -> bool {
+fn lists_setting_findings(args: &Invocation) -> bool {
     matches!(
         args.command,
         Some(
             Command::Scan(_)
-                | Command::Recover(_)
+                | Command::Recover { .. }
                 | Command::Truncate(_)
                 | Command::Salvage(_)
-                | Command::Cleanup(_)
+                | Command::Cleanup { .. }
                 | Command::Segments(_)
                 | Command::Metadata(MetadataArgs {
                     command: MetadataCommand::Repair { .. } | MetadataCommand::Rebuild(_) | MetadataCommand::Quorum(_),
@@ -221,7 +169,7 @@ fn lists_setting_findings(args: &Args) -> bool {
 }
 
 /// Warns on standard error about unused lines of `--topic-config`, unless the command lists them among its findings.
-fn warn_of_unused_topic_config(args: &Args) {
+fn warn_of_unused_topic_config(args: &Invocation) {
     if lists_setting_findings(args) {
         return;
     }
@@ -238,7 +186,7 @@ fn warn_of_unused_topic_config(args: &Args) {
 ///
 /// Most commands list the warning about `--config` among their findings. It is then returned, for the case that the
 /// command fails before that.
-fn warn_of_hidden_settings(args: &Args) -> Option<Finding> {
+fn warn_of_hidden_settings(args: &Invocation) -> Option<Finding> {
     let mm2 = match &args.command {
         Some(Command::Mirror(mirror)) => mirror.sources.mm2.as_deref(),
         _ => None,
@@ -262,79 +210,56 @@ fn warn(finding: &Finding) {
     output::warn(format!("{}. {}", finding.text, finding.next).trim_end());
 }
 
-fn dispatch_added(
-    command: AddedCommand,
-    global: &GlobalArgs,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    let context = |quarantine| {
+/// Opens the dashboard, or prints the status if there is no terminal.
+fn without_command(global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let context = Context::read(global, Flags::default())?;
+    #[cfg(feature = "tui")]
+    if command::has_terminal() {
+        return command::dashboard(context, global.record.clone(), None);
+    }
+    command::status(&context, &StatusArgs::default(), out)
+}
+
+fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
+    out.write_all(help::topic(name).unwrap_or_default().to_string().as_bytes())?;
+    Ok(Exit::Ok)
+}
+
+fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
+    let with_rate = |rate, quarantine| {
         let flags = Flags {
             quarantine,
+            rate,
             ..Flags::default()
         };
         Context::read(global, flags)
     };
-    match command {
-        AddedCommand::AcceptLoss(args) => {
-            command::accept_loss(&context(args.quarantine.clone())?, &args, out)
-        }
-        AddedCommand::Evacuate(args) => {
-            command::evacuate(&context(args.quarantine.clone())?, &args, out)
-        }
-        AddedCommand::Elect(args) => {
-            let request = ClusterRequest::elect(args.partitions, args.broker);
-            run_cluster_request(&context(None)?, &request, (&args.answers, args.json), out)
-        }
-        AddedCommand::Groups(args) => command::groups(&context(None)?, &args, out),
-    }
-}
-
-fn dispatch(
-    args: Args,
-    (choices, donor, reassignment): (&CleanupChoiceArgs, &RecoverDonorArgs, &ReassignmentArgs),
-    #[cfg_attr(not(feature = "tui"), expect(unused_variables))] story: Option<super::args::Story>,
-    out: &mut dyn Write,
-) -> Result<Exit, OpError> {
-    let global = &args.global;
-    let context = |flags| Context::read(global, flags);
-    let plain = || context(Flags::default());
-    let with_rate = |rate, quarantine| {
-        context(Flags {
-            quarantine,
-            rate,
-            ..Flags::default()
-        })
-    };
     let with_quarantine = |quarantine| with_rate(None, quarantine);
-    if global.record.is_some() && !matches!(args.command, None | Some(Command::Watch(_))) {
-        return Err(OpError::usage(
-            "--record works only with the dashboard and with `krescue watch`",
-        ));
-    }
-    match args.command {
-        Some(Command::Scan(args)) => command::scan(&with_rate(args.rate, None)?, &args, out),
-        Some(Command::Recover(args)) => {
+    let plain = || with_quarantine(None);
+    match command {
+        Command::Scan(args) => command::scan(&with_rate(args.rate, None)?, args, out),
+        Command::Recover { args, donor } => {
             let context = with_quarantine(args.quarantine.clone())?;
-            command::recover(&context, (&args, donor), out)
+            command::recover(&context, (args, donor), out)
         }
-        Some(Command::Salvage(args)) => {
-            command::salvage(&with_quarantine(args.quarantine.clone())?, &args, out)
+        Command::Salvage(args) => {
+            command::salvage(&with_quarantine(args.quarantine.clone())?, args, out)
         }
-        Some(Command::Truncate(args)) => {
-            command::truncate(&with_quarantine(args.quarantine.clone())?, &args, out)
+        Command::Truncate(args) => {
+            command::truncate(&with_quarantine(args.quarantine.clone())?, args, out)
         }
-        Some(Command::Verify(args)) => {
-            command::verify(&with_rate(args.rate, args.quarantine.clone())?, &args, out)
+        Command::Verify(args) => {
+            command::verify(&with_rate(args.rate, args.quarantine.clone())?, args, out)
         }
-        Some(Command::Preflight(args)) => {
-            command::preflight(&with_quarantine(args.quarantine.clone())?, &args, out)
+        Command::Preflight(args) => {
+            command::preflight(&with_quarantine(args.quarantine.clone())?, args, out)
         }
-        Some(Command::Undo(args)) => command::undo(&plain()?, &args, out),
-        Some(Command::Metadata(args)) => {
-            command::metadata(&with_quarantine(args.quarantine())?, &args, out)
+        Command::Undo(args) => command::undo(&plain()?, args, out),
+        Command::Metadata(args) => {
+            command::metadata(&with_quarantine(args.quarantine())?, args, out)
         }
-        Some(Command::Segments(args)) => command::segments(&plain()?, &args, out),
-        Some(Command::Dump(args)) => {
+        Command::Segments(args) => command::segments(&plain()?, args, out),
+        Command::Dump(args) => {
             let depth = if args.records {
                 DumpDepth::Records
             } else {
@@ -342,51 +267,59 @@ fn dispatch(
             };
             command::dump(&args.file, depth, args.json, out)
         }
-        Some(Command::Export(args)) => command::export(&args, global),
-        Some(Command::RescuePod(args)) => command::rescue_pod(&args, global, out),
-        Some(Command::Status(args)) => command::status(&plain()?, &args, out),
-        Some(Command::Cleanup(args)) => command::cleanup(
+        Command::Export(args) => command::export(args, global),
+        Command::RescuePod(args) => command::rescue_pod(args, global, out),
+        Command::Status(args) => command::status(&plain()?, args, out),
+        Command::Cleanup { args, choices } => command::cleanup(
             &with_quarantine(args.quarantine.clone())?,
-            (&args, choices),
+            (args, choices),
             out,
         ),
-        Some(Command::Volumes(args)) => command::volumes(&plain()?, &args, out),
-        Some(Command::Replicas(args)) => command::replicas(&plain()?, (&args, reassignment), out),
-        Some(Command::Watch(args)) => watch(&args, global, out),
-        Some(Command::Replay(args)) => command::replay(&args, global, out),
-        Some(Command::Retention(args)) => command::retention(&plain()?, &args, out),
-        Some(Command::DeleteRecords(args)) => command::delete_records(&plain()?, &args, out),
-        Some(Command::Quota(args)) => command::quota(&plain()?, &args, out),
-        Some(Command::Move(args)) => command::move_replica(&plain()?, &args, out),
-        Some(Command::Balance(args)) => command::balance(&plain()?, &args, out),
-        Some(Command::Transactions(args)) => command::transactions(&plain()?, &args, out),
-        Some(Command::Cordon(args)) => command::cordon(&plain()?, &args, out),
-        Some(Command::Quarantine(args)) => {
-            let context = context(Flags::default())?;
-            match args.command {
-                QuarantineCommand::Ls(args) => command::quarantine_ls(&context, &args, out),
-                QuarantineCommand::Purge(args) => command::quarantine_purge(&context, &args, out),
-            }
+        Command::Volumes(args) => command::volumes(&plain()?, args, out),
+        Command::Replicas { args, reassignment } => {
+            command::replicas(&plain()?, (args, reassignment), out)
         }
-        Some(Command::Mirror(args)) => command::mirror(&plain()?, &args, out),
-        Some(Command::Audit(args)) => command::audit(&plain()?, &args, out),
-        Some(Command::Jobs(args)) => command::jobs(&plain()?, &args, out),
-        Some(Command::Stop(args)) => command::stop(&plain()?, &args, out),
-        Some(Command::Job(args)) => command::job(&plain()?, &args),
-        Some(Command::Completions(args)) => command::completions(&args, out),
-        Some(Command::Man) => command::man(out),
-        #[cfg(feature = "tui")]
-        Some(Command::Demo(args)) => command::demo(&args, story, global),
-        #[cfg(feature = "tui")]
-        None if command::has_terminal() => {
-            command::dashboard(context(Flags::default())?, global.record.clone(), None)
+        Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
+        Command::Replay(args) => command::replay(args, global, out),
+        Command::Retention(args) => command::retention(&plain()?, args, out),
+        Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
+        Command::Quota(args) => command::quota(&plain()?, args, out),
+        Command::Move(args) => command::move_replica(&plain()?, args, out),
+        Command::Balance(args) => command::balance(&plain()?, args, out),
+        Command::Transactions(args) => command::transactions(&plain()?, args, out),
+        Command::Cordon(args) => command::cordon(&plain()?, args, out),
+        Command::Quarantine(args) => match &args.command {
+            QuarantineCommand::Ls(args) => command::quarantine_ls(&plain()?, args, out),
+            QuarantineCommand::Purge(args) => command::quarantine_purge(&plain()?, args, out),
+        },
+        Command::Mirror(args) => command::mirror(&plain()?, args, out),
+        Command::Audit(args) => command::audit(&plain()?, args, out),
+        Command::Jobs(args) => command::jobs(&plain()?, args, out),
+        Command::Stop(args) => command::stop(&plain()?, args, out),
+        Command::Job(args) => command::job(&plain()?, args),
+        Command::Completions(args) => command::completions(args, out),
+        Command::Man => command::man(out),
+        Command::AcceptLoss(args) => {
+            command::accept_loss(&with_quarantine(args.quarantine.clone())?, args, out)
         }
+        Command::Evacuate(args) => {
+            command::evacuate(&with_quarantine(args.quarantine.clone())?, args, out)
+        }
+        Command::Elect(args) => {
+            let request = ClusterRequest::elect(args.partitions.clone(), args.broker);
+            run_cluster_request(&plain()?, &request, (&args.answers, args.json), out)
+        }
+        Command::Groups(args) => command::groups(&plain()?, args, out),
+        Command::Explain { code, json } => command::explain(code.as_deref(), *json, out),
+        Command::Json => print_topic("json", out),
+        Command::Options => print_topic("options", out),
+        Command::Incomplete(incomplete) => Ok(command::list_choices(incomplete, global)),
+        #[cfg(feature = "tui")]
+        Command::Demo(args) => command::demo(args, global),
         #[cfg(not(feature = "tui"))]
-        Some(Command::Demo(_)) => Err(OpError::usage(
+        Command::Demo(_) => Err(OpError::usage(
             "the demo needs the dashboard, which this build leaves out",
         )
         .hint("Build krescue with the default features, which include \"tui\".")),
-        // Without a terminal there is no dashboard, so print the status.
-        None => command::status(&plain()?, &StatusArgs::default(), out),
     }
 }

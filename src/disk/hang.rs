@@ -281,7 +281,7 @@ fn start_helper() -> io::Result<Sender<Call>> {
 }
 
 /// Starts a thread that receives no signal, because other threads wait for those.
-pub(super) fn spawn_without_signals(
+pub(crate) fn spawn_without_signals(
     name: &str,
     run: impl FnOnce() + Send + 'static,
 ) -> io::Result<()> {

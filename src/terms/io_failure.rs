@@ -16,9 +16,9 @@ pub(crate) const DISK_HANGS: &str = "the disk hangs";
 
 /// The words that a finding may have before the error.
 pub(crate) mod lead_in {
-    pub(crate) const METADATA_LOG: &str = "The metadata log was not checked in full: ";
+    pub(crate) const METADATA_UNCHECKED: &str = "The metadata log was not checked in full: ";
     pub(crate) const INDEX: &str = "Corrupt index: ";
-    pub(crate) const UNKNOWN: &str = "unknown, because this user cannot read it: ";
+    pub(crate) const DENIED_READ: &str = "unknown, because this user cannot read it: ";
 }
 
 /// Why a file operation failed.
@@ -39,7 +39,11 @@ impl IoFailure {
 
     /// Returns the failure that `text` carries, and `text` up to the end of the error.
     fn decode(text: &str) -> Option<(Self, &str)> {
-        let lead_ins = [lead_in::METADATA_LOG, lead_in::INDEX, lead_in::UNKNOWN];
+        let lead_ins = [
+            lead_in::METADATA_UNCHECKED,
+            lead_in::INDEX,
+            lead_in::DENIED_READ,
+        ];
         let error = lead_ins.iter().find_map(|it| text.strip_prefix(it));
         let error = error.unwrap_or(text).strip_prefix("cannot ")?;
         let mut ends = error.rmatch_indices(')');
@@ -89,10 +93,21 @@ mod tests {
 
     #[test]
     fn the_failure_is_that_of_the_call_whatever_the_path() {
-        let errno = |it| (std::io::Error::from_raw_os_error(it).to_string(), IoFailure::Errno(it));
+        let errno = |it| {
+            (
+                std::io::Error::from_raw_os_error(it).to_string(),
+                IoFailure::Errno(it),
+            )
+        };
         for name in NAMES {
             let hang = format!("{DISK_HANGS} (an attempt to list /{name} has not returned)");
-            for (cause, failure) in [errno(2), errno(5), errno(13), errno(130), (hang, IoFailure::Hang)] {
+            for (cause, failure) in [
+                errno(2),
+                errno(5),
+                errno(13),
+                errno(130),
+                (hang, IoFailure::Hang),
+            ] {
                 for (before, after) in [("", ""), (lead_in::INDEX, ". Kafka will exit.")] {
                     let error = format!("{before}cannot list /d/{name}: {cause}");
                     let text = format!("{error}{after}");

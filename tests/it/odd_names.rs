@@ -139,7 +139,7 @@ fn a_name_at_the_start_of_a_finding_gets_no_capital() {
 
 #[test]
 fn a_folder_that_is_named_like_an_error_changes_no_verdict() {
-    if !crate::support::skip::needs_root() {
+    if !crate::support::namespace::needs_root() {
         return;
     }
     let check = |name: &str| {
@@ -149,7 +149,12 @@ fn a_folder_that_is_named_like_an_error_changes_no_verdict() {
         let mut chown = Command::new("chown");
         chown.args(["-R", "65534:65534"]).arg(tree.path("d1"));
         assert!(chown.status().unwrap().success());
-        let words = ["--log-dirs=d1", "--kafka-version=4.4.0", "preflight", "--json"];
+        let words = [
+            "--log-dirs=d1",
+            "--kafka-version=4.4.0",
+            "preflight",
+            "--json",
+        ];
         let ran = run(&tree.path("."), &words);
         assert_eq!(ran.summary()["verdict"], "do_not_start", "{name}");
         (ran.exit, ran.codes())

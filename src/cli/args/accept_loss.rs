@@ -1,22 +1,9 @@
-//! `accept-loss`. It is kept out of [`Command`](super::Command), which is public API and cannot grow.
+//! Arguments of `accept-loss`.
 
-use clap::{Args as ClapArgs, Subcommand};
+use clap::Args as ClapArgs;
 
 use super::Answers;
 use crate::settings::Quarantine;
-
-/// The commands that work on a broker and that the released [`Command`](super::Command) does not have.
-#[derive(Debug, Subcommand)]
-pub(in crate::cli) enum AddedCommand {
-    /// Accept the loss of records that are gone, to allow a start
-    AcceptLoss(AcceptLossArgs),
-    /// Copy the partitions of a failing disk to other disks
-    Evacuate(super::EvacuateArgs),
-    /// Make the best replica the leader of partitions that have none
-    Elect(super::ElectArgs),
-    /// Show consumer groups, or reset those that would skip records
-    Groups(super::GroupsArgs),
-}
 
 /// Arguments of `accept-loss`.
 #[derive(Debug, ClapArgs)]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::str::FromStr as _;
 
-use clap::{ArgGroup, Args as ClapArgs, Command};
+use clap::{ArgGroup, Args as ClapArgs};
 
 use super::Answers;
 use crate::cli::value::parse_topic_or_partition;
@@ -72,6 +72,14 @@ pub struct CleanupArgs {
 
 /// The options of `cleanup` that [`CleanupArgs`] does not have, because it is public API and cannot grow.
 #[derive(Debug, Default, ClapArgs)]
+// `--select` is enough to say what is deleted.
+#[command(
+    mut_group("CleanupWhat", |group| group.required(false)),
+    group = ArgGroup::new("goal")
+        .args(["free", "leftovers", "past_retention", "strays", "select"])
+        .multiple(true)
+        .required(true)
+)]
 pub(in crate::cli) struct CleanupChoiceArgs {
     /// With --free, use these ways too before any valid record: backups, moves, replicas
     #[arg(long, value_name = "KIND,..", value_delimiter = ',', value_parser = parse_kind, requires = "free")]
@@ -96,21 +104,6 @@ fn parse_kind(text: &str) -> Result<Also, String> {
 }
 
 impl CleanupChoiceArgs {
-    /// Adds the options to the command. `--select` is enough to say what is deleted.
-    pub(in crate::cli) fn add_to(command: Command) -> Command {
-        let about = command.get_about().cloned().unwrap_or_default();
-        let goals = ["free", "leftovers", "past_retention", "strays", "select"];
-        Self::augment_args(command)
-            .about(about)
-            .mut_group("CleanupWhat", |group| group.required(false))
-            .group(
-                ArgGroup::new("goal")
-                    .args(goals)
-                    .multiple(true)
-                    .required(true),
-            )
-    }
-
     pub(in crate::cli) fn request(&self, args: &CleanupArgs) -> CleanupRequest {
         let mut request = args.request();
         if !self.select.is_empty() && args.what.free.is_none() {

@@ -5,50 +5,33 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 
 use clap::error::ErrorKind;
-use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Subcommand as _};
+use clap::{ArgMatches, ColorChoice, FromArgMatches as _, Parser};
 
-use super::{
-    AddedCommand, Args, CleanupChoiceArgs, Command, GlobalArgs, OutputArgs, ReassignmentArgs,
-    RecoverDonorArgs, ReferenceCommand,
-};
-use crate::cli::args::Story;
+use super::command::{Command, Incomplete};
+use super::{GlobalArgs, OutputArgs};
 use crate::cli::help;
-use crate::cli::output::{Colored, Console, Options, terminal_columns};
+use crate::cli::output::{Colored, Console, Heartbeat, Options, terminal_columns};
 use crate::settings::{Flags, SYSTEM_FILE, Settings};
 use crate::terms::TopicPartition;
 
-/// A command that lacks the argument which says what to change.
-#[derive(Debug)]
-pub(in crate::cli) enum Incomplete {
-    Undo,
-    /// The value is that of `--on`.
-    Cleanup(Option<PathBuf>),
-    Truncate(TopicPartition),
-}
-
-/// Everything on the command line: the public [`Args`], and the options that only the binary has.
-#[derive(Debug)]
+/// Diagnose and recover a Kafka broker's storage, on the broker's host
+#[derive(Debug, Parser)]
+#[command(name = "krescue", version, max_term_width = 100)]
 pub(in crate::cli) struct Invocation {
-    pub(in crate::cli) args: Args,
+    #[command(flatten)]
+    pub(in crate::cli) global: GlobalArgs,
+    #[command(flatten)]
     pub(in crate::cli) output: OutputArgs,
-    /// Set instead of `args.command` for a command that prints reference text.
-    pub(in crate::cli) reference: Option<ReferenceCommand>,
-    /// Set instead of `args.command` for a command that was added after the release.
-    pub(in crate::cli) added: Option<AddedCommand>,
-    /// Set instead of `args.command` for a command that can only list its choices.
-    pub(in crate::cli) incomplete: Option<Incomplete>,
-    /// The options that `cleanup` has gained since the release.
-    pub(in crate::cli) cleanup: CleanupChoiceArgs,
-    /// The options that `recover` has gained since the release.
-    pub(in crate::cli) recover: RecoverDonorArgs,
-    /// The options that `replicas` has gained since the release.
-    pub(in crate::cli) replicas: ReassignmentArgs,
-    /// The scenario of `demo`.
-    pub(in crate::cli) story: Option<Story>,
+    /// Without a command, the dashboard opens.
+    #[command(subcommand)]
+    pub(in crate::cli) command: Option<Command>,
     /// The command's name, or an empty string if none was given.
+    #[arg(skip)]
     pub(in crate::cli) name: String,
     /// The partitions that were named by the path of their dir.
+    #[arg(skip)]
     pub(in crate::cli) partition_paths: Vec<PathBuf>,
+    #[arg(skip)]
     json: bool,
 }
 
@@ -61,34 +44,11 @@ impl Invocation {
         let parser = help::parser().color(color_for_help(&words));
         let words = super::words::normalize(&parser, words)?;
         let matches = parser.try_get_matches_from(words)?;
-        let name = matches.subcommand_name().unwrap_or_default().to_owned();
-        let reference = ReferenceCommand::has_subcommand(&name)
-            .then(|| ReferenceCommand::from_arg_matches(&matches))
-            .transpose()?;
-        let added = AddedCommand::has_subcommand(&name)
-            .then(|| AddedCommand::from_arg_matches(&matches))
-            .transpose()?;
-        let cleanup = matches.subcommand_matches("cleanup");
-        let cleanup = cleanup
-            .map(CleanupChoiceArgs::from_arg_matches)
-            .transpose()?;
-        let recover = matches.subcommand_matches("recover");
-        let recover = recover.map(RecoverDonorArgs::from_arg_matches);
-        let replicas = matches.subcommand_matches("replicas");
-        let replicas = replicas.map(ReassignmentArgs::from_arg_matches);
         Ok(Self {
-            replicas: replicas.transpose()?.unwrap_or_default(),
-            recover: recover.transpose()?.unwrap_or_default(),
-            cleanup: cleanup.unwrap_or_default(),
-            added,
-            incomplete: None,
-            args: Args::from_arg_matches(&matches)?,
-            output: OutputArgs::from_arg_matches(&matches)?,
-            reference,
-            name,
+            name: matches.subcommand_name().unwrap_or_default().to_owned(),
             partition_paths: partition_paths(&matches),
             json: has_json_flag(&matches),
-            story: Story::of(&matches),
+            ..Self::from_arg_matches(&matches)?
         })
     }
 
@@ -117,21 +77,12 @@ impl Invocation {
             _ => return None,
         };
         Some(Self {
-            args: Args {
-                global: GlobalArgs::from_arg_matches(&matches).ok()?,
-                command: None,
-            },
+            global: GlobalArgs::from_arg_matches(&matches).ok()?,
             output: OutputArgs::from_arg_matches(&matches).ok()?,
-            reference: None,
-            added: None,
-            incomplete: Some(incomplete),
-            cleanup: CleanupChoiceArgs::default(),
-            recover: RecoverDonorArgs::default(),
-            replicas: ReassignmentArgs::default(),
+            command: Some(Command::Incomplete(incomplete)),
             name: name.to_owned(),
             partition_paths: partition_paths(&matches),
             json: false,
-            story: None,
         })
     }
 
@@ -139,7 +90,7 @@ impl Invocation {
     pub(in crate::cli) fn prints_data(&self) -> bool {
         self.json
             || matches!(
-                self.args.command,
+                self.command,
                 Some(
                     Command::Dump(_)
                         | Command::RescuePod(_)
@@ -151,18 +102,49 @@ impl Invocation {
 
     /// Returns whether standard output has a format of its own, with its own escapes.
     pub(in crate::cli) fn is_for_programs(&self) -> bool {
+        self.json || matches!(self.command, Some(Command::Completions(_) | Command::Man))
+    }
+
+    /// Returns whether the command prints JSON lines that must end with a `summary`, even after an error.
+    pub(in crate::cli) fn ends_in_summary(&self) -> bool {
         self.json
-            || matches!(
-                self.args.command,
-                Some(Command::Completions(_) | Command::Man)
+            && !matches!(
+                self.command,
+                Some(
+                    Command::Audit(_)
+                        | Command::Dump(_)
+                        | Command::Explain { .. }
+                        | Command::Export(_)
+                        | Command::Jobs(_)
+                        | Command::Quarantine(_)
+                        | Command::Replay(_)
+                        | Command::RescuePod(_)
+                        | Command::Status(_)
+                        | Command::Stop(_)
+                )
             )
+    }
+
+    /// Returns for how long the command shows that it is working while it prints nothing else.
+    pub(in crate::cli) fn heartbeat(&self) -> Option<Heartbeat> {
+        match &self.command {
+            _ if self.console() == Console::Dashboard => None,
+            // These wait for input or for time to pass, or have no reader.
+            Some(
+                Command::Demo(_) | Command::Job(_) | Command::Replay(_) | Command::RescuePod(_),
+            ) => None,
+            Some(Command::Balance(args)) if args.as_guard => None,
+            // Its JSON report goes to standard error, and its records bypass the status line.
+            Some(Command::Export(_)) if self.json || io::stdout().is_terminal() => None,
+            Some(Command::Watch(_)) => Some(Heartbeat::UntilOutput),
+            _ => Some(Heartbeat::Always),
+        }
     }
 
     /// Returns whether the command opens the dashboard.
     pub(in crate::cli) fn console(&self) -> Console {
-        let has_dashboard = match &self.args.command {
-            None => self.name.is_empty(),
-            Some(Command::Demo(_) | Command::Replay(_)) => true,
+        let has_dashboard = match &self.command {
+            None | Some(Command::Demo(_) | Command::Replay(_)) => true,
             Some(Command::Mirror(mirror)) => mirror.command.is_none(),
             Some(_) => false,
         };
@@ -190,7 +172,7 @@ impl Invocation {
         Options {
             verbosity: self.output.verbose,
             color,
-            ascii: self.args.global.ascii || (is_terminal && terminal_needs_ascii()),
+            ascii: self.global.ascii || (is_terminal && terminal_needs_ascii()),
             columns: terminal_columns(io::stdout()),
         }
     }

@@ -1,6 +1,6 @@
 //! Arguments of `elect` and `groups`, and those that `replicas` has gained.
 
-use clap::{Args as ClapArgs, Command};
+use clap::Args as ClapArgs;
 
 use super::Answers;
 use crate::cli::value::parse_partition;
@@ -46,7 +46,8 @@ pub(in crate::cli) struct GroupsArgs {
 }
 
 // These options are added to `replicas` beside `ReplicasArgs`, whose fields are public API.
-#[derive(Debug, Default, ClapArgs)]
+#[derive(Debug, ClapArgs)]
+#[command(mut_arg("apply", |apply| apply.requires("cancel_reassignment")))]
 pub(in crate::cli) struct ReassignmentArgs {
     /// Plan to cancel the running reassignment of these partitions
     #[arg(
@@ -59,12 +60,4 @@ pub(in crate::cli) struct ReassignmentArgs {
     pub(in crate::cli) cancel_reassignment: Vec<TopicPartition>,
     #[command(flatten)]
     pub(in crate::cli) answers: Answers,
-}
-
-impl ReassignmentArgs {
-    pub(in crate::cli) fn add_to(command: Command) -> Command {
-        let about = command.get_about().cloned().unwrap_or_default();
-        let command = Self::augment_args(command).about(about);
-        command.mut_arg("apply", |apply| apply.requires("cancel_reassignment"))
-    }
 }

@@ -7,11 +7,14 @@ mod answers;
 mod audit;
 mod balance;
 mod cleanup;
+pub(super) mod command;
+mod compat;
 mod completions;
-mod demo;
+pub(super) mod demo;
 mod dump;
 mod evacuate;
 mod export;
+mod global;
 mod invocation;
 mod jobs;
 mod leaders;
@@ -23,7 +26,6 @@ mod output;
 mod preflight;
 mod quarantine;
 mod recover;
-mod reference;
 mod replay;
 mod replicas;
 mod rescue_pod;
@@ -33,7 +35,6 @@ mod segments;
 mod status;
 mod transactions;
 mod truncate;
-mod typed;
 mod undo;
 mod verify;
 mod volumes;
@@ -42,19 +43,20 @@ mod words;
 
 #[doc(hidden)]
 pub use super::compat::args::*;
-pub(super) use accept_loss::{AcceptLossArgs, AddedCommand};
+pub(super) use accept_loss::AcceptLossArgs;
 pub use answers::{Answers, HandOverArg};
 pub use audit::AuditArgs;
 pub use balance::BalanceArgs;
 pub(super) use cleanup::CleanupChoiceArgs;
 pub use cleanup::{CleanupArgs, CleanupWhat};
+pub(super) use command::Incomplete;
+pub use compat::{Args, Command, DemoArgs, Scenario};
 pub use completions::CompletionsArgs;
-pub(super) use demo::Story;
-pub use demo::{DemoArgs, Scenario};
 pub use dump::DumpArgs;
 pub(super) use evacuate::EvacuateArgs;
 pub use export::ExportArgs;
-pub(super) use invocation::{Incomplete, Invocation};
+pub use global::GlobalArgs;
+pub(super) use invocation::Invocation;
 pub use jobs::{JobArgs, JobsArgs, StopArgs};
 pub(super) use leaders::{ElectArgs, GroupsArgs, ReassignmentArgs};
 pub use live::{CordonArgs, DeleteRecordsArgs, MoveArgs, QuotaArgs, RetentionArgs};
@@ -67,7 +69,6 @@ pub use preflight::{FailOn, PreflightArgs};
 pub use quarantine::{LsArgs, PurgeArgs, QuarantineArgs, QuarantineCommand};
 pub use recover::RecoverArgs;
 pub(super) use recover::RecoverDonorArgs;
-pub(super) use reference::ReferenceCommand;
 pub use replay::ReplayArgs;
 pub use replicas::ReplicasArgs;
 pub use rescue_pod::RescuePodArgs;
@@ -77,7 +78,6 @@ pub use segments::SegmentsArgs;
 pub use status::StatusArgs;
 pub use transactions::TransactionsArgs;
 pub use truncate::{TargetArgs, TruncateArgs};
-pub use typed::{Args, Command, GlobalArgs};
 pub use undo::UndoArgs;
 pub use verify::VerifyArgs;
 pub use volumes::VolumesArgs;
@@ -90,20 +90,32 @@ mod tests {
     use std::num::NonZeroUsize;
     use std::path::PathBuf;
 
-    use clap::{CommandFactory as _, Parser as _};
+    use clap::CommandFactory as _;
 
+    use super::command::Command;
     use super::*;
     use crate::plan::TruncationTarget;
     use crate::settings::Quarantine;
     use crate::terms::{LeaderEpoch, Offset, Timestamp};
 
-    fn parse(words: &[&str]) -> Result<Args, clap::Error> {
-        Args::try_parse_from(std::iter::once(&"krescue").chain(words))
+    fn parse(words: &[&str]) -> Result<Invocation, clap::Error> {
+        Invocation::parse(std::iter::once(&"krescue").chain(words).map(Into::into))
     }
 
     #[test]
-    fn the_command_line_is_consistent() {
+    fn the_binary_has_every_released_command_and_option() {
         Args::command().debug_assert();
+        let binary = Invocation::command();
+        for released in Args::command().get_subcommands() {
+            let command = binary.find_subcommand(released.get_name()).unwrap();
+            for arg in released.get_arguments() {
+                assert!(
+                    command.get_arguments().any(|it| it == arg),
+                    "{}",
+                    arg.get_id()
+                );
+            }
+        }
     }
 
     #[test]
@@ -169,7 +181,7 @@ mod tests {
             "--yes-to-all",
         ])
         .unwrap();
-        let Some(Command::Recover(recover)) = args.command else {
+        let Some(Command::Recover { args: recover, .. }) = args.command else {
             panic!("not recover")
         };
         assert!(recover.answers.apply && recover.answers.yes_to_all && recover.like_kafka);
@@ -206,10 +218,7 @@ mod tests {
     fn an_alias_means_the_same_as_its_option() {
         let parsed = |line: &str| {
             let words = std::iter::once("krescue").chain(line.split(' '));
-            format!(
-                "{:?}",
-                Invocation::parse(words.map(Into::into)).unwrap().args
-            )
+            format!("{:?}", Invocation::parse(words.map(Into::into)).unwrap())
         };
         for (alias, option) in [
             (
@@ -249,7 +258,7 @@ mod tests {
     #[test]
     fn partitions_are_listed_with_spaces_or_commas() {
         let args = parse(&["recover", "--partition", "a-0,b-1", "c-2", "--json"]).unwrap();
-        let Some(Command::Recover(recover)) = args.command else {
+        let Some(Command::Recover { args: recover, .. }) = args.command else {
             panic!("not recover")
         };
         let names: Vec<String> = recover.partition.iter().map(ToString::to_string).collect();

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::{Args as ClapArgs, Command};
+use clap::Args as ClapArgs;
 
 use super::{Answers, HandOverArg};
 use crate::cli::value::{parse_decision, parse_partition};
@@ -11,18 +11,11 @@ use crate::settings::Quarantine;
 use crate::terms::TopicPartition;
 
 // These options are added to `recover` beside `RecoverArgs`, whose fields are public API.
-#[derive(Debug, Default, ClapArgs)]
+#[derive(Debug, ClapArgs)]
 pub(in crate::cli) struct RecoverDonorArgs {
     /// For a salvage, copy the damaged batches from this copy of the partition or of the log dir
     #[arg(long, value_name = "DIR")]
     pub(in crate::cli) from: Option<PathBuf>,
-}
-
-impl RecoverDonorArgs {
-    pub(in crate::cli) fn add_to(command: Command) -> Command {
-        let about = command.get_about().cloned().unwrap_or_default();
-        Self::augment_args(command).about(about)
-    }
 }
 
 /// Arguments of `recover`.

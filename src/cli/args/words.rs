@@ -330,12 +330,8 @@ mod tests {
     fn parsed(line: &str) -> String {
         let words = std::iter::once("krescue").chain(line.split('|'));
         let invocation = Invocation::parse(words.map(Into::into));
-        format!(
-            "{:?}",
-            invocation
-                .unwrap_or_else(|error| panic!("{line}: {error}"))
-                .args
-        )
+        let invocation = invocation.unwrap_or_else(|error| panic!("{line}: {error}"));
+        format!("{:?}", (invocation.global, invocation.command))
     }
 
     #[test]

@@ -6,12 +6,9 @@
 mod overview;
 
 use clap::builder::{StyledStr, Styles};
-use clap::{Arg, ArgAction, Args as _, Command, CommandFactory as _, Subcommand as _};
+use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
-use super::args::{
-    AddedCommand, Args, CleanupChoiceArgs, OutputArgs, ReassignmentArgs, RecoverDonorArgs,
-    ReferenceCommand, Story,
-};
+use super::args::Invocation;
 
 const PAGES: &str = include_str!("pages.txt");
 const JSON_REFERENCE: &str = include_str!("../../../docs/json.md");
@@ -27,17 +24,7 @@ pub(super) const POSITIONAL_ALIASES: [(&str, &str); 4] = [
 
 /// Returns every command and option with its help, for the manual and for completions.
 pub(super) fn documented() -> Command {
-    let root = OutputArgs::augment_args(Args::command());
-    let about = root.get_about().cloned().unwrap_or_default();
-    let root =
-        ReferenceCommand::augment_subcommands(AddedCommand::augment_subcommands(root)).about(about);
-    let root = root.mut_subcommand("recover", RecoverDonorArgs::add_to);
-    let root = root.mut_subcommand("demo", Story::add_to);
-    let root = root.mut_subcommand("replicas", ReassignmentArgs::add_to);
-    with_pages(
-        root.mut_subcommand("cleanup", CleanupChoiceArgs::add_to),
-        "",
-    )
+    with_pages(Invocation::command(), "")
 }
 
 /// Returns the parser. It lists the global options only at the top level, so that the help of a command stays short.
@@ -57,9 +44,7 @@ pub(super) fn parser() -> Command {
 pub(super) fn topic(name: &str) -> Option<StyledStr> {
     match name {
         "json" => Some(JSON_REFERENCE.into()),
-        "options" => Some(overview::global_options(&OutputArgs::augment_args(
-            Args::command(),
-        ))),
+        "options" => Some(overview::global_options(&Invocation::command())),
         _ => None,
     }
 }
@@ -121,7 +106,6 @@ fn heading(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::args::Invocation;
 
     /// Returns every visible command with the words that select it.
     fn commands(command: &Command, path: &str) -> Vec<(String, Command)> {

@@ -12,6 +12,7 @@ use tracing_subscriber::{Layer as _, fmt};
 
 use super::escape::EventWriter;
 use super::options;
+use super::status_line::Shared;
 use crate::disk::files;
 use crate::ops::{ErrorCode, OpError, diagnostics};
 
@@ -45,7 +46,7 @@ pub(in crate::cli) fn start_logging(file: Option<&Path>, console: Console) -> Re
     let to_stderr = stderr_level.map(|level| {
         let layer = fmt::layer().with_ansi(false).log_internal_errors(false);
         layer
-            .with_writer(|| EventWriter(io::stderr()))
+            .with_writer(|| EventWriter(Shared(io::stderr())))
             .with_filter(level)
     });
     let subscriber = tracing_subscriber::registry().with(to_file).with(to_stderr);

@@ -9,7 +9,7 @@ use unicode_width::UnicodeWidthStr as _;
 use super::ascii::to_ascii;
 use super::escape::{escape, line_break};
 use super::{command, heading, options};
-use crate::cli::args::Command;
+use crate::cli::args::command::Command;
 
 /// Longer lines are hard to read, however wide the terminal is.
 const MAX_COLUMNS: usize = 120;
@@ -141,9 +141,7 @@ fn starts_command(word: &str, following: &str) -> bool {
     let word = word.trim_start_matches('(');
     if word == "krescue" {
         let name = following.trim_end_matches(['.', ',', ')']);
-        return name.starts_with('-')
-            || matches!(name, "explain" | "help")
-            || Command::has_subcommand(name);
+        return name.starts_with('-') || name == "help" || Command::has_subcommand(name);
     }
     word.starts_with('`') || word.contains(".sh") || PROGRAMS.contains(&word)
 }

@@ -3,14 +3,16 @@
 use std::fmt::Display;
 use std::io::{self, Write};
 
+use super::status_line::Shared;
 use super::{AsciiWriter, Colored, TextWriter, options, warning};
 
 /// Returns standard error. Styles are removed if only standard output gets color.
 pub(crate) fn stderr() -> Box<dyn Write> {
     let options = options();
+    let shared: Box<dyn Write> = Box::new(Shared(io::stderr()));
     let stream: Box<dyn Write> = match options.color {
-        Colored::Stdout => Box::new(anstream::StripStream::new(io::stderr())),
-        Colored::Neither | Colored::Both => Box::new(io::stderr()),
+        Colored::Stdout => Box::new(anstream::StripStream::new(shared)),
+        Colored::Neither | Colored::Both => shared,
     };
     if options.ascii {
         Box::new(TextWriter(AsciiWriter(stream)))

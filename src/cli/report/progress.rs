@@ -1,118 +1,100 @@
-//! Shows the progress of a scan or a job on standard error: a bar on a terminal, otherwise a line every 10 s.
+//! Shows the counters of a scan or a job on the [status line](status_line).
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use jiff::tz::TimeZone;
 
 use super::line::{ProgressLine, time};
-use crate::cli::output;
+use crate::cli::output::{self, status_line};
 use crate::engine::{Phase, Progress};
 use crate::ops::clock;
 use crate::present::text::{bytes_of, clock as clock_text, duration, percent, plural, rate};
 use crate::terms::Timestamp;
 
-/// How often the bar is redrawn.
-const REDRAW: Duration = Duration::from_millis(250);
 /// The width of the bar in columns.
 const BAR_CELLS: usize = 12;
-/// How often a line is written without a terminal.
-const LINE: Duration = Duration::from_secs(10);
 
-/// Writes progress to standard error.
-#[derive(Debug)]
-pub(crate) struct ProgressReport {
-    mode: Mode,
-    started: Instant,
-    /// When the last line was written; `None` before the first.
-    last: Option<Instant>,
+thread_local! {
+    /// Whether the command has shown the total of a scan.
+    static HAS_SHOWN_TOTAL: Cell<bool> = const { Cell::new(false) };
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Mode {
-    /// There is no terminal, so each update is a new line.
-    Lines,
-    /// The terminal shows no bar at the moment.
-    Cleared,
-    /// The terminal shows a bar, which the next update overwrites.
-    Drawn,
+/// The progress of one scan or job.
+///
+/// Only one scan of a command shows a total. Later scans, such as those of trial plans, continue the command's own
+/// counters, so that no count restarts.
+#[derive(Debug)]
+pub(crate) struct ProgressReport {
+    /// When the listing ended. The rate is measured from here.
+    started: Instant,
+    due: Instant,
+    follows_scan: bool,
 }
 
 impl ProgressReport {
     /// Starts the clock.
     pub(crate) fn start() -> Self {
+        let started = Instant::now();
         Self {
-            mode: if io::stderr().is_terminal() {
-                Mode::Cleared
-            } else {
-                Mode::Lines
-            },
-            started: Instant::now(),
-            last: None,
+            started,
+            due: started + status_line::delay(),
+            follows_scan: HAS_SHOWN_TOTAL.get(),
         }
     }
 
     /// Writes an update if one is due. Returns its counters, so that the caller can print a JSON line too.
     pub(crate) fn tick(&mut self, progress: &Progress) -> Option<ProgressLine> {
-        let every = match self.mode {
-            Mode::Lines => LINE,
-            Mode::Cleared | Mode::Drawn => REDRAW,
-        };
-        // The first update comes after one period, so a short run prints none.
-        if self.last.unwrap_or(self.started).elapsed() < every {
+        let now = Instant::now();
+        if progress.phase == Phase::Listing {
+            self.started = now;
+        }
+        if now < self.due {
             return None;
         }
-        self.last = Some(Instant::now());
+        self.due = now + status_line::interval();
         let line = line_of(progress, self.started.elapsed());
+        let is_scan = matches!(line.phase, Phase::Listing | Phase::Scanning);
+        if line.phase == Phase::Ended {
+            return None;
+        }
+        if is_scan && self.follows_scan {
+            let left = seconds_left(&line).map(|it| format!("; this pass needs {}", duration(it)));
+            status_line::show(&(status_line::activity() + &left.unwrap_or_default()));
+            return None;
+        }
+        if line.phase == Phase::Scanning && line.bytes_total > 0 {
+            HAS_SHOWN_TOTAL.set(true);
+        }
         let text = text_of(progress, &line, clock::now(), &TimeZone::system());
-        let mut err = output::stderr();
-        // A closed standard error must not stop the work.
-        let _ = match self.mode {
-            Mode::Lines => writeln!(err, "{text}"),
-            Mode::Cleared | Mode::Drawn => {
-                self.mode = Mode::Drawn;
-                let text = with_bar(&line, &text, output::terminal_columns(io::stderr()));
-                clear_line().and_then(|()| write!(err, "{text}"))
-            }
-        };
+        status_line::show(&if status_line::is_terminal() {
+            with_bar(&line, &text)
+        } else {
+            text
+        });
         Some(line)
     }
-
-    /// Removes the bar, so that other text can be printed.
-    pub(crate) fn end(&mut self) {
-        if self.mode == Mode::Drawn {
-            self.mode = Mode::Cleared;
-            let _ = clear_line();
-        }
-    }
 }
 
-impl Drop for ProgressReport {
-    fn drop(&mut self) {
-        self.end();
-    }
+fn seconds_left(line: &ProgressLine) -> Option<u64> {
+    let left = line.bytes_total.saturating_sub(line.bytes_done);
+    left.checked_div(line.bytes_per_s?)
 }
 
-fn clear_line() -> io::Result<()> {
-    io::stderr().write_all(b"\r\x1b[K")
-}
-
-/// Puts a bar before `text` if the phase has a total. The result fits `columns`: a wrapped line cannot be overwritten.
-fn with_bar(line: &ProgressLine, text: &str, columns: Option<usize>) -> String {
+/// Puts a bar before `text` if the phase has a total.
+fn with_bar(line: &ProgressLine, text: &str) -> String {
     let (done, total) = match line.phase {
         Phase::Scanning => (line.bytes_done, line.bytes_total),
         Phase::Applying => (line.steps_done, line.steps_total),
         _ => (0, 0),
     };
-    let text = match percent(done, total) {
+    match percent(done, total) {
         Some(percent) => format!(
             "{} {percent:>3}% {text}",
             output::bar(done, total, BAR_CELLS)
         ),
         None => text.to_owned(),
-    };
-    let max = columns.map_or(usize::MAX, |columns| columns.saturating_sub(1));
-    text.chars().take(max).collect()
+    }
 }
 
 /// Returns the counters, with the rate and the estimated end time after `elapsed`.
@@ -146,12 +128,11 @@ fn line_of(progress: &Progress, elapsed: Duration) -> ProgressLine {
 /// Returns the counters as a sentence.
 fn text_of(progress: &Progress, line: &ProgressLine, now: Timestamp, zone: &TimeZone) -> String {
     match progress.phase {
-        Phase::Listing => "Listing the log dirs".to_owned(),
-        Phase::Scanning => {
+        Phase::Scanning if line.bytes_total > 0 => {
             let rate_text = line
                 .bytes_per_s
-                .map(|per_second| {
-                    let left = line.bytes_total.saturating_sub(line.bytes_done) / per_second.max(1);
+                .zip(seconds_left(line))
+                .map(|(per_second, left)| {
                     let end = i64::try_from(left)
                         .map_or(i64::MAX, |left| left.saturating_mul(1000))
                         .saturating_add(now.0);
@@ -178,7 +159,7 @@ fn text_of(progress: &Progress, line: &ProgressLine, now: Timestamp, zone: &Time
         ),
         Phase::Syncing => "Flushing the changes to disk".to_owned(),
         Phase::HandingOver => "Writing checkpoints and markers".to_owned(),
-        Phase::Ended => "Finished".to_owned(),
+        Phase::Listing | Phase::Scanning | Phase::Ended => status_line::activity(),
     }
 }
 
@@ -214,12 +195,36 @@ mod tests {
             ),
             "Reading 10.0/30.0 MiB, about 4 s left (until 22:13:24), 5.00 MiB/s, 1 of 3 partitions"
         );
-        assert_eq!(
-            with_bar(&line, "Reading", None),
-            "████░░░░░░░░  33% Reading"
-        );
-        assert_eq!(with_bar(&line, "Reading", Some(18)), "████░░░░░░░░  33%");
+        assert_eq!(with_bar(&line, "Reading"), "████░░░░░░░░  33% Reading");
         let nothing = line_of(&Progress::default(), Duration::from_secs(2));
         assert_eq!((nothing.bytes_per_s, nothing.end_time), (None, None));
+    }
+
+    #[test]
+    fn only_the_first_scan_and_the_job_report_a_total() {
+        let reports = |phase| {
+            let dirs = vec![DirProgress {
+                bytes_total: 100,
+                ..DirProgress::default()
+            }];
+            let mut report = ProgressReport {
+                due: Instant::now(),
+                ..ProgressReport::start()
+            };
+            report
+                .tick(&Progress {
+                    phase,
+                    dirs,
+                    ..Progress::default()
+                })
+                .is_some()
+        };
+        let phases = [
+            Phase::Scanning,
+            Phase::Listing,
+            Phase::Scanning,
+            Phase::Applying,
+        ];
+        assert_eq!(phases.map(reports), [true, false, false, true]);
     }
 }

@@ -15,6 +15,7 @@ mod moving;
 mod past_retention;
 mod policy;
 mod preflight;
+mod progress;
 mod refusals;
 mod segments;
 mod shapes;

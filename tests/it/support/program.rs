@@ -98,12 +98,15 @@ pub(crate) fn run(home: &Path, arguments: &[&str]) -> RunOutput {
     run_output(output)
 }
 
-/// Converts the output of a finished process.
+/// Converts the output of a finished process, without the heartbeat, which depends on the load of the machine.
 pub(crate) fn run_output(output: Output) -> RunOutput {
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
     RunOutput {
         exit: output.status.code().unwrap_or(-1),
         out: text(output.stdout),
-        err: text(output.stderr),
+        err: text(output.stderr)
+            .split_inclusive('\n')
+            .filter(|line| !line.starts_with("Working for "))
+            .collect(),
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use crate::cli::args::{Scenario, Story};
+use crate::cli::args::demo::Scenario;
 use crate::disk::files;
 use crate::engine::{JobState, list_jobs};
 use crate::ops::{ErrorCode, OpError};
@@ -15,8 +15,8 @@ use crate::settings::is_tmpfs;
 const PREFIX: &str = "krescue-demo-";
 
 /// Creates an empty folder, after removing those that killed demos left behind.
-pub(super) fn create(story: Story) -> Result<TempDir, OpError> {
-    let parent = parent(story);
+pub(super) fn create(scenario: Scenario) -> Result<TempDir, OpError> {
+    let parent = parent(scenario);
     remove_abandoned(&parent);
     tempfile::Builder::new()
         .prefix(&format!("{PREFIX}{}-", std::process::id()))
@@ -40,14 +40,10 @@ pub(super) fn has_running_job(folder: &Path) -> bool {
 }
 
 /// Returns the system's temporary folder, or one on disk if gigabytes would otherwise go to memory.
-fn parent(story: Story) -> PathBuf {
+fn parent(scenario: Scenario) -> PathBuf {
     let usual = std::env::temp_dir();
     let on_disk = Path::new("/var/tmp");
-    if story == Story::Released(Scenario::Large)
-        && is_tmpfs(&usual)
-        && on_disk.is_dir()
-        && !is_tmpfs(on_disk)
-    {
+    if scenario == Scenario::Large && is_tmpfs(&usual) && on_disk.is_dir() && !is_tmpfs(on_disk) {
         return on_disk.to_owned();
     }
     usual

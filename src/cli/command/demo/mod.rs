@@ -9,11 +9,12 @@ use std::io::Write as _;
 use std::path::Path;
 
 use super::dashboard::{has_terminal, open, open_recording};
-use crate::cli::args::{DemoArgs, GlobalArgs, Scenario, Story};
+use crate::cli::args::GlobalArgs;
+use crate::cli::args::demo::{DemoArgs, Scenario};
 use crate::dashboard::Show;
 use crate::demo::{
-    DemoError, DemoTree, FullVolume, Marker, fill_disk, write_broker, write_lost_metadata,
-    write_mirror, write_no_leader, write_size_limited,
+    DemoError, DemoTree, FullVolume, Marker, fill_disk, write_lost_metadata, write_mirror,
+    write_no_leader, write_only_copy, write_size_limited,
 };
 use crate::ops::context::demo_folder;
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
@@ -30,12 +31,8 @@ struct Written {
     mirror: MirrorSources,
 }
 
-pub(in crate::cli) fn demo(
-    args: &DemoArgs,
-    story: Option<Story>,
-    global: &GlobalArgs,
-) -> Result<Exit, OpError> {
-    let story = story.unwrap_or(Story::Released(args.scenario));
+pub(in crate::cli) fn demo(args: &DemoArgs, global: &GlobalArgs) -> Result<Exit, OpError> {
+    let scenario = args.scenario;
     demo_folder::disable_network();
     if args.scenario != Scenario::Large && args.size.is_some() {
         return Err(
@@ -46,16 +43,16 @@ pub(in crate::cli) fn demo(
     if !has_terminal() {
         return Err(OpError::usage("the demo needs a terminal").code(ErrorCode::NoTerminal));
     }
-    let mut start = scenario::start(story);
-    if let Some(recording) = scenario::recording(story)? {
+    let mut start = scenario::start(scenario);
+    if let Some(recording) = scenario::recording(scenario)? {
         return open_recording(recording, 1, start, global);
     }
-    let folder = folder::create(story)?;
+    let folder = folder::create(scenario)?;
     let Written {
         tree,
         volume,
         mirror,
-    } = write(story, args.size, folder.path())?;
+    } = write(scenario, args.size, folder.path())?;
     let mut context = context(global, tree, folder.path())?;
     context.mirror = mirror;
     let limit = volume.as_ref().and_then(FullVolume::limit);
@@ -64,9 +61,9 @@ pub(in crate::cli) fn demo(
         start.hint = Some(scenario::NOT_FULL_HINT.to_owned());
     }
     let show = || open(context, Show::Host, limit, start);
-    let exit = match story {
-        Story::DyingDisk => dying_disk::with_operator(folder.path(), show)?,
-        Story::Released(_) | Story::NoLeader => show()?,
+    let exit = match scenario {
+        Scenario::DyingDisk => dying_disk::with_operator(folder.path(), show)?,
+        _ => show()?,
     };
     if folder::has_running_job(folder.path()) {
         volume.into_iter().for_each(FullVolume::keep);
@@ -79,27 +76,27 @@ pub(in crate::cli) fn demo(
     Ok(exit)
 }
 
-fn write(story: Story, size: Option<u64>, folder: &Path) -> Result<Written, OpError> {
+fn write(scenario: Scenario, size: Option<u64>, folder: &Path) -> Result<Written, OpError> {
     Marker::default().write(folder).map_err(failed)?;
     let (mut volume, mut mirror) = (None, MirrorSources::default());
-    let tree = match story {
-        Story::Released(Scenario::Crashed | Scenario::Boot | Scenario::Cluster) => {
-            write_broker(folder).map_err(failed)?
+    let tree = match scenario {
+        Scenario::Crashed | Scenario::Boot | Scenario::Cluster => {
+            write_only_copy(folder).map_err(failed)?
         }
-        Story::NoLeader => write_no_leader(folder).map_err(failed)?,
-        Story::DyingDisk => {
+        Scenario::NoLeader => write_no_leader(folder).map_err(failed)?,
+        Scenario::DyingDisk => {
             let (tree, mounted) = dying_disk::write(folder)?;
             volume = Some(mounted);
             tree
         }
-        Story::Released(Scenario::Retention) => write_size_limited(folder).map_err(failed)?,
-        Story::Released(Scenario::Metadata) => write_lost_metadata(folder).map_err(failed)?,
-        Story::Released(Scenario::FullDisk) => {
-            let full = fill_disk(folder, write_broker).map_err(failed)?;
+        Scenario::Retention => write_size_limited(folder).map_err(failed)?,
+        Scenario::Metadata => write_lost_metadata(folder).map_err(failed)?,
+        Scenario::FullDisk => {
+            let full = fill_disk(folder, write_only_copy).map_err(failed)?;
             volume = Some(full.volume);
             full.tree
         }
-        Story::Released(Scenario::Mirror) => {
+        Scenario::Mirror => {
             let demo = write_mirror(folder).map_err(failed)?;
             mirror.mm2 = Some(demo.mm2);
             let place = |(alias, dirs)| ClusterSource {
@@ -109,7 +106,7 @@ fn write(story: Story, size: Option<u64>, folder: &Path) -> Result<Written, OpEr
             mirror.cluster = demo.clusters.into_iter().map(place).collect();
             demo.tree
         }
-        Story::Released(Scenario::Large) => large::write(folder, size)?,
+        Scenario::Large => large::write(folder, size)?,
     };
     Ok(Written {
         tree,

@@ -1,7 +1,7 @@
 //! Where each scenario starts, and what it suggests.
 
 use crate::app::PaneId;
-use crate::cli::args::{Scenario, Story};
+use crate::cli::args::demo::Scenario;
 use crate::dashboard::Start;
 use crate::demo::{boot_recording, cluster_recording};
 use crate::ops::OpError;
@@ -13,45 +13,45 @@ pub(super) const NOT_FULL_HINT: &str =
     "Demo: data1 is full only if root runs this. To free space anyway, press F.";
 
 /// Returns the pane that a scenario opens on, and its hint.
-pub(super) fn start(story: Story) -> Start {
-    let (pane, hint) = match story {
-        Story::Released(Scenario::Crashed) => (
+pub(super) fn start(scenario: Scenario) -> Start {
+    let (pane, hint) = match scenario {
+        Scenario::Crashed => (
             PaneId::Overview,
             "Demo: a crashed broker that is safe to play with. To recover it, press R.",
         ),
-        Story::Released(Scenario::Retention) => (
+        Scenario::Retention => (
             PaneId::Segments,
             "Demo: clicks-0 needs only one day. Press W and type 1d to free the rest.",
         ),
-        Story::Released(Scenario::FullDisk) => (
+        Scenario::FullDisk => (
             PaneId::Volumes,
             "Demo: data1 is full. Press R for the safest way, or press F to choose.",
         ),
-        Story::DyingDisk => (
+        Scenario::DyingDisk => (
             PaneId::Overview,
             "Demo: data2 is dying. Press R to copy it. The demo then edits log.dirs.",
         ),
-        Story::NoLeader => (
+        Scenario::NoLeader => (
             PaneId::Overview,
             "Demo: payments-0 has no leader, and this broker lost records. Press R.",
         ),
-        Story::Released(Scenario::Metadata) => (
+        Scenario::Metadata => (
             PaneId::Overview,
             "Demo: the metadata log is lost. To rebuild it from the partitions, press R.",
         ),
-        Story::Released(Scenario::Mirror) => (
+        Scenario::Mirror => (
             PaneId::Mirror,
             "Demo: the primary cluster is lost. To fail over to the secondary, press f.",
         ),
-        Story::Released(Scenario::Large) => (
+        Scenario::Large => (
             PaneId::Recovery,
             "Demo: watch the scan find the damaged partitions, then press R to recover.",
         ),
-        Story::Released(Scenario::Boot) => (
+        Scenario::Boot => (
             PaneId::Recovery,
             "Demo: a real broker recovers 3.3 GiB. Watch it until it has started.",
         ),
-        Story::Released(Scenario::Cluster) => (
+        Scenario::Cluster => (
             PaneId::Replicas,
             "Demo: watch broker 3 fail, come back and catch up. This takes 2 minutes.",
         ),
@@ -59,19 +59,17 @@ pub(super) fn start(story: Story) -> Start {
     Start {
         pane: Some(pane),
         hint: Some(hint.to_owned()),
-        hint_after_job: (story == Story::DyingDisk)
+        hint_after_job: (scenario == Scenario::DyingDisk)
             .then(|| "Demo: log.dirs is edited for you, a few seconds after the copy.".to_owned()),
     }
 }
 
 /// Returns the recording that a scenario replays, or `None` if it works on files.
-pub(super) fn recording(story: Story) -> Result<Option<Recording>, OpError> {
+pub(super) fn recording(scenario: Scenario) -> Result<Option<Recording>, OpError> {
     let name = "the demo";
-    Ok(match story {
-        Story::Released(Scenario::Boot) => {
-            Some(skip_to_recovery(Recording::read(boot_recording(), name)?))
-        }
-        Story::Released(Scenario::Cluster) => Some(Recording::read(cluster_recording(), name)?),
+    Ok(match scenario {
+        Scenario::Boot => Some(skip_to_recovery(Recording::read(boot_recording(), name)?)),
+        Scenario::Cluster => Some(Recording::read(cluster_recording(), name)?),
         _ => None,
     })
 }
@@ -103,8 +101,8 @@ mod tests {
 
     #[test]
     fn every_hint_fits_on_a_screen_of_80_columns() {
-        for story in Story::value_variants() {
-            let hint = start(*story).hint.unwrap();
+        for scenario in Scenario::value_variants() {
+            let hint = start(*scenario).hint.unwrap();
             assert!(hint.chars().count() <= 76, "{hint}");
         }
     }

@@ -70,7 +70,6 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
     let limiter = ReadRateLimiter::limited(selection.rate);
     let result =
         (selection.sources.iter()).try_for_each(|source| sink.export(source, &limiter, &filter));
-    drop(sink.bar);
     match result {
         Ok(()) => Ok(sink.report.end()),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Stopped),
@@ -135,9 +134,6 @@ impl ExportSink for Sink {
     }
 
     fn skipped(&mut self, skipped: &Skipped) {
-        if let Some(bar) = &mut self.bar {
-            bar.end();
-        }
         self.report.skipped(&self.partition, skipped);
     }
 

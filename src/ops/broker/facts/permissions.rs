@@ -13,7 +13,7 @@ use crate::ops::broker::{Candidate, Inspection};
 use crate::plan::preflight::{
     DirState, LogDirFacts, Problem, SmallFile, StartupEffect, StartupFacts,
 };
-use crate::terms::{permission_denied, lead_in};
+use crate::terms::{lead_in, permission_denied};
 
 /// The rule name of the problems that stand for unreadable files.
 const RULE: &str = "permissions";
@@ -135,7 +135,7 @@ fn unknown(error: &str, others: usize) -> Finding {
         0 => String::new(),
         count => format!(", and {count} more"),
     };
-    let text = format!("{}{error}{others}", lead_in::UNKNOWN);
+    let text = format!("{}{error}{others}", lead_in::DENIED_READ);
     Finding::new(FindingCode::Unreadable, Severity::Warning, text)
         .next("Run krescue as root or as the broker's user.")
 }

@@ -83,7 +83,7 @@ fn cause_text(node: &Node<'_>, cause: &Cause<'_>) -> String {
             "The metadata log was not checked because the broker may be running.".to_owned()
         }
         Cause::Unreadable { message } => {
-            format!("{}{message}.", lead_in::METADATA_LOG)
+            format!("{}{message}.", lead_in::METADATA_UNCHECKED)
         }
         Cause::Interrupted => "A repair of the metadata log has not finished.".to_owned(),
         Cause::NoRecords if node.dir.is_none() => {

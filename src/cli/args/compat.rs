@@ -1,18 +1,14 @@
-//! The top level of the command line: the global options and the commands.
+//! The released command line, for programs that use the library. The binary parses its own, complete one.
 
-use std::num::NonZeroUsize;
-use std::path::PathBuf;
-
-use clap::{Args as ClapArgs, Parser, Subcommand};
+use clap::{Args as ClapArgs, Parser, Subcommand, ValueEnum};
 
 use super::{
-    AuditArgs, CleanupArgs, CompletionsArgs, CordonArgs, DeleteRecordsArgs, DemoArgs, DumpArgs,
+    AuditArgs, CleanupArgs, CompletionsArgs, CordonArgs, DeleteRecordsArgs, DumpArgs, GlobalArgs,
     JobArgs, JobsArgs, MirrorArgs, MoveArgs, PreflightArgs, QuarantineArgs, QuotaArgs, RecoverArgs,
     ReplayArgs, ReplicasArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs,
     StopArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
 };
-use crate::cli::value::parse_time;
-use crate::terms::{KafkaVersion, Timestamp};
+use crate::settings::parse_size;
 
 /// Diagnose and recover a Kafka broker's storage, on the broker's host
 #[derive(Debug, Parser)]
@@ -24,91 +20,6 @@ pub struct Args {
     /// The command. Without one, the dashboard opens.
     #[command(subcommand)]
     pub command: Option<Command>,
-}
-
-/// The options that may come before or after the command.
-#[derive(Debug, Clone, Default, ClapArgs)]
-#[command(next_help_heading = "Global options")]
-#[expect(
-    clippy::struct_excessive_bools,
-    reason = "each bool is a command-line flag"
-)]
-pub struct GlobalArgs {
-    /// The broker's server.properties
-    ///
-    /// By default krescue takes the file of the running broker or of its systemd unit, and then tries the usual paths.
-    #[arg(long, global = true, value_name = "FILE")]
-    pub config: Option<PathBuf>,
-
-    /// Use these log dirs instead of log.dirs
-    ///
-    /// The list is comma-separated. krescue then searches for nothing else.
-    #[arg(long, global = true, value_name = "DIR,..", value_delimiter = ',')]
-    pub log_dirs: Option<Vec<PathBuf>>,
-
-    /// Brokers to connect to (or --bootstrap-server)
-    ///
-    /// The list is comma-separated. The default is the listener of this host's broker.
-    #[arg(
-        long,
-        global = true,
-        value_name = "HOST:PORT",
-        alias = "bootstrap-server"
-    )]
-    pub bootstrap: Option<String>,
-
-    /// Client properties (TLS, SASL), as for Kafka's tools
-    #[arg(long, global = true, value_name = "FILE")]
-    pub command_config: Option<PathBuf>,
-
-    /// The broker's Kafka version, if it is not detected
-    ///
-    /// If the version is neither given nor detected, inspections assume the newest one that krescue knows.
-    #[arg(long, global = true, value_name = "X.Y.Z")]
-    pub kafka_version: Option<KafkaVersion>,
-
-    /// Evaluate retention and producer expiry at this time
-    ///
-    /// The format is RFC 3339, or seconds or milliseconds since 1970. The default is the current time.
-    #[arg(long, global = true, value_name = "TIME", value_parser = parse_time)]
-    pub now: Option<Timestamp>,
-
-    /// Read topic configs from this file
-    ///
-    /// It holds the output of `kafka-configs.sh --describe` or `kafka-topics.sh --describe`, or lines of the form
-    /// `TOPIC KEY=VALUE[,KEY=VALUE]`. By default they are read from the cluster metadata on disk.
-    #[arg(long, global = true, value_name = "FILE")]
-    pub topic_config: Option<PathBuf>,
-
-    /// Where plans, jobs and the quarantine are kept
-    ///
-    /// The default is under the XDG state dir, else /var/lib/krescue, else ~/.local/state/krescue.
-    #[arg(long, global = true, value_name = "DIR")]
-    pub state_dir: Option<PathBuf>,
-
-    /// The number of threads that read segments
-    ///
-    /// The default is one per core, up to 16. At most 8 read one device, and 1 reads a rotating disk.
-    #[arg(long, global = true, value_name = "N")]
-    pub threads: Option<NonZeroUsize>,
-
-    /// Refuse every change, whatever other options say
-    #[arg(long, global = true)]
-    pub read_only: bool,
-
-    /// Start the dashboard with changes enabled
-    #[arg(long, global = true)]
-    pub allow_write: bool,
-
-    /// Record the dashboard or watch, for replay
-    ///
-    /// The file must not exist yet.
-    #[arg(long, global = true, value_name = "FILE")]
-    pub record: Option<PathBuf>,
-
-    /// Draw bars, arrows and lines with ASCII only
-    #[arg(long, global = true)]
-    pub ascii: bool,
 }
 
 /// The commands.
@@ -183,4 +94,36 @@ pub enum Command {
     /// Runs a job from the state dir. Only krescue itself starts this.
     #[command(name = "__job", hide = true)]
     Job(JobArgs),
+}
+
+/// The situation that the demo shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Scenario {
+    /// One broker of three crashed and has three damaged partitions
+    Crashed,
+    /// The same broker, undamaged, with segments past their limits
+    Retention,
+    /// The same broker with a full volume (needs root to mount it)
+    FullDisk,
+    /// The only controller has lost its metadata log
+    Metadata,
+    /// A MirrorMaker 2 failover after the source cluster was lost
+    Mirror,
+    /// A scan of gigabytes in many partitions, some of them damaged
+    Large,
+    /// A recording of a broker that recovers 3.3 GiB at startup
+    Boot,
+    /// A recording of a broker that fails, restarts and catches up
+    Cluster,
+}
+
+/// Arguments of `demo`.
+#[derive(Debug, ClapArgs)]
+pub struct DemoArgs {
+    /// The scenario to show
+    #[arg(value_enum, default_value = "crashed")]
+    pub scenario: Scenario,
+    /// How much data the scenario "large" writes [default: 8GiB]
+    #[arg(long, value_name = "SIZE", value_parser = parse_size)]
+    pub size: Option<u64>,
 }
