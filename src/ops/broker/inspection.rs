@@ -133,7 +133,8 @@ impl Inspection {
             version,
             topics,
             cluster: None,
-            cluster_error: None, shared: Arc::default(),
+            cluster_error: None,
+            shared: Arc::default(),
         })
     }
 
@@ -145,8 +146,7 @@ impl Inspection {
     /// The `--topic-config` file is invalid.
     pub fn read_metadata(&mut self, context: &Context) -> Result<(), OpError> {
         if self.topics.image.is_none() {
-            self.topics =
-                self.cluster_topics(context)?;
+            self.topics = self.cluster_topics(context)?;
         }
         Ok(())
     }
@@ -186,15 +186,19 @@ impl Inspection {
     }
 
     /// Returns a new answer of the running cluster, and leaves the inspection as it is.
-    pub(crate) fn query_cluster(&self, context: &Context, disk: &dyn Storage,
+    pub(crate) fn query_cluster(
+        &self,
+        context: &Context,
+        disk: &dyn Storage,
     ) -> Result<Option<ClusterEvidence>, Box<Finding>> {
-        let asked = LocalBroker { disk,
+        let asked = LocalBroker {
+            disk,
             identity: &self.identity,
             node_id: self.node_id(),
             log_dirs: &self.log_dirs,
             is_down: self.presence.is_down() || self.offline_dirs().next().is_some(),
             image: self.topics.image.as_deref(),
-from_controllers: &|| crate::ops::metadata::image_if_lost(context, self),
+            from_controllers: &|| crate::ops::metadata::image_if_lost(context, self),
             image_source: if self.topics.is_zookeeper {
                 "ZooKeeper"
             } else {

@@ -1,11 +1,11 @@
 //! Finds the broker and reads its configuration, log dirs, version, state and topic settings.
 
 pub(crate) mod candidate;
+#[cfg(feature = "tui")]
+mod duplicate;
 pub(crate) mod encoding;
 pub(crate) mod facts;
 pub(crate) mod hung_dirs;
-#[cfg(feature = "tui")]
-mod duplicate;
 pub(crate) mod identity;
 pub(crate) mod inspection;
 pub(crate) mod launch;

@@ -8,9 +8,9 @@ use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::preflight::{Ports, startup_facts};
-use crate::ops::retention::{HostLogs, Unsure};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
+use crate::ops::retention::{HostLogs, Unsure};
 use crate::plan::cleanup::GroupCommits;
 use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked};
 use crate::plan::retention::{WhatIf, WhatIfScope};
@@ -60,9 +60,10 @@ impl DiskReading {
             inspection,
             inventory: self.inventory,
         };
-        let mut account = books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
-books.name_groups(&mut account, Some(plan));
-account
+        let mut account =
+            books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
+        books.name_groups(&mut account, Some(plan));
+        account
     }
 }
 
@@ -111,40 +112,64 @@ impl Books<'_> {
             return account;
         }
         let Truncations {
-            entries, is_complete, ..} = cluster_losses::truncations(self.inspection, plan, &replicated);
+            entries,
+            is_complete,
+            ..
+        } = cluster_losses::truncations(self.inspection, plan, &replicated);
         account.merge(entries);
         if is_complete {
             account.unchecked.remove(&Unchecked::Leader);
         }
         let extent = Extent::NextPass(plan);
-let read_now = || read_logs(self.context, self.inspection, (None, None), extent, &|| true);
-match read.map_or_else(read_now, Ok) { Ok(read) => add_retention(&mut account, plan, &read), Err(_) => account.unchecked.extend([Unchecked::Retention]), }
-account
-}
+        let read_now = || {
+            read_logs(self.context, self.inspection, (None, None), extent, &|| {
+                true
+            })
+        };
+        match read.map_or_else(read_now, Ok) {
+            Ok(read) => add_retention(&mut account, plan, &read),
+            Err(_) => account.unchecked.extend([Unchecked::Retention]),
+        }
+        account
+    }
 
-/// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
-/// retention alone, which is due at most startups.
-pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
-let is_noticed = |it: &LossEntry| it.cause != Cause::StartupRetention && it.other_copies != Copies::Proved;
-let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
-// A truncation deletes the end of a log, where the groups are that were consuming.
-let needs_all = account.deleted_by_plan().next().is_some() && plan.is_some_and(|it| it.act != PlanKind::Truncate);
-self.commits(account, if needs_all { CommitReach::All } else { CommitReach::Recent })
-} else {
-(GroupCommits::skipped(), false)
-};
-let truncated = account.of_cause(Cause::StartupTruncation).filter_map(|it| {
-let name = DirName::parse(&it.partition);
-let compared = self.inspection.cluster()?.comparisons.get(name.partition()?)?;
-Some((it.partition.clone(), compared.leader_log.log_end))
-});
-let leader_ends: HashMap<String, Offset> = truncated.collect();
-let ends = offsets_of(plan, |log| log.log_end_offset);
-let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
-account.name_groups(&commits, is_complete, end_of);
-}
+    /// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for
+    /// retention alone, which is due at most startups.
+    pub(crate) fn name_groups(&self, account: &mut LossAccount, plan: Option<&RecoveryPlan>) {
+        let is_noticed = |it: &LossEntry| {
+            it.cause != Cause::StartupRetention && it.other_copies != Copies::Proved
+        };
+        let (commits, is_complete) = if account.entries.iter().any(is_noticed) {
+            // A truncation deletes the end of a log, where the groups are that were consuming.
+            let needs_all = account.deleted_by_plan().next().is_some()
+                && plan.is_some_and(|it| it.act != PlanKind::Truncate);
+            self.commits(
+                account,
+                if needs_all {
+                    CommitReach::All
+                } else {
+                    CommitReach::Recent
+                },
+            )
+        } else {
+            (GroupCommits::skipped(), false)
+        };
+        let truncated = account.of_cause(Cause::StartupTruncation).filter_map(|it| {
+            let name = DirName::parse(&it.partition);
+            let compared = self
+                .inspection
+                .cluster()?
+                .comparisons
+                .get(name.partition()?)?;
+            Some((it.partition.clone(), compared.leader_log.log_end))
+        });
+        let leader_ends: HashMap<String, Offset> = truncated.collect();
+        let ends = offsets_of(plan, |log| log.log_end_offset);
+        let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
+        account.name_groups(&commits, is_complete, end_of);
+    }
 
-/// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
+    /// Returns the commits of the consumer groups in the partitions of `account`, and whether those are all.
     fn commits(&self, account: &LossAccount, reach: CommitReach) -> (GroupCommits, bool) {
         let inspection = self.inspection;
         let names = account
@@ -223,12 +248,18 @@ pub(crate) fn known_commits(
 }
 
 /// Works like [`known_commits`], and reads from the disk as far as `reach` says.
-pub(crate) fn commits_within(context: &Context, inspection: &Inspection, partitions: &[TopicPartition], reach: CommitReach) -> (GroupCommits, CommitSource) {
-let asked = match cluster_losses::commits(context, inspection, partitions) {
+pub(crate) fn commits_within(
+    context: &Context,
+    inspection: &Inspection,
+    partitions: &[TopicPartition],
+    reach: CommitReach,
+) -> (GroupCommits, CommitSource) {
+    let asked = match cluster_losses::commits(context, inspection, partitions) {
         Some(asked) if asked.unread.is_empty() => return (asked, CommitSource::Cluster),
         asked => asked.unwrap_or_default(),
     };
-    let mut commits = inspection.commit_reader(context, inspection.presence.is_down().then_some(reach))();
+    let mut commits =
+        inspection.commit_reader(context, inspection.presence.is_down().then_some(reach))();
     for (partition, groups) in asked.committed {
         let known = commits.committed.entry(partition).or_default();
         known.extend(groups);

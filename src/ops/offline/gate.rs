@@ -67,8 +67,8 @@ pub(crate) fn pass(
     yes_to_all: bool,
 ) -> Result<Token, Refusal> {
     // The checks below, and whatever follows the job, must see the disk as it is.
-inspection.drop_snapshot();
-if let Err(mut refusal) = check_plan(context, inspection, plan, yes_to_all) {
+    inspection.drop_snapshot();
+    if let Err(mut refusal) = check_plan(context, inspection, plan, yes_to_all) {
         if refusal.is_audited {
             let what = format!("plan {}", crate::present::command_line::short_hash(hash));
             refusal.error = audited(context, &what, refusal.error);

@@ -19,7 +19,7 @@ use super::version::check_version_before_planning;
 use crate::disk::release_free_memory;
 use crate::engine::{
     AcknowledgedCut, CleanupDraft, Decisions, DraftPlan, EarlierScan, PlanHandle, PlanSpec,
-    PlanStore, TruncationSpec, plan_undo, PlanUse, start_plan_from,
+    PlanStore, PlanUse, TruncationSpec, plan_undo, start_plan_from,
 };
 use crate::ops::broker::inspection::check_selection;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
@@ -136,7 +136,7 @@ pub(crate) fn complete(
     purpose: Purpose,
 ) -> Result<(), OpError> {
     inspection.take_snapshot();
-if matches!(request, Request::Cleanup { .. }) {
+    if matches!(request, Request::Cleanup { .. }) {
         inspection.read_metadata(context)?;
     }
     check_before_planning(inspection, request, purpose)?;
@@ -404,11 +404,14 @@ impl Planner<'_> {
         spec.state_dir =
             writable_state_dir(self.context).filter(|_| self.purpose != Purpose::Trial);
         spec.records_damage &= self.purpose != Purpose::Trial;
-        let usage = match self.purpose { Purpose::Trial => PlanUse::Trial, Purpose::Review | Purpose::Apply => PlanUse::Apply };
-let mut sources = self.inspection.plan_sources(usage);
-sources.earlier = self.earlier.take();
-self.observer.follow(start_plan_from(spec, sources)?)
-}
+        let usage = match self.purpose {
+            Purpose::Trial => PlanUse::Trial,
+            Purpose::Review | Purpose::Apply => PlanUse::Apply,
+        };
+        let mut sources = self.inspection.plan_sources(usage);
+        sources.earlier = self.earlier.take();
+        self.observer.follow(start_plan_from(spec, sources)?)
+    }
 }
 
 fn of_another_broker(plan: &str, dir: &Path) -> OpError {

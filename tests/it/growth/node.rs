@@ -101,7 +101,7 @@ impl Node {
         }
         let time_index = [&WRITTEN.0.to_be_bytes()[..], &[0; 4]].concat();
         fs::write(active.with_extension("index"), []).unwrap();
-        fs::write(active.with_extension("timeindex"), &time_index).unwrap();
+        fs::write(active.with_extension("timeindex"), []).unwrap();
         let mut bytes = batch(Offset(0), epoch, WRITTEN, records);
         let (len, mut base) = (bytes.len() as u64, next);
         let before_zeros = bytes.iter().rposition(|it| *it != 0).unwrap() + 1;

@@ -18,6 +18,7 @@ use crate::cli::report::{Advice, JsonReport, PartitionState, Summary};
 use crate::cli::{confirm, output};
 use crate::engine::{Confirmed, PlanStore, Reading, StoredPlan};
 use crate::ops::broker::{Candidate, Inspection};
+use crate::ops::check::check_structure;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::{self, Refusal, Token};
 use crate::ops::offline::outcome::{exit_of_shown, exit_without_job};
@@ -25,7 +26,6 @@ use crate::ops::offline::prepare::{self, Planner, Prepared, Purpose};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::offline::stored::{check_stored, inspect_broker_of};
 use crate::ops::offline::{PreparedPlan, find_plan, resume_command};
-use crate::ops::check::check_structure;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
@@ -233,9 +233,10 @@ impl<'a> PlanRun<'a> {
         shown: Shown<'_>,
         is_applied: bool,
     ) -> Result<Option<NextStep>, OpError> {
-        let (Request::Recover(recovery), Some(warning)) =
-            (&self.request, start_warning(shown.plan, &shown.inspection.holders()))
-        else {
+        let (Request::Recover(recovery), Some(warning)) = (
+            &self.request,
+            start_warning(shown.plan, &shown.inspection.holders()),
+        ) else {
             return Ok(None);
         };
         let is_open = |partition| {

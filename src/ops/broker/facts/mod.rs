@@ -21,7 +21,9 @@ pub(crate) fn list_log_dirs(
     context: &Context,
     inspection: &Inspection,
 ) -> Result<Vec<LogDirFacts>, EngineError> {
-    let made = inspection.start_plan(inspection.structure_spec(context))?.join()?;
+    let made = inspection
+        .start_plan(inspection.structure_spec(context))?
+        .join()?;
     Ok(listed_facts(&made.plan, inspection))
 }
 

@@ -52,8 +52,16 @@ pub fn startup_facts_with_progress(
 }
 
 fn read_dirs(inspection: &Inspection, progress: &StartupReadProgress) -> Vec<LogDirFacts> {
-let reading = if inspection.skips_batches() { Reading::Structure } else { Reading::AsBoot };
-let reader = StartupReader { storage: inspection.disk(), reading, progress };
+    let reading = if inspection.skips_batches() {
+        Reading::Structure
+    } else {
+        Reading::AsBoot
+    };
+    let reader = StartupReader {
+        storage: inspection.disk(),
+        reading,
+        progress,
+    };
     let log_dirs = &inspection.candidate.broker.log_dirs.value;
     reader.read(log_dirs, configured_metadata_dir(inspection).as_deref())
 }
