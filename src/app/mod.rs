@@ -4,6 +4,7 @@
 //! changes the [`State`] and returns [`Effect`]s. The event loop runs them and reports their results as [`Event`]s.
 
 pub mod action;
+mod app_event;
 pub mod cluster_volumes;
 pub mod command;
 mod compat;
@@ -27,9 +28,12 @@ pub(crate) mod verdict;
 pub mod volume_pane;
 
 pub use action::{Action, PaneId};
+use app_event::Effects;
+pub(crate) use app_event::{AppEffect, AppEvent};
 #[doc(hidden)]
 pub use compat::*;
 pub use effect::{Effect, PlanRequest, Scope};
 pub use event::{Event, Level};
 pub use state::State;
+pub(crate) use update::handle;
 pub use update::update;

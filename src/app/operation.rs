@@ -314,6 +314,7 @@ pub fn refusal(state: &State, act: &Operation) -> Option<String> {
 fn busy(state: &State) -> Option<String> {
     let text = match state.world.busy() {
         _ if state.world.broker.is_none() => "No broker is open.",
+        _ if state.world.logs.is_at_gate() => "A plan is about to be applied. Wait for it.",
         Some(work) if work.is_apply() => {
             "A plan is being applied. Wait for it, or type :stop to stop it."
         }

@@ -1,19 +1,16 @@
 //! Converts the next steps of the offline route into what the screen shows.
 
-use std::sync::Arc;
+use std::path::Path;
 
 use super::clock::now;
 use crate::app::state::advice::{Advice, FullDir, Offer, Refused};
-use crate::log::{FindingCode, Severity};
-use crate::ops::broker::Presence;
+use crate::ops::broker::{Inspection, Presence};
+use crate::ops::check::Checked;
 use crate::ops::leaders::startup::election_for;
-use crate::ops::next_step::{Advisor, Proposal, Step};
+use crate::ops::next_step::Step;
 use crate::ops::offline::gate::{self, Refusal};
-use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
-use crate::ops::preflight::start::{StartCheck, StartResult};
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::plan::RecoveryPlan;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::has_steps;
 use crate::present::text::sentence;
@@ -26,51 +23,48 @@ pub(super) struct Offered {
 }
 
 impl Offered {
-    pub(super) fn of(proposal: Proposal) -> Option<Box<Self>> {
+    pub(super) fn of(shown: &NextStep, step: Option<Step>) -> Option<Box<Self>> {
         Some(Box::new(Self {
-            arguments: proposal.shown.arguments()?.to_vec(),
-            step: proposal.step?,
+            arguments: shown.arguments()?.to_vec(),
+            step: step?,
         }))
     }
 }
 
-/// Chooses the next step for the broker of `check`. `scan` is the plan that `result` was made from, if it read batches.
-pub(super) fn advise(
+/// Returns the way to open the next step of a check, if it has one yet.
+pub(super) fn advice(
     context: &Context,
-    (check, result): (&StartCheck<'_>, &StartResult),
-    scan: Option<Arc<RecoveryPlan>>,
-    observer: &mut dyn Observer,
-) -> (Advice, Option<Box<Offered>>) {
-    let inspection = check.broker();
-    let can_recover = scan.as_ref().is_some_and(|plan| {
-        has_steps(plan) && gate::check_plan(context, inspection, plan, false).is_ok()
-    });
-    let mut advisor = Advisor::new(context, inspection, scan, observer);
-    let proposal = advisor.for_broker(check.situation(result));
-    let mut problems = result.problems.iter();
-    let full = problems.find(|it| {
-        it.finding.code == FindingCode::NoSpace && it.finding.severity > Severity::Routine
-    });
-    let advice = Advice {
-        step: proposal.shown.kind.clone(),
-        offer: match (offer(&proposal.shown), &proposal.step) {
+    inspection: &Inspection,
+    checked: &Checked,
+) -> Option<Advice> {
+    let (report, step) = (&checked.report, checked.step.as_ref());
+    let next = report.next.as_ref()?;
+    let scan = checked
+        .plan
+        .as_ref()
+        .filter(|_| inspection.presence.is_down());
+    let is_locked = |path: &Path| matches!(&inspection.presence, Presence::Running { locked, .. } if locked.iter().any(|it| it == path));
+    Some(Advice {
+        step: next.kind.clone(),
+        offer: match (offer(next), step) {
             // The only step that is no offline plan is the election.
             (Some(Offer::Plan { action, .. }), None) => {
-                election_for(&result.problems).map(|request| Offer::Cluster { action, request })
+                election_for(&report.problems).map(|request| Offer::Cluster { action, request })
             }
             (offer, _) => offer,
         },
-        repairs: advisor.repairs,
-        is_recovery: (proposal.step.as_ref()).is_some_and(|it| matches!(it.request, Request::Recover(_))),
-        can_recover,
-        full_dir: full.and_then(|it| it.dir.clone()).map(|path| FullDir {
-            is_served: matches!(&inspection.presence, Presence::Running { locked, .. } if locked.contains(&path)),
-            path,
+        repairs: checked.repairs.clone(),
+        is_recovery: step.is_some_and(|it| matches!(it.request, Request::Recover(_))),
+        can_recover: scan.is_some_and(|plan| {
+            has_steps(plan) && gate::check_plan(context, inspection, plan, false).is_ok()
         }),
-        asks_about_files: proposal.shown.code.as_deref() == Some(NextStep::OTHER_FILES),
+        full_dir: report.full_dir().map(|path| FullDir {
+            is_served: is_locked(path),
+            path: path.to_owned(),
+        }),
+        asks_about_files: next.code.as_deref() == Some(NextStep::OTHER_FILES),
         at: now(),
-    };
-    (advice, Offered::of(proposal))
+    })
 }
 
 fn offer(step: &NextStep) -> Option<Offer> {

@@ -9,9 +9,8 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::clock::now;
 use super::inspect::Message;
-use crate::app::event::CheckEvent;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
@@ -55,10 +54,10 @@ impl BootObserver {
         );
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
-            let send = |event| drop(messages.send(Message::Event(event)));
+            let send = |event: Event| drop(messages.send(Message::of(event)));
             let watch = BackgroundWatch {
                 context: &context,
-                inspection: &inspection,
+                inspection: &inspection.unshared(),
                 process,
                 stop: &stop,
                 emit: &|report: &BootReport| send(Event::Boot(Box::new(report.clone()))),
@@ -97,11 +96,11 @@ fn watch_lifecycle(
                 (false, ..) => Phase::Running,
             };
             if last.replace(phase) != Some(phase) {
-                let event = CheckEvent::Lifecycle(Lifecycle {
+                let event = AppEvent::Lifecycle(Lifecycle {
                     pid: Some(process.pid),
                     phase,
                 });
-                drop(messages.send(Message::Event(Event::Check(event))));
+                drop(messages.send(Message::of(event)));
             }
             std::thread::sleep(SHUTDOWN_INTERVAL);
         }

@@ -6,12 +6,9 @@ use std::sync::Arc;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::clock::now;
-use super::inspect::{Message, with_current_time};
+use super::inspect::{Message, Opened, with_current_time};
 use super::request::is_beside_broker;
-use super::volumes::send_update;
-use crate::app::Event;
-use crate::app::state::volumes::VolumeUpdate;
-use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::app::{AppEvent, Event};
 use crate::ops::cleanup::CleanupInspection;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::Choices;
@@ -20,16 +17,16 @@ use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 /// Finds what can be deleted from the volume of a log dir, in a thread.
 pub(super) fn offer(
     context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
+    opened: Opened,
     dir: PathBuf,
     target: u64,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, inspection) = (with_current_time(context), Arc::clone(inspection));
+    let context = with_current_time(context);
     let messages = messages.clone();
     std::thread::spawn(move || {
-        if let Err(error) = send_offer(&context, &inspection, &dir, target, &messages) {
-            let _ = messages.send(Message::Event(Event::FreeOffer(Err(error.in_one_line()))));
+        if let Err(error) = send_offer(&context, &opened, &dir, target, &messages) {
+            let _ = messages.send(Message::of(Event::FreeOffer(Err(error.in_one_line()))));
         }
     });
 }
@@ -37,7 +34,7 @@ pub(super) fn offer(
 /// Sends what can be deleted first, and the other ways to free space when they are found.
 fn send_offer(
     context: &Context,
-    opened: &Inspection,
+    opened: &Opened,
     dir: &Path,
     target: u64,
     messages: &UnboundedSender<Message>,
@@ -48,11 +45,8 @@ fn send_offer(
         copies: Copies::Kept,
     };
     // The list must be that of the command line, which reads the metadata log and asks the cluster.
-    let mut inspection = Inspection::of(
-        context,
-        opened.candidate.clone(),
-        ReadWhileRunning::StructureOnly,
-    )?;
+    let mut inspection = opened.for_plan(context)?;
+    inspection.take_snapshot();
     inspection.read_metadata(context)?;
     inspection.ask_cluster(context);
     let inspection = &inspection;
@@ -68,11 +62,9 @@ fn send_offer(
     let mut offer = cleanup.offer(context, inspection, &made, dir);
     offer.at = now();
     let candidates = Arc::new(cleanup.candidates(inspection, &made, dir));
-    send_update(messages, VolumeUpdate::Candidates(candidates));
-    let _ = messages.send(Message::Event(Event::FreeOffer(Ok(Arc::new(
-        offer.clone(),
-    )))));
+    let _ = messages.send(Message::of(AppEvent::CleanupCandidates(candidates)));
+    let _ = messages.send(Message::of(Event::FreeOffer(Ok(Arc::new(offer.clone())))));
     cleanup.add_alternatives(context, inspection, &mut offer);
-    send_update(messages, VolumeUpdate::Alternatives(Box::new(offer)));
+    let _ = messages.send(Message::of(AppEvent::CleanupAlternatives(Box::new(offer))));
     Ok(())
 }

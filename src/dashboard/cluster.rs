@@ -8,11 +8,12 @@ use tokio::sync::watch;
 
 use crate::app::Event;
 use crate::app::state::StoredReplicas;
+use crate::cluster::MetadataImage;
 use crate::observe::cluster::{CATCH_UP_PAUSE, HiddenTopics, ReplicaRow};
-use crate::ops::broker::{Candidate, Identity, topic_settings};
+use crate::ops::broker::{Candidate, Identity, Inspection, topic_settings};
+use crate::ops::cluster::LiveClient;
 use crate::ops::cluster::connection::runtime;
 use crate::ops::cluster::sampler::{ClusterSampler, ReplicaScope, SampleMode, finalized_features};
-use crate::ops::cluster::{LiveClient, live_client};
 use crate::ops::{Context, DataOrigin, OpError};
 use crate::present::replicas::facts::ClusterFacts;
 
@@ -44,15 +45,20 @@ impl ClusterWatch {
     pub(super) fn start(
         context: &Arc<Context>,
         candidate: Option<Candidate>,
+        inspection: Option<&Inspection>,
         messages: &UnboundedSender<Message>,
     ) -> Self {
         let (demand, demands) = watch::channel(Demand::default());
-        let sampler = Sampler {
+        let mut sampler = Sampler {
             context: Arc::clone(context),
             candidate,
+            image: inspection.and_then(|it| it.topics.image.clone()),
             live: None,
             cluster: ClusterSampler::new(ReplicaScope::default(), SampleMode::Monitor),
         };
+        if let Some(stopped) = inspection.filter(|it| it.presence.is_down()) {
+            sampler.cluster.snapshot = stopped.disk().clone();
+        }
         let messages = messages.clone();
         std::thread::spawn(move || run(sampler, &messages, demands));
         Self { demand }
@@ -76,12 +82,12 @@ fn run(
     messages: &UnboundedSender<Message>,
     mut demands: watch::Receiver<Demand>,
 ) {
-    let send = |event: Event| messages.send(Message::Event(event)).is_ok();
+    let send = |event: Event| messages.send(Message::of(event)).is_ok();
     let lost = |cause: String| Event::ClusterLost { cause, at: now() };
     // A running broker is asked first: it is expected to answer, and it is still writing its metadata log.
     let mut for_later = sampler.candidate.clone();
     if let Some(stopped) = for_later.take_if(|candidate| candidate.pid.is_none()) {
-        spawn_stored(&sampler.context, stopped, messages);
+        spawn_stored(&sampler, stopped, messages);
     }
     let runtime = match runtime() {
         Ok(runtime) => runtime,
@@ -109,7 +115,7 @@ fn run(
                 }
                 Err(error) => {
                     if let Some(candidate) = for_later.take() {
-                        spawn_stored(&sampler.context, candidate, messages);
+                        spawn_stored(&sampler, candidate, messages);
                     }
                     (PAUSE, lost(error.in_one_line()))
                 }
@@ -123,16 +129,17 @@ fn run(
 }
 
 /// Reads the leaders and ISRs from the metadata log in a thread, so that neither it nor a connection waits for the other.
-fn spawn_stored(context: &Arc<Context>, candidate: Candidate, messages: &UnboundedSender<Message>) {
-    let (context, messages) = (Arc::clone(context), messages.clone());
+fn spawn_stored(sampler: &Sampler, candidate: Candidate, messages: &UnboundedSender<Message>) {
+    let (context, messages) = (Arc::clone(&sampler.context), messages.clone());
+    let known = sampler.image.clone();
     std::thread::spawn(move || {
         let log_dirs = &candidate.broker.log_dirs.value;
-        let topics = topic_settings(&context.settings, &candidate, log_dirs, true);
-        if let Some(image) = topics.ok().and_then(|topics| topics.image) {
+        let read = || topic_settings(&context.settings, &candidate, log_dirs, true);
+        if let Some(image) = known.or_else(|| read().ok()?.image) {
             let configured = candidate.broker.node_id.as_ref().map(|id| id.value);
             let node_id = configured.or_else(|| Identity::read(log_dirs).node_id);
             let stored = Arc::new(StoredReplicas::new(&image, node_id));
-            let _ = messages.send(Message::Event(Event::StoredReplicas(stored)));
+            let _ = messages.send(Message::of(Event::StoredReplicas(stored)));
         }
     });
 }
@@ -151,6 +158,8 @@ fn pause_after(rows: &[ReplicaRow]) -> Duration {
 struct Sampler {
     context: Arc<Context>,
     candidate: Option<Candidate>,
+    /// The metadata on disk, if the inspection has read it.
+    image: Option<Arc<MetadataImage>>,
     live: Option<LiveClient>,
     cluster: ClusterSampler,
 }
@@ -161,7 +170,11 @@ impl Sampler {
             live
         } else {
             let none = || OpError::usage("no broker was found on this host");
-            let live = live_client(&self.context, self.candidate.clone().ok_or_else(none))?;
+            let live = crate::ops::cluster::connection::live_client_with(
+                &self.context,
+                self.candidate.clone().ok_or_else(none),
+                self.image.clone(),
+            )?;
             &*self.live.insert(live)
         };
         let report = self

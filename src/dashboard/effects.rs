@@ -1,15 +1,15 @@
 //! Runs the effects that the state asks for.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use crate::app::state::forms::query::Question;
-use crate::app::state::forms::{FormRequest, Query};
-use crate::app::{Effect, Event, Level};
+use crate::app::{AppEffect, AppEvent, Effect, Event, Level};
 use crate::disk::files;
 use crate::engine::Confirmed;
 use crate::ops::mirror::read_mirror;
+use crate::ops::offline;
 use crate::ops::recording::Recorder;
-use crate::ops::{OpError, offline};
 use crate::present::recording::Fact;
 use crate::tui::to_text;
 
@@ -18,21 +18,43 @@ use super::bytes::read_bytes;
 use super::cleanup::offer;
 use super::clock::now;
 use super::cluster::ClusterWatch;
-use super::inspect::{Purpose, spawn_event, with_current_time};
-use super::live::{apply_live, list_in_force, plan_failover, plan_live};
+use super::failover::make_checklist;
+use super::inspect::{Opened, Purpose, spawn_event, with_current_time};
+use super::leaders::{apply_cluster, plan_cluster};
+use super::live::{apply_live, list_in_force, plan_balance, plan_failover, plan_live};
 use super::log_view;
 use super::retention::read_retention;
 use super::run::Dashboard;
 use super::undo::send_backups;
 use super::volumes::{list_files, read_volumes};
-use super::work::{WatchedJob, kind};
+use super::work::{RunningGate, WatchedJob, kind};
 
 impl Dashboard {
     /// Runs one effect. Its result returns as news or as an event.
-    pub(super) fn run_effect(&mut self, effect: Effect) {
+    pub(super) fn run_effect(&mut self, effect: AppEffect) {
         if self.replay.is_some() && !affects_only_screen(&effect) {
             return;
         }
+        let (context, messages) = (&self.context, &self.messages);
+        let candidate = || self.candidates.get(self.chosen).cloned();
+        match effect {
+            AppEffect::Released(effect) => self.run_released(effect),
+            AppEffect::PlanBalance { broker, throttle } => {
+                plan_balance(context, candidate(), (broker, throttle), messages);
+            }
+            AppEffect::PlanElection(request) => {
+                plan_cluster(context, candidate(), request, messages)
+            }
+            AppEffect::ApplyElection(hash) => apply_cluster(context, candidate(), hash, messages),
+            AppEffect::MakeChecklist(request) => {
+                make_checklist(context, self.inspection.as_deref(), request, messages);
+            }
+            AppEffect::UseVersion(version) => self.use_version(version),
+            AppEffect::Ask(question) => self.answer_query(question),
+        }
+    }
+
+    fn run_released(&mut self, effect: Effect) {
         match effect {
             Effect::OpenBroker(index) => {
                 self.chosen = index;
@@ -53,10 +75,10 @@ impl Dashboard {
             Effect::ListFiles { dir, name } => list_files(dir, name, &self.messages),
             Effect::OfferFree { dir, target } => self.offer_free(dir, target),
             Effect::Plan(request) => self.plan(request),
-            Effect::Preflight => self.run_preflight(),
+            Effect::Preflight => self.request_check(),
             Effect::ListKept => send_backups(&self.context, &self.messages),
             Effect::CancelPlan => self.cancel_plan(),
-            Effect::Apply { plan } => self.apply(&plan),
+            Effect::Apply { plan } => self.apply(plan),
             Effect::StopJob { .. } => {
                 let stopped = self.job.as_ref().map(WatchedJob::stop);
                 if let Some(Err(error)) = stopped {
@@ -105,7 +127,14 @@ impl Dashboard {
     /// Starts or pauses the polling of the cluster.
     fn watch_cluster(&mut self, looks: bool) {
         let candidate = self.candidates.get(self.chosen).cloned();
-        let start = || ClusterWatch::start(&self.context, candidate, &self.messages);
+        let start = || {
+            ClusterWatch::start(
+                &self.context,
+                candidate,
+                self.inspection.as_deref(),
+                &self.messages,
+            )
+        };
         self.cluster.get_or_insert_with(start).set(looks);
     }
 
@@ -119,7 +148,7 @@ impl Dashboard {
         spawn_event(&self.messages, move || {
             let read = read_mirror(&context, dirs.as_deref().unwrap_or_default());
             let read = read.map_err(|error| error.in_one_line());
-            Event::Mirror(read.map(std::sync::Arc::new))
+            Event::Mirror(read.map(Arc::new))
         });
     }
 
@@ -128,40 +157,77 @@ impl Dashboard {
         self.update(Event::Notice { level, text });
     }
 
+    /// Returns the open broker for a pane or a form.
+    pub(super) fn opened(&self, shares_snapshot: bool) -> Option<Opened> {
+        Some(Opened {
+            inspection: self.inspection.clone()?,
+            shares_snapshot,
+        })
+    }
+
     /// Reads what retention depends on, in a thread.
     fn read_retention(&mut self) {
-        let Some(inspection) = self.inspection.clone() else {
+        let Some(inspection) = self.opened(self.state.world.retention.is_none()) else {
             let cause = "no broker is open".to_owned();
             return self.update(Event::Retention(Err(cause)));
         };
-        read_retention(&self.context, &inspection, &self.messages);
+        read_retention(&self.context, inspection, &self.messages);
     }
 
     /// Inspects the volumes, in a thread.
     fn read_volumes(&mut self) {
-        let Some(inspection) = self.inspection.clone() else {
+        let Some(inspection) = self.opened(self.state.world.volumes.is_none()) else {
             let cause = "no broker is open".to_owned();
             return self.update(Event::Volumes(Err(cause)));
         };
-        read_volumes(&self.context, &inspection, &self.failures, &self.messages);
+        read_volumes(&self.context, inspection, &self.failures, &self.messages);
     }
 
     /// Finds what can be deleted to free space, in a thread.
     fn offer_free(&mut self, dir: PathBuf, target: u64) {
-        let Some(inspection) = self.inspection.clone() else {
+        let Some(inspection) = self.opened(self.is_snapshot_current()) else {
             let cause = "no broker is open".to_owned();
             return self.update(Event::FreeOffer(Err(cause)));
         };
-        offer(&self.context, &inspection, dir, target, &self.messages);
+        offer(&self.context, inspection, dir, target, &self.messages);
     }
 
-    fn apply(&mut self, plan: &str) {
-        match self.start_job(plan) {
+    /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.
+    fn apply(&mut self, hash: String) {
+        let shown = self.state.world.plan.as_ref().filter(|it| it.hash == hash);
+        let (Some(shown), Some(inspection), None) = (shown, self.inspection.clone(), &self.gate)
+        else {
+            return self.update(Event::ApplyFailed(
+                "A newer plan replaced this one.".to_owned(),
+            ));
+        };
+        let (context, plan, name) = (
+            Arc::clone(&self.context),
+            Arc::clone(&shown.plan),
+            hash.clone(),
+        );
+        self.abandon_inspection();
+        self.stop_check();
+        let thread = std::thread::spawn(move || {
+            let token = offline::gate::pass(&context, &inspection, (&plan, &name), false);
+            offline::start_job(&context, token.map_err(|it| it.error)?, Confirmed::Typed)
+        });
+        self.gate = Some(RunningGate { hash, thread });
+        self.update(AppEvent::GateStarted);
+    }
+
+    /// Waits for the gate, and follows the job that it has started.
+    pub(super) fn finish_gate(&mut self) {
+        let Some(RunningGate { hash, thread }) = self.gate.take() else {
+            return;
+        };
+        match thread
+            .join()
+            .unwrap_or_else(|it| std::panic::resume_unwind(it))
+        {
             Ok(job) => {
-                self.abandon_inspection();
-                self.stop_check();
-                let kind = kind(job.id(), plan);
-                self.job = Some(job);
+                let kind = kind(job.id(), &hash);
+                self.job = Some(WatchedJob::new(job));
                 self.update(Event::WorkStarted { kind, at: now() });
             }
             Err(error) => {
@@ -170,27 +236,6 @@ impl Dashboard {
                 self.start_inspection(Purpose::Again);
             }
         }
-    }
-
-    fn start_job(&self, hash: &str) -> Result<WatchedJob, OpError> {
-        let inspection = self
-            .inspection
-            .as_ref()
-            .ok_or_else(|| OpError::refused("no broker is open"))?;
-        let shown = self
-            .state
-            .world
-            .plan
-            .as_ref()
-            .filter(|shown| shown.hash == hash);
-        let shown = shown.ok_or_else(|| OpError::refused("a newer plan replaced this one"))?;
-        let token = offline::gate::pass(&self.context, inspection, (&shown.plan, hash), false);
-        offline::start_job(
-            &self.context,
-            token.map_err(|it| it.error)?,
-            Confirmed::Typed,
-        )
-        .map(WatchedJob::new)
     }
 
     /// Begins a recording that starts with what is known, or ends the one that runs.
@@ -222,8 +267,9 @@ impl Dashboard {
     }
 
     /// Records what an event reports about the host.
-    pub(super) fn record_event(&mut self, event: &Event) {
+    pub(super) fn record_event(&mut self, event: &AppEvent) {
         if self.recorder.is_some()
+            && let AppEvent::Released(event) = event
             && let Some(fact) = Fact::of(event)
         {
             self.record_fact(fact);
@@ -280,13 +326,12 @@ impl Dashboard {
 }
 
 /// Checks whether an effect concerns only the screen, so that it also works in a replay.
-fn affects_only_screen(effect: &Effect) -> bool {
+fn affects_only_screen(effect: &AppEffect) -> bool {
     matches!(
         effect,
-        Effect::ReadForm(FormRequest::Query(Query(Question::Copy(_))))
-            | Effect::SaveScreen
-            | Effect::DrainInput
-            | Effect::Log { .. }
-            | Effect::Quit
+        AppEffect::Ask(Question::Copy(_))
+            | AppEffect::Released(
+                Effect::SaveScreen | Effect::DrainInput | Effect::Log { .. } | Effect::Quit
+            )
     )
 }

@@ -6,8 +6,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::error_text;
 use super::inspect::{Message, spawn_event, with_current_time};
-use crate::app::state::forms::FormReply;
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::mirror::checklist::failover_checklist;
@@ -27,14 +26,15 @@ pub(super) fn make_checklist(
             Ok(checklist) => {
                 if let Some(text) = checklist.written {
                     let level = Level::Note;
-                    let _ = listener.send(Message::Event(Event::Notice { level, text }));
+                    let _ = listener.send(Message::of(Event::Notice { level, text }));
                 }
-                Event::FormRead(Box::new(FormReply::Checklist(request, checklist.lines)))
+                AppEvent::Checklist(request, checklist.lines)
             }
             Err(error) => Event::Notice {
                 level: Level::Error,
                 text: error_text(&error),
-            },
+            }
+            .into(),
         }
     });
 }

@@ -9,12 +9,11 @@ use crate::disk::{Volume, unless_hung};
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::{Candidate, Inspection, find_candidates};
-use crate::ops::preflight::{Ports, startup_facts};
-use crate::ops::startup::last_stop::problems_and_last_stop;
-use crate::plan::preflight::{LogDirFacts, Problem};
+use crate::ops::check::{HostFacts, check_rules};
+use crate::ops::preflight::Ports;
+use crate::ops::preflight::ports::controllers;
+use crate::plan::preflight::Problem;
 use crate::present::startup::last_stop::LastStop;
-
-use super::inspect::with_current_time;
 
 /// What is cheap to read of the configuration and the log dirs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +68,8 @@ pub(super) struct RuleDigest {
 }
 
 impl RuleDigest {
-    pub(super) fn of(run: &RuleRun) -> Self {
+    pub(super) fn of(facts: &HostFacts<'_>) -> Self {
+        let run = check_rules(facts);
         let serious = run
             .problems
             .iter()
@@ -84,31 +84,21 @@ impl RuleDigest {
         };
         Self {
             problems: serious.map(key).collect(),
-            last_stop: run.last_stop.clone(),
+            last_stop: run.last_stop,
         }
     }
 }
 
-/// One run of the preflight rules.
-pub(super) struct RuleRun {
-    pub(super) problems: Vec<Problem>,
-    pub(super) last_stop: Option<LastStop>,
-    /// What the rules read from the log dirs.
-    pub(super) dirs: Vec<LogDirFacts>,
-}
-
-impl RuleRun {
-    /// Runs the rules. It binds no port, because a broker that starts at the same moment would fail on it.
-    pub(super) fn of(context: &Context, inspection: &Inspection) -> Self {
-        let context = with_current_time(context);
-        let facts = startup_facts(&context, inspection, Ports::Look);
-        let (problems, last_stop) = problems_and_last_stop(&context, inspection, &facts);
-        Self {
-            problems,
-            last_stop,
-            dirs: facts.dirs,
-        }
+/// Reads the facts of `preflight` without binding a port, because a broker that starts at that moment would fail on it.
+pub(super) fn unrequested_facts<'a>(
+    context: &'a Context,
+    inspection: &'a Inspection,
+) -> HostFacts<'a> {
+    let mut facts = HostFacts::read(context, inspection, Ports::Look);
+    if inspection.presence.is_down() && !inspection.launch.is_in_container() {
+        facts.startup.config.controllers = controllers(&inspection.candidate.broker, Ports::Try);
     }
+    facts
 }
 
 /// Reads the configuration of `candidate` again, and takes the process that has started on its log dirs. A broker that is no

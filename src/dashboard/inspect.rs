@@ -1,4 +1,4 @@
-//! Inspects a broker in a thread: its identity, its log dirs, the preflight rules, and the jobs on its log dirs.
+//! Inspects a broker in a thread: its identity, its log dirs, and the jobs on them.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -6,35 +6,32 @@ use std::time::Duration;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::event::{CheckEvent, RuleResults};
+use crate::app::event::CheckEvent;
 use crate::app::state::KilledJob;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
-use crate::app::{Event, Level};
-use crate::engine::{JobId, JobState, JobSummary, Reading};
+use crate::app::{AppEvent, Event, Level};
+use crate::engine::{JobId, JobState, JobSummary};
 use crate::log::Severity;
 use crate::observe::History;
 use crate::ops::broker::facts::{broker_facts_with_job, list_log_dirs};
 use crate::ops::broker::presence::wait_for_job_exit;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::offline::find_plan;
-use crate::ops::preflight::checks::skipped_checks;
 use crate::ops::startup::background::{broker_process, launched_at};
 use crate::ops::startup::lifecycle::locking_krescue;
-use crate::ops::{Context, broker};
-use crate::plan::preflight::{LogDirFacts, Problem};
-use crate::present::start_verdict::Impact;
+use crate::ops::{Context, OpError, broker};
+use crate::present::facts::LogDirFacts;
 
 use super::advice::Offered;
+use super::check::CheckMessage;
 use super::clock::now;
-use super::host_watch::{Modified, RuleDigest, RuleRun, reread};
-use super::listing::add_problems;
+use super::host_watch::{Modified, RuleDigest, reread};
 use super::log_view;
-use super::run::ScanMessage;
 
 /// What a thread reports to the event loop.
 pub(super) enum Message {
     /// An event for the state.
-    Event(Event),
+    Event(AppEvent),
     /// News from the inspection with this number.
     Inspection(u64, Box<Message>),
     /// The inspection has reported everything.
@@ -43,12 +40,12 @@ pub(super) enum Message {
     Inspected(Arc<Inspection>),
     /// The inspection began with this configuration and these files.
     Began(Box<Candidate>, Modified),
-    /// The preflight rules ran on these log dirs.
-    RulesDone(RuleDigest, Vec<LogDirFacts>),
+    /// The log dirs were listed, unless none can be used. The check can follow.
+    Listed(Arc<Inspection>, Vec<LogDirFacts>),
     /// The rules ran again, in this time. There is no result unless the broker is stopped.
     RulesPolled(Option<RuleDigest>, Duration),
-    /// News from the check's scan with this number.
-    CheckScan(u64, ScanMessage),
+    /// A message from the check with this number.
+    Check(u64, CheckMessage),
     /// The step that leads on from the newest refusal.
     Offered(Option<Box<Offered>>),
     /// The broker was inspected for a requested scan, or that failed.
@@ -59,16 +56,55 @@ pub(super) enum Message {
     JobRuns(JobId),
 }
 
+impl Message {
+    pub(super) fn of(event: impl Into<AppEvent>) -> Self {
+        Self::Event(event.into())
+    }
+}
+
 /// Makes an event in a thread of its own, and sends it.
-pub(super) fn spawn_event(
+pub(super) fn spawn_event<E: Into<AppEvent>>(
     messages: &UnboundedSender<Message>,
-    make: impl FnOnce() -> Event + Send + 'static,
+    make: impl FnOnce() -> E + Send + 'static,
 ) {
     let messages = messages.clone();
     std::thread::spawn(move || {
         // Sending fails only after the dashboard has closed.
-        let _ = messages.send(Message::Event(make()));
+        let _ = messages.send(Message::of(make()));
     });
+}
+
+/// The dashboard's inspection, for a thread that reads more about the broker.
+pub(super) struct Opened {
+    pub(super) inspection: Arc<Inspection>,
+    /// Whether the thread may use what was read already.
+    pub(super) shares_snapshot: bool,
+}
+
+impl Opened {
+    /// Returns the inspection through which a pane reads the log dirs.
+    pub(super) fn for_pane(&self) -> Inspection {
+        if self.shares_snapshot {
+            self.inspection.sharing()
+        } else {
+            self.inspection.unshared()
+        }
+    }
+
+    /// Returns the inspection for a plan. A job compares its plan with the disk, so the files of a broker that is still
+    /// stopped need not be listed again.
+    pub(super) fn for_plan(&self, context: &Context) -> Result<Inspection, OpError> {
+        let opened = &self.inspection;
+        if self.shares_snapshot && broker::presence_of(&opened.candidate, &opened.guarded).is_down()
+        {
+            return Ok(opened.sharing());
+        }
+        Inspection::of(
+            context,
+            opened.candidate.clone(),
+            ReadWhileRunning::StructureOnly,
+        )
+    }
 }
 
 /// Why a broker is inspected.
@@ -132,6 +168,7 @@ impl InspectionThread {
                 Ok(inspection) => Arc::new(inspection),
                 Err(error) => return self.without_log_dirs(candidate, error.to_string()),
             };
+        inspection.take_snapshot();
         // The locks of a job show no process id.
         let may_be_job = inspection.presence.is_running() && inspection.presence.pid().is_none();
         let is_first = self.purpose == Purpose::First;
@@ -142,10 +179,7 @@ impl InspectionThread {
         if may_be_job {
             let other = locking_krescue(&inspection.presence);
             let phase = other.map_or(Phase::Running, Phase::OtherKrescue);
-            self.emit(Event::Check(CheckEvent::Lifecycle(Lifecycle {
-                pid: None,
-                phase,
-            })));
+            self.emit(AppEvent::Lifecycle(Lifecycle { pid: None, phase }));
         }
         let facts = broker_facts_with_job(context, &inspection, job.as_ref(), now());
         let job = job.and_then(|job| job_message(context, job));
@@ -154,10 +188,7 @@ impl InspectionThread {
             && let Some(at) = launched_at(&inspection, process)
         {
             let (pid, phase) = (Some(process.pid), Phase::Launching(at));
-            self.emit(Event::Check(CheckEvent::Lifecycle(Lifecycle {
-                pid,
-                phase,
-            })));
+            self.emit(AppEvent::Lifecycle(Lifecycle { pid, phase }));
         }
         self.send(Message::Inspected(Arc::clone(&inspection)));
         self.emit(Event::Opened(Box::new(facts)));
@@ -178,18 +209,10 @@ impl InspectionThread {
             // A newer inspection does not look for jobs, so this news must not be ignored.
             let _ = self.messages.send(job);
         }
-        if let Ok(mut listed) = listed
-            && checks
+        if let Ok(listed) = listed
+            && !is_job_running
         {
-            let run = RuleRun::of(context, &inspection);
-            let digest = RuleDigest::of(&run);
-            if let Some(stop) = run.last_stop {
-                self.emit(Event::Check(CheckEvent::LastStop(Arc::new(stop))));
-            }
-            add_problems(&mut listed, &run.problems);
-            self.emit(Event::Listed(listed));
-            self.emit(rules_event(&inspection, run.problems));
-            self.send(Message::RulesDone(digest, run.dirs));
+            self.send(Message::Listed(Arc::clone(&inspection), listed));
         }
         if let (Some(unit), broker::Presence::Down) =
             (&inspection.candidate.unit, &inspection.presence)
@@ -207,16 +230,13 @@ impl InspectionThread {
             .ok()
             .filter(|inspection| inspection.presence.is_down())
         {
-            self.emit(rules_event(
-                &inspection,
-                RuleRun::of(&self.context, &inspection).problems,
-            ));
+            self.send(Message::Listed(Arc::new(inspection), Vec::new()));
         }
         self.emit(Event::ListFailed(cause));
     }
 
-    fn emit(&self, event: Event) {
-        self.send(Message::Event(event));
+    fn emit(&self, event: impl Into<AppEvent>) {
+        self.send(Message::of(event));
     }
 
     fn send(&self, item: Message) {
@@ -225,16 +245,6 @@ impl InspectionThread {
             .messages
             .send(Message::Inspection(self.id, Box::new(item)));
     }
-}
-
-/// Returns the event that reports the `problems` of the preflight rules, together with the checks that cannot run.
-pub(super) fn rules_event(inspection: &Inspection, mut problems: Vec<Problem>) -> Event {
-    problems.extend(skipped_checks(inspection, Reading::AsBoot, &problems));
-    problems.retain(|problem| Impact::of(problem) != Impact::Note || !problem.fixes.is_empty());
-    Event::Check(CheckEvent::Rules(Arc::new(RuleResults {
-        problems,
-        is_broker_user: inspection.candidate.runs_as_broker_user(),
-    })))
 }
 
 /// Inspects the broker for a requested scan, in a thread. Who uses the log dirs decides how fast batches may be read.
@@ -253,7 +263,7 @@ pub(super) fn inspect_for_scan(
                         _ => Level::Warn,
                     };
                     let text = finding.text.clone();
-                    let _ = messages.send(Message::Event(Event::Notice { level, text }));
+                    let _ = messages.send(Message::of(Event::Notice { level, text }));
                 }
                 Arc::new(inspection)
             },
@@ -282,7 +292,7 @@ pub(super) fn poll_presence(
 fn job_message(context: &Context, last: JobSummary) -> Option<Message> {
     match last.state {
         JobState::Running => Some(Message::JobRuns(last.id)),
-        JobState::Killed => Some(Message::Event(Event::JobKilled(KilledJob {
+        JobState::Killed => Some(Message::of(Event::JobKilled(KilledJob {
             job: last.id.to_string(),
             act: find_plan(context, &last.spec.plan)
                 .ok()

@@ -6,8 +6,8 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::inspect::{Message, spawn_event};
 use super::live::{one_line, with_cluster};
-use crate::app::Event;
-use crate::app::state::forms::{ClusterReview, FormReply};
+use crate::app::state::forms::ClusterReview;
+use crate::app::{AppEvent, Event};
 use crate::engine::Confirmed;
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::broker::Candidate;
@@ -53,11 +53,9 @@ pub(super) fn plan_cluster(
                 refusal: (refusal.err())
                     .map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
             };
-            Ok(Event::FormRead(Box::new(FormReply::Cluster(Arc::new(
-                review,
-            )))))
+            Ok(AppEvent::ElectionPlanned(Arc::new(review)))
         });
-        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)))
+        made.unwrap_or_else(|error| Event::LivePlanFailed(one_line(&error)).into())
     });
 }
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::state::TemporaryChange;
-use crate::app::state::forms::{AdminCheck, BrokerResults, FormReply};
-use crate::app::{Event, Level};
+use crate::app::state::forms::{AdminCheck, BrokerResults};
+use crate::app::{AppEvent, Event, Level};
 use crate::engine::{Confirmed, LiveStore};
 use crate::ops::admin::account::AdminPlan;
 use crate::ops::admin::apply::FROM_DASHBOARD;
@@ -106,12 +106,12 @@ async fn planned(
         words: None,
     };
     let refusal = gate.check(Confirmed::Typed).await.err();
-    let check = FormReply::Admin(AdminCheck {
+    let check = AppEvent::AdminChecked(AdminCheck {
         hash: hash.clone(),
         loss,
         refusal: refusal.map(|it| format!("This plan cannot be applied: {}", one_line(&it))),
     });
-    let _ = messages.send(Message::Event(Event::FormRead(Box::new(check))));
+    let _ = messages.send(Message::of(check));
     Ok(Event::LivePlanned {
         line: kafka_equivalent(context, &live.client, &plan),
         plan: Arc::new(plan),
@@ -148,7 +148,7 @@ pub(super) fn apply_live(
             });
             let mut on_progress = |_: i64, _: Option<u64>| {
                 if let Some(event) = started.take() {
-                    let _ = listener.send(Message::Event(event));
+                    let _ = listener.send(Message::of(event));
                 }
             };
             let end = match plan.act {
@@ -164,7 +164,7 @@ pub(super) fn apply_live(
                 done: lines,
             })
         });
-        let kept = Message::Event(Event::InForce(kept_changes(&context)));
+        let kept = Message::of(Event::InForce(kept_changes(&context)));
         let _ = listener.send(kept);
         let result = result.map(|change| {
             let lines = change.done.clone();
@@ -211,11 +211,11 @@ fn follow_freed(
                     None
                 };
                 let is_over = stays.is_some();
-                let results = FormReply::Freed(BrokerResults {
+                let results = AppEvent::BrokersFreed(BrokerResults {
                     hash: change.hash.clone(),
                     brokers: sample.brokers,
                 });
-                let _ = messages.send(Message::Event(Event::FormRead(Box::new(results))));
+                let _ = messages.send(Message::of(results));
                 let reported = Event::Freed(Box::new(Freeing {
                     hash: change.hash.clone(),
                     plan: Arc::clone(&plan),
@@ -224,7 +224,7 @@ fn follow_freed(
                     stays,
                 }));
                 // The receiver is dropped when the dashboard ends.
-                if messages.send(Message::Event(reported)).is_err() || is_over {
+                if messages.send(Message::of(reported)).is_err() || is_over {
                     return Ok(());
                 }
                 tokio::time::sleep(PAUSE).await;
@@ -233,7 +233,7 @@ fn follow_freed(
         if let Err(error) = followed {
             let text = format!("Cannot measure the freed space: {}", one_line(&error));
             let level = Level::Warn;
-            let _ = messages.send(Message::Event(Event::Notice { level, text }));
+            let _ = messages.send(Message::of(Event::Notice { level, text }));
         }
     });
 }
@@ -262,7 +262,7 @@ pub(super) fn list_in_force(context: &Arc<Context>, messages: &UnboundedSender<M
         let unreadable = dir.flat_map(|dir| LiveStore::new(&dir.value).unreadable());
         for text in unreadable.chain(throttle::reminders(&context)) {
             let level = Level::Warn;
-            let _ = notices.send(Message::Event(Event::Notice { level, text }));
+            let _ = notices.send(Message::of(Event::Notice { level, text }));
         }
         Event::InForce(kept_changes(&context))
     });

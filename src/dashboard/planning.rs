@@ -9,16 +9,16 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use super::advice::{Offered, error_text, refused};
 use super::clock::now;
-use super::inspect::Message;
+use super::inspect::{Message, Opened};
 use super::request::{
     arguments, cleanup_request, partition_of, request_of, rescue_request, unless_default,
 };
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::engine::{CleanupDraft, DraftPlan, EarlierScan, PlanHandle};
-use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::broker::Inspection;
 use crate::ops::cleanup::{CleanupInspection, still_missing};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::PreparedPlan;
@@ -61,8 +61,7 @@ pub(super) struct Worker {
     pub(super) context: Context,
     /// The request of that step.
     pub(super) step: Option<Request>,
-    /// The dashboard's inspection, which may be old.
-    pub(super) opened: Arc<Inspection>,
+    pub(super) opened: Opened,
     /// The scan of the automatic check.
     pub(super) scan: Option<Arc<RecoveryPlan>>,
     pub(super) is_cancelled: Arc<AtomicBool>,
@@ -81,12 +80,6 @@ impl Worker {
         if let Err(error) = done {
             self.fail(error_text(&error));
         }
-    }
-
-    /// Inspects the broker again: a plan may rest only on current evidence.
-    fn inspect(&self) -> Result<Inspection, OpError> {
-        let candidate = self.opened.candidate.clone();
-        Inspection::of(&self.context, candidate, ReadWhileRunning::StructureOnly)
     }
 
     fn request(&self, inspection: &Inspection) -> Result<Request, OpError> {
@@ -122,14 +115,14 @@ impl Worker {
             let decisions = decisions.iter();
             let decisions = decisions.filter_map(|(dir, it)| Some((partition_of(dir)?, *it)));
             recovery.decisions = decisions.collect();
-            recovery.hand_over = unless_default(*hand_over);
+            recovery.hand_over = unless_default(*hand_over).or(recovery.hand_over);
         }
         recovery
     }
 
     fn plan(&self) -> Result<(), OpError> {
         let context = &self.context;
-        let mut inspection = self.inspect()?;
+        let mut inspection = self.opened.for_plan(context)?;
         let request = self.request(&inspection)?;
         let completed = prepare::complete(context, &mut inspection, &request, Purpose::Review);
         let prepared = completed.and_then(|()| {
@@ -153,7 +146,7 @@ impl Worker {
             Err(error) => {
                 match self.refused(&inspection, &request, &error.into()) {
                     Refused { cause, offer: None } => self.fail(cause),
-                    refused => self.reply(FormReply::Refused(refused)),
+                    refused => self.emit(AppEvent::PlanRefused(refused)),
                 }
                 return Ok(());
             }
@@ -166,7 +159,7 @@ impl Worker {
             let answer = gate::check_plan(context, &inspection, &plan, false);
             answer.map_err(|refusal| self.refused(&inspection, &request, &refusal))
         });
-        self.reply(FormReply::PlanFacts(Arc::new(PlanFacts {
+        self.emit(AppEvent::PlanFacts(Arc::new(PlanFacts {
             gate,
             arguments: Some(arguments(context, &inspection, &request)),
             ..PlanFacts::of_loss(&hash, prepared.loss)
@@ -194,14 +187,14 @@ impl Worker {
         let mut advisor = Advisor::new(&self.context, inspection, self.scan.clone(), &mut progress);
         let next = advisor.after_refusal(request, refusal);
         let refused = refused(refusal, &next.shown);
-        self.send(Message::Offered(Offered::of(next)));
+        self.send(Message::Offered(Offered::of(&next.shown, next.step)));
         refused
     }
 
     /// Tries each repair option of `partitions`.
     fn compare(&self, partitions: &[PartitionDir]) -> Result<(), OpError> {
         let (context, base) = (&self.context, self.recovery());
-        let mut inspection = self.inspect()?;
+        let mut inspection = self.opened.for_plan(context)?;
         let request = self.request(&inspection)?;
         prepare::complete(context, &mut inspection, &request, Purpose::Review)?;
         let mut planner = Planner {
@@ -233,9 +226,10 @@ impl Worker {
         // Without a state dir nothing is written. A trial would be refused for a guessed version.
         let mut context = self.context.clone();
         context.settings.state_dir = None;
+        let inspection = self.opened.for_pane();
         let mut planner = Planner {
             context: &context,
-            inspection: &self.opened,
+            inspection: &inspection,
             purpose: Purpose::Review,
             earlier: None,
             observer: &mut Progress(self),
@@ -247,7 +241,7 @@ impl Worker {
         };
         if let Some(draft) = planner.plan(&request)? {
             let plan = draft.made.plan;
-            let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &self.opened.holders());
+            let loss = LossAccount::of_plan(&plan, Outlook::AfterPlan, &inspection.holders());
             self.answer(FormAnswer::Preview(
                 Box::new(plan),
                 Arc::new(PlanFacts::of_loss("", loss)),
@@ -266,21 +260,18 @@ impl Worker {
     fn answer(&self, answer: FormAnswer) {
         match (&self.asked, answer) {
             (Asked::Form(request), answer) => {
-                self.reply(FormReply::Answer(request.clone(), answer));
+                let reply = FormReply::Answer(request.clone(), answer);
+                self.emit(Event::FormRead(Box::new(reply)));
             }
             (Asked::Plan(_), FormAnswer::Progress { done, total }) => {
-                self.reply(FormReply::Planning { done, total });
+                self.emit(AppEvent::PlanProgress { done, total });
             }
             (Asked::Plan(_), _) => {}
         }
     }
 
-    fn reply(&self, reply: FormReply) {
-        self.emit(Event::FormRead(Box::new(reply)));
-    }
-
-    fn emit(&self, event: Event) {
-        self.send(Message::Event(event));
+    fn emit(&self, event: impl Into<AppEvent>) {
+        self.send(Message::of(event));
     }
 
     fn send(&self, message: Message) {

@@ -8,9 +8,9 @@ use super::inspect::{spawn_event, with_current_time};
 use super::planning::Task;
 use super::request::{naming_the_broker, partition_of};
 use super::run::Dashboard;
+use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Answer, Question, Report};
-use crate::app::state::forms::{FormReply, PartitionDir, QueryAnswer};
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::ops::OpError;
 use crate::ops::offline::account::known_commits;
 use crate::ops::offline::global_arguments;
@@ -19,10 +19,6 @@ use crate::terms::printable::printable;
 
 /// A longer report keeps its last lines.
 const MAX_REPORT_LINES: usize = 5000;
-
-fn answer(answer: Answer) -> Event {
-    Event::FormRead(Box::new(FormReply::Query(QueryAnswer(answer))))
-}
 
 impl Dashboard {
     pub(super) fn answer_query(&mut self, question: Question) {
@@ -38,7 +34,7 @@ impl Dashboard {
                 self.reading = Some(task);
                 spawn_event(&self.messages, move || {
                     let window = open().map(|it| it.window(&anchor, grain, &stop).map(Arc::new));
-                    answer(Answer::Records(id, window.map_err(|it| error_text(&it))))
+                    AppEvent::Answered(Answer::Records(id, window.map_err(|it| error_text(&it))))
                 });
             }
             Question::StopReading => self.reading = None,
@@ -74,15 +70,21 @@ impl Dashboard {
     }
 
     fn read_commits(&self, dir: PartitionDir) {
-        let Some((inspection, partition)) = self.inspection.clone().zip(partition_of(&dir)) else {
+        let Some((opened, partition)) = self
+            .opened(self.is_snapshot_current())
+            .zip(partition_of(&dir))
+        else {
             return;
         };
         let context = with_current_time(&self.context);
         spawn_event(&self.messages, move || {
-            let (mut commits, _) =
-                known_commits(&context, &inspection, std::slice::from_ref(&partition));
+            let (mut commits, _) = known_commits(
+                &context,
+                &opened.for_pane(),
+                std::slice::from_ref(&partition),
+            );
             let groups = commits.committed.remove(&partition).unwrap_or_default();
-            answer(Answer::Commits(dir, groups))
+            AppEvent::Answered(Answer::Commits(dir, groups))
         });
     }
 
@@ -112,7 +114,7 @@ impl Dashboard {
                 );
                 lines.splice(..hidden, [note]);
             }
-            answer(Answer::Report(report, lines))
+            AppEvent::Answered(Answer::Report(report, lines))
         });
     }
 }

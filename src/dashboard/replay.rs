@@ -69,15 +69,12 @@ pub(super) fn spawn_replay(
     std::thread::spawn(move || {
         for recorded in facts {
             std::thread::sleep(clock.until(recorded.at));
-            if messages
-                .send(Message::Event(recorded.into_event()))
-                .is_err()
-            {
+            if messages.send(Message::of(recorded.into_event())).is_err() {
                 return;
             }
         }
         let text = "The recording ends here.".to_owned();
         let level = crate::app::Level::Note;
-        let _ = messages.send(Message::Event(Event::Notice { level, text }));
+        let _ = messages.send(Message::of(Event::Notice { level, text }));
     });
 }

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::clock::now;
-use super::inspect::{Message, spawn_event};
+use super::inspect::{Message, Opened, spawn_event};
 use super::live::with_cluster;
-use super::volumes::send_update;
-use crate::app::Event;
-use crate::app::state::{RetentionFacts, VolumeUpdate};
+use crate::app::state::RetentionFacts;
+use crate::app::{AppEvent, Event};
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::cleanup::backup_space;
 use crate::ops::cluster::ReportedLogs;
@@ -19,17 +18,14 @@ use crate::ops::{Context, OpError};
 /// Reads all partitions of a broker in a thread of its own.
 pub(super) fn read_retention(
     context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
+    opened: Opened,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, inspection, listener) = (
-        Arc::clone(context),
-        Arc::clone(inspection),
-        messages.clone(),
-    );
+    let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
+        let inspection = opened.for_pane();
         let space = backup_space(&context, &inspection);
-        send_update(&listener, VolumeUpdate::BackupSpace(space));
+        let _ = listener.send(Message::of(AppEvent::BackupSpace(space)));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &inspection.presence {
             Presence::Down | Presence::Unknown { .. } if context.bootstrap.is_none() => {

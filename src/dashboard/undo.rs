@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::mpsc::UnboundedSender;
 
-use crate::app::state::forms::FormReply;
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::engine::{PlanBackup, PlanStore, list_backups};
 use crate::ops::Context;
 use crate::present::facts::BackupFacts;
@@ -21,12 +20,12 @@ pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
     let (context, sender) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         // A command may have changed a setting since the dashboard was opened.
-        let _ = sender.send(Message::Event(Event::InForce(kept_changes(&context))));
+        let _ = sender.send(Message::of(Event::InForce(kept_changes(&context))));
         let state_dir = context.state_dir().map_err(|error| error.to_string());
         let kept = state_dir.and_then(|dir| {
             let kept = list_backups(&dir.value, now()).map_err(|error| error.sentence())?;
             // The receiver is gone once the dashboard has closed.
-            let _ = sender.send(Message::Event(titles(&dir.value, &kept)));
+            let _ = sender.send(Message::of(titles(&dir.value, &kept)));
             Ok(kept)
         });
         match kept {
@@ -39,11 +38,11 @@ pub(super) fn send_backups(context: &Arc<Context>, messages: &UnboundedSender<Me
     });
 }
 
-fn titles(state_dir: &Path, kept: &[PlanBackup]) -> Event {
+fn titles(state_dir: &Path, kept: &[PlanBackup]) -> AppEvent {
     let store = PlanStore::new(state_dir);
     let stored = kept.iter().filter_map(|kept| store.find(&kept.plan).ok());
     let titles = stored.map(|stored| (stored.hash, title(&stored.plan)));
-    Event::FormRead(Box::new(FormReply::AppliedTitles(titles.collect())))
+    AppEvent::AppliedTitles(titles.collect())
 }
 
 fn facts(kept: PlanBackup) -> BackupFacts {

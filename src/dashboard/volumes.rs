@@ -9,14 +9,13 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::clock::now;
-use super::inspect::{Message, spawn_event, with_current_time};
+use super::inspect::{Message, Opened, spawn_event, with_current_time};
 use super::run::Dashboard;
 use crate::app::Event;
 use crate::app::state::volumes::VolumeUpdate;
 use crate::disk::{RealStorage, VolumeSpace};
 use crate::engine::log_files;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
 use crate::ops::cleanup::reclaimable;
 use crate::ops::volumes::usage;
 use crate::ops::volumes::usage::FailureLog;
@@ -29,24 +28,21 @@ use crate::terms::Timestamp;
 const REPORT_INTERVAL: Duration = Duration::from_millis(150);
 
 /// Sends facts to the state. Sending fails only after the dashboard has ended.
-pub(super) fn send_update(messages: &UnboundedSender<Message>, update: VolumeUpdate) {
-    let _ = messages.send(Message::Event(Event::VolumeUpdate(Box::new(update))));
+fn send_update(messages: &UnboundedSender<Message>, update: VolumeUpdate) {
+    let _ = messages.send(Message::of(Event::VolumeUpdate(Box::new(update))));
 }
 
 /// Walks all log dirs in a thread, and reports the usage as it is counted.
 pub(super) fn read_volumes(
     context: &Arc<Context>,
-    inspection: &Arc<Inspection>,
+    opened: Opened,
     failures: &Arc<Mutex<FailureLog>>,
     messages: &UnboundedSender<Message>,
 ) {
-    let (context, inspection, messages) = (
-        with_current_time(context),
-        Arc::clone(inspection),
-        messages.clone(),
-    );
+    let (context, messages) = (with_current_time(context), messages.clone());
     let failures = Arc::clone(failures);
     std::thread::spawn(move || {
+        let inspection = opened.for_pane();
         let facts = {
             let mut failures = failures.lock().unwrap_or_else(PoisonError::into_inner);
             usage::reinspect_volumes(&inspection, &mut failures)
@@ -54,7 +50,7 @@ pub(super) fn read_volumes(
         let mut walk = Walk::new(&context, facts);
         send_update(&messages, VolumeUpdate::Stored(walk.samples.clone()));
         let mut next_report = send_progress(&walk, &messages);
-        walk.run(|walk| {
+        walk.run(inspection.disk(), |walk| {
             if Instant::now() >= next_report {
                 next_report = send_progress(walk, &messages);
             }
@@ -114,7 +110,7 @@ fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
         dirs_total: walk.total,
         at: now(),
     };
-    let _ = messages.send(Message::Event(Event::Volumes(Ok(Arc::new(facts)))));
+    let _ = messages.send(Message::of(Event::Volumes(Ok(Arc::new(facts)))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4
 }

@@ -8,8 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::WorkKind;
 use crate::app::state::advice::PlanFacts;
-use crate::app::state::forms::FormReply;
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::engine::{
     EngineError, JobEvent, JobHandle, JobId, JobOutcome, JobState, PlanHandle, PlanSpec, PlanStore,
     Reading, start_plan,
@@ -100,12 +99,12 @@ impl RunningScan {
 }
 
 /// Returns the engine's input for a scan that predicts Kafka's startup. Unlike a recovery, it salvages nothing.
-pub(super) fn scan_spec(context: &Context, inspection: &Inspection) -> PlanSpec {
+fn scan_spec(context: &Context, inspection: &Inspection) -> PlanSpec {
     // An unusable quarantine prevents a recovery, but not a scan.
     let spec = offline::plan_spec(context, inspection, PlanOptions::default());
     let mut spec = spec.unwrap_or_else(|_| inspection.spec(context));
     spec.reading = Reading::AsBoot;
-    // The dashboard scans without being asked, so a read-only session does not even write temporary files.
+    // A read-only session does not even write temporary files.
     spec.state_dir = offline::writable_state_dir(context);
     spec
 }
@@ -131,6 +130,12 @@ fn verified(plan: &RecoveryPlan) -> Verified {
     sum
 }
 
+/// The thread that asks the gate about the plan `hash`, and then starts its job.
+pub(super) struct RunningGate {
+    pub(super) hash: String,
+    pub(super) thread: std::thread::JoinHandle<Result<JobHandle, crate::ops::OpError>>,
+}
+
 /// A job whose events the dashboard follows.
 pub(super) struct WatchedJob {
     handle: JobHandle,
@@ -147,7 +152,7 @@ impl WatchedJob {
     }
 
     /// Opens a running job and the plan that it applies.
-    pub(super) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [Event; 2]), EngineError> {
+    pub(super) fn open(state_dir: &Path, id: &JobId) -> Result<(Self, [AppEvent; 2]), EngineError> {
         let jobs = crate::engine::list_jobs(state_dir)?;
         let handle = JobHandle::open(state_dir, id)?;
         let summary = jobs.into_iter().find(|job| &job.id == id);
@@ -159,14 +164,14 @@ impl WatchedJob {
         let store = PlanStore::new(state_dir);
         let stored = store.find(&hash)?;
         let facts = PlanFacts::of_loss(&stored.hash, store.loss_of(&stored));
-        let facts = Event::FormRead(Box::new(FormReply::PlanFacts(Arc::new(facts))));
+        let facts = AppEvent::PlanFacts(Arc::new(facts));
         let event = Event::JobFound {
             kind: kind(id, &stored.hash),
             plan: Arc::new(stored.plan),
             hash: stored.hash,
             at,
         };
-        Ok((Self::new(handle), [facts, event]))
+        Ok((Self::new(handle), [facts, event.into()]))
     }
 
     /// Returns the job's id.

@@ -265,7 +265,10 @@ fn decision(state: &State, row: &LogRow, ask: &LossDecision) -> Vec<Note> {
     let text = format!("Kafka would {verb} {amount} at startup.");
     let mut notes = vec![Note::new("", text).with(super::loss_urgency(logs, row))];
     notes.extend(options(state.shown(), row));
-    notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
+    // An undamaged replica can be set aside too.
+    if (ask.decided, ask.reason) != (OnLoss::SetAside, crate::plan::LossReason::NotLoaded) {
+        notes.push(Note::new("Reason", sentence(ask_reason(ask.reason))));
+    }
     if let Some(why) = &ask.no_set_aside {
         notes.push(Note::new(
             "Refetch",

@@ -1,24 +1,16 @@
 //! What the route from a request to a job has worked out: loss accounts, the gate's answers and next steps.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
 use crate::present::next_step::StepKind;
 use crate::present::offline::options::PartitionRepairs;
-use crate::present::start_verdict::Assessment;
 use crate::terms::Timestamp;
 
-/// The verdict of `preflight` on a stopped broker, with the loss account of a start now.
+/// The content of a released event that no program can make.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StartOutlook {
-    /// Its reason does not include the account yet.
-    pub(crate) assessment: Assessment,
-    pub(crate) loss: LossAccount,
-    /// The partitions whose damage costs no record, because Kafka refetches from the leader.
-    pub(crate) refetched: BTreeSet<String>,
-}
+pub struct StartOutlook(());
 
 /// The next step for the whole broker.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,5 +1,6 @@
 //! Applies the reports of a watched startup to the state.
 
+use crate::app::Effects;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
 use crate::app::state::{Boot, LogId, OneTimeEvents, StartupProblem, State, is_same_dir};
@@ -13,7 +14,7 @@ use crate::present::text;
 
 use super::notify;
 
-pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut Vec<Effect>) {
+pub(super) fn on_report(state: &mut State, mut report: BootReport, effects: &mut Effects) {
     if let Some(boot) = state.world.boot.as_mut().filter(|boot| !boot.goes_on())
         && report.end.is_some()
     {
@@ -111,7 +112,7 @@ fn on_trouble(
     state: &mut State,
     report: &BootReport,
     trouble: &BootProblem,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let told = TroubleText::of(trouble);
     let severity = if trouble.is_loss() {

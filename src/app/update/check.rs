@@ -2,16 +2,21 @@
 //!
 //! The check never changes the pane, a dialog or a plan that is on screen.
 
+use std::sync::Arc;
+
 use super::work::finish_scan;
 use super::{forms, segments, volumes};
+use crate::app::Effects;
 use crate::app::action::Action;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::{CheckEvent, Level, RuleResults};
+use crate::app::state::advice::Advice;
 use crate::app::state::{State, Work, WorkKind};
 use crate::app::verdict::{ClusterHealth, gist, place, sentence};
 use crate::engine::JobOutcome;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::host_report::{HostReport, Stage};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::start_verdict::{Impact, StartVerdict};
 use crate::present::text::plural;
@@ -20,7 +25,7 @@ use crate::present::text::plural;
 const MAX_LOGGED_PROBLEMS: usize = 10;
 
 /// Takes the newest facts about the broker. A start or a stop makes the results of earlier scans outdated.
-pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Vec<Effect>) {
+pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Effects) {
     let is_down = broker.presence == Presence::Down;
     let was_down = state.world.presence().map(|it| *it == Presence::Down);
     if was_down.is_some_and(|was_down| was_down != is_down) {
@@ -38,11 +43,7 @@ pub(super) fn on_opened(state: &mut State, broker: BrokerFacts, effects: &mut Ve
 /// Sums up a sample of the cluster, and logs it if it is the first or differs from the last one.
 ///
 /// The verdict on a stopped broker depends on who would lead, so an election starts a new check.
-pub(super) fn on_cluster_sample(
-    state: &mut State,
-    facts: &ClusterFacts,
-    effects: &mut Vec<Effect>,
-) {
+pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects: &mut Effects) {
     let world = &mut state.world;
     let before = std::mem::replace(&mut world.health, ClusterHealth::of(facts));
     let is_first = world.cluster.facts.is_none() || world.cluster.lost.is_some();
@@ -59,7 +60,7 @@ pub(super) fn on_cluster_sample(
 }
 
 /// Logs the first of the polls that get no answer.
-pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Vec<Effect>) {
+pub(super) fn on_cluster_lost(state: &State, cause: &str, effects: &mut Effects) {
     if state.world.cluster.lost.is_none() {
         let text = format!("No answer from the cluster. {}", sentence(cause));
         effects.push(log(Target::Krescue, Level::Warn, text));
@@ -73,7 +74,7 @@ pub(super) fn on_action(state: &mut State, action: &Action) {
     }
 }
 
-pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<Effect>) {
+pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Effects) {
     let world = &mut state.world;
     match event {
         CheckEvent::Started => {
@@ -83,16 +84,7 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
                 world.plan.take_if(|shown| !shown.applied);
             }
         }
-        CheckEvent::Rules(rules) => {
-            effects.extend(new_problems(world.logs.rule_results(), &rules));
-            world.logs.on_rules(rules);
-            let mut measured = world.volumes.iter().flat_map(|it| &it.report.rows);
-            // A log dir has left the configuration.
-            if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
-                volumes::read(state, effects);
-                segments::read(state, effects);
-            }
-        }
+        CheckEvent::Rules(rules) => on_rules(state, rules, effects),
         CheckEvent::ScanStarted(at) => {
             world
                 .logs
@@ -104,14 +96,6 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
             finish_scan(state, JobOutcome::Done);
             state.world.logs.on_check_scanned(&plan, state.now);
             effects.push(summary(state, &plan));
-        }
-        CheckEvent::LastStop(stop) => world.logs.on_last_stop(stop),
-        CheckEvent::Lifecycle(seen) => world.logs.on_lifecycle(seen),
-        CheckEvent::HostChanged => volumes::read(state, effects),
-        CheckEvent::Accounted(outlook) => world.logs.on_accounted(outlook),
-        CheckEvent::Advised(advice) => {
-            world.logs.on_advised(advice);
-            forms::on_advised(state, effects);
         }
         CheckEvent::Stopped => {
             if world.logs.is_check_scanning() {
@@ -127,6 +111,47 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Vec<E
             world.logs.on_check_failed(cause.clone());
             finish_scan(state, JobOutcome::Failed { cause });
         }
+        // The others have events of their own.
+        _ => {}
+    }
+}
+
+/// Takes the newest report of the check, and opens its step if a form waits for that.
+pub(super) fn on_report(
+    state: &mut State,
+    report: Arc<HostReport>,
+    advice: Option<Arc<Advice>>,
+    effects: &mut Effects,
+) {
+    if report.stage == Stage::Rules
+        && state
+            .world
+            .presence()
+            .is_none_or(|it| *it == Presence::Down)
+    {
+        let problems = report
+            .problems
+            .iter()
+            .filter(|it| Impact::of(it) != Impact::Note);
+        let rules = RuleResults {
+            problems: problems.cloned().collect(),
+            ..RuleResults::default()
+        };
+        on_rules(state, Arc::new(rules), effects);
+    }
+    state.world.logs.on_report(report, advice);
+    forms::on_advised(state, effects);
+}
+
+fn on_rules(state: &mut State, rules: Arc<RuleResults>, effects: &mut Effects) {
+    let world = &mut state.world;
+    effects.extend(new_problems(world.logs.rule_results(), &rules));
+    world.logs.on_rules(rules);
+    let mut measured = world.volumes.iter().flat_map(|it| &it.report.rows);
+    // A log dir has left the configuration.
+    if measured.any(|row| world.logs.dir_at(&row.facts.dir).is_none()) {
+        volumes::read(state, effects);
+        segments::read(state, effects);
     }
 }
 

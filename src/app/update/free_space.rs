@@ -11,7 +11,7 @@ use crate::app::state::free_space::{AfterRead, CANCEL, FreeFocus};
 use crate::app::state::{
     Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of,
 };
-use crate::app::volume_pane;
+use crate::app::{Effects, volume_pane};
 use crate::plan::cleanup::Way;
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
@@ -34,7 +34,7 @@ pub(super) fn open(
     state: &mut State,
     target: Option<u64>,
     dir: Option<PathBuf>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     if let Some(refusal) = refusal(state) {
         return notify(state, effects, Level::Warn, refusal);
@@ -63,7 +63,7 @@ fn refusal(state: &State) -> Option<&'static str> {
 }
 
 /// Reads the offer for a form that was opened before the volumes were known.
-pub(super) fn start_if_waiting(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
     if !form(state).is_some_and(|dialog| dialog.dir.as_os_str().is_empty()) {
         return;
     }
@@ -93,7 +93,7 @@ pub(super) fn start_if_waiting(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Asks for the offer for the volume of `dir`.
-fn read(state: &mut State, dir: PathBuf, effects: &mut Vec<Effect>) {
+fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
     let view = &state.view.volumes;
     let report = state.world.volumes.as_ref().map(|facts| &facts.report);
     let space = report.and_then(|report| row_of(report, &dir)?.facts.space);
@@ -146,7 +146,7 @@ pub(super) fn on_alternatives(state: &mut State, complete: FreeOffer) {
 pub(super) fn on_offer(
     state: &mut State,
     offer: Result<Arc<FreeOffer>, String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let Some(dialog) = form(state).filter(|it| it.stage == FreeStage::Looking) else {
         return;
@@ -184,7 +184,7 @@ fn select(state: &mut State) {
 }
 
 /// Handles a key of the form.
-pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
+pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
     dialog.next = AfterRead::Show;
     match (action, dialog.fields.focus) {
@@ -300,7 +300,7 @@ fn move_cursor(dialog: &mut FreeDialog, rows: isize) {
 }
 
 /// Switches to the next or previous file system.
-fn next_volume(state: &mut State, step: isize, effects: &mut Vec<Effect>) {
+fn next_volume(state: &mut State, step: isize, effects: &mut Effects) {
     let current = form(state).map(|dialog| dialog.dir.clone());
     let next = state
         .world
@@ -327,7 +327,7 @@ fn next_volume(state: &mut State, step: isize, effects: &mut Vec<Effect>) {
 }
 
 /// Asks for the plan of the marked lines, or says why there is none.
-fn submit(state: &mut State, effects: &mut Vec<Effect>) {
+fn submit(state: &mut State, effects: &mut Effects) {
     let Some(dialog) = form(state) else { return };
     let (amount, target) = (dialog.fields.amount.value(), dialog.fields.target);
     if target.is_none() && !amount.trim().is_empty() {

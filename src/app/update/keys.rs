@@ -5,7 +5,7 @@ use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::recording::known;
 use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State, UsageKey};
-use crate::app::{command, lines, operation};
+use crate::app::{Effects, command, lines, operation};
 use crate::present::records::Grain;
 
 use super::{
@@ -14,14 +14,14 @@ use super::{
 };
 
 /// Handles an action. An open dialog gets it first.
-pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+pub(super) fn on_action(state: &mut State, action: Action, effects: &mut Effects) {
     if let Some(action) = overlays::on_action(state, action, effects) {
         dispatch(state, action, effects);
     }
 }
 
 /// Handles an action without regard to open dialogs.
-pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
+pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects) {
     let is_handled = viewer::on_action(state, &action, effects)
         || match state.view.pane {
             _ if state.view.dialogs.viewer.is_some() => false,
@@ -96,7 +96,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Vec<Effe
 }
 
 /// Handles the keys that move the focus of the overview or open the focused pane.
-fn on_overview(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
+fn on_overview(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     match *action {
         Action::BesidePane(steps) | Action::MoveBy(steps) => state.view.focus.step(steps),
         Action::First => state.view.focus.set(PaneId::Recovery),
@@ -108,7 +108,7 @@ fn on_overview(state: &mut State, action: &Action, effects: &mut Vec<Effect>) ->
 }
 
 /// Lists the log dirs again, and reads the facts of the pane in front.
-fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
+fn refresh(state: &mut State, effects: &mut Effects) {
     if state.world.broker.is_none() && state.world.list_error.is_none() {
         return;
     }
@@ -126,7 +126,7 @@ fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Opens the dialog of an action for the selected row.
-fn open_form(state: &mut State, kind: FormKind, effects: &mut Vec<Effect>) {
+fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
     let partition = match state.view.pane {
         PaneId::Recovery => recovery::selected_partition(state),
         PaneId::Segments => segments::selected_partition(state),
@@ -148,7 +148,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Vec<Effect>) {
 }
 
 /// Opens the filter of the pane that has the focus.
-fn open_filter(state: &mut State, effects: &mut Vec<Effect>) {
+fn open_filter(state: &mut State, effects: &mut Effects) {
     if state.view.pane == PaneId::Overview {
         show(state, state.view.focus.pane(), effects);
     }
@@ -176,7 +176,7 @@ pub(super) fn open_help(state: &mut State) {
 }
 
 /// Saves the screen, unless the viewer's records are on it.
-pub(super) fn save_screen(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn save_screen(state: &mut State, effects: &mut Effects) {
     if state.view.dialogs.viewer.is_none() {
         return effects.push(Effect::SaveScreen);
     }
@@ -237,7 +237,7 @@ fn filter(state: &State) -> &Filter {
 }
 
 /// Quits, or asks what to do with the running work.
-pub(super) fn quit(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn quit(state: &mut State, effects: &mut Effects) {
     if state.world.busy().is_none() {
         effects.push(Effect::Quit);
     } else if !matches!(state.view.top(), Some(Overlay::Quit)) {
@@ -245,7 +245,7 @@ pub(super) fn quit(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-fn show(state: &mut State, pane: PaneId, effects: &mut Vec<Effect>) {
+fn show(state: &mut State, pane: PaneId, effects: &mut Effects) {
     // The partition that is open in the Recovery pane opens in the Segments pane too.
     if pane == PaneId::Segments
         && state.view.pane == PaneId::Recovery
@@ -269,7 +269,7 @@ fn show(state: &mut State, pane: PaneId, effects: &mut Vec<Effect>) {
     }
 }
 
-fn move_by(state: &mut State, rows: isize, effects: &mut Vec<Effect>) {
+fn move_by(state: &mut State, rows: isize, effects: &mut Effects) {
     if state.view.pane == PaneId::Mirror {
         return mirror::move_by(state, rows);
     }
@@ -305,7 +305,7 @@ fn move_by(state: &mut State, rows: isize, effects: &mut Vec<Effect>) {
 }
 
 /// Requests the bytes of the selected line if its position changed, which a cursor move or a scan can cause.
-pub(super) fn read_bytes(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn read_bytes(state: &mut State, effects: &mut Effects) {
     let detail = state.view.detail.as_ref();
     let place = detail.and_then(|detail| detail.place(state.shown()));
     let Some(detail) = &mut state.view.detail else {
@@ -325,7 +325,7 @@ pub(super) fn read_bytes(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-fn enter(state: &mut State, effects: &mut Vec<Effect>) {
+fn enter(state: &mut State, effects: &mut Effects) {
     if viewer::open_row(state, Grain::Batches, effects) {
         return;
     }
@@ -368,7 +368,7 @@ fn back(state: &mut State) {
     }
 }
 
-fn jump(state: &mut State, name: &str, effects: &mut Vec<Effect>) {
+fn jump(state: &mut State, name: &str, effects: &mut Effects) {
     let Some(id) = command::find_log(name, state) else {
         notify(
             state,

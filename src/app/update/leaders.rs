@@ -4,13 +4,12 @@ use std::sync::Arc;
 
 use super::acts::review;
 use super::{live, notify};
-use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::live_actions;
 use crate::app::plan_text::{PlanText, Tone, line};
+use crate::app::state::forms::ClusterReview;
 use crate::app::state::forms::review::{Review, Unfolded};
-use crate::app::state::forms::{ClusterChange, ClusterReview, FormRequest};
 use crate::app::state::{LiveWork, Overlay, PlanDialog, State};
+use crate::app::{AppEffect, Effects, live_actions};
 use crate::plan::{ClusterRequest, parse_partition};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::Confirmation;
@@ -21,7 +20,7 @@ use crate::present::{account, leaders};
 const MAX_CHANGES: usize = 3;
 
 /// Plans the election for the partition with this dir name, or for all that have no leader.
-pub(super) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Vec<Effect>) {
+pub(super) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Effects) {
     let partition = selected.and_then(|it| parse_partition(it).ok());
     plan(
         state,
@@ -30,15 +29,14 @@ pub(super) fn elect(state: &mut State, selected: Option<&str>, effects: &mut Vec
     );
 }
 
-pub(super) fn plan(state: &mut State, request: ClusterRequest, effects: &mut Vec<Effect>) {
+pub(super) fn plan(state: &mut State, request: ClusterRequest, effects: &mut Effects) {
     if let Some(why) = live_actions::busy(state) {
         return notify(state, effects, Level::Warn, &why);
     }
-    let request = FormRequest::Cluster(ClusterChange(request));
-    live::plan(state, Effect::ReadForm(request), effects);
+    live::plan(state, AppEffect::PlanElection(request), effects);
 }
 
-pub(super) fn show(state: &mut State, made: Arc<ClusterReview>, effects: &mut Vec<Effect>) {
+pub(super) fn show(state: &mut State, made: Arc<ClusterReview>, effects: &mut Effects) {
     state.world.live_work = None;
     let (plan, loss) = (&made.plan, &made.loss);
     let ((risk, risk_tone), changes) = (leaders::risk(plan), leaders::change_lines(plan));
@@ -85,7 +83,7 @@ pub(super) fn obstacle(state: &State, made: &ClusterReview) -> Option<String> {
     (refusal.or_else(|| live_actions::busy(state))).or_else(|| made.refusal.clone())
 }
 
-pub(super) fn apply(state: &mut State, made: &ClusterReview, effects: &mut Vec<Effect>) {
+pub(super) fn apply(state: &mut State, made: &ClusterReview, effects: &mut Effects) {
     state.view.overlays.clear();
     // A demo's hint describes the cluster before the change.
     state.view.hint = None;
@@ -93,7 +91,5 @@ pub(super) fn apply(state: &mut State, made: &ClusterReview, effects: &mut Vec<E
         what: leaders::action_text(&made.plan),
         since: state.now,
     });
-    effects.push(Effect::ReadForm(FormRequest::ApplyCluster(
-        made.hash.clone(),
-    )));
+    effects.push(AppEffect::ApplyElection(made.hash.clone()));
 }

@@ -5,11 +5,10 @@ use std::sync::Arc;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
-use crate::app::live_actions;
 use crate::app::plan_text::{self, PlanText};
-use crate::app::state::forms::FormRequest;
 use crate::app::state::forms::review::{Review, Unfolded};
 use crate::app::state::{LiveDialog, LiveWork, Overlay, State, TemporaryChange};
+use crate::app::{AppEffect, Effects, live_actions};
 use crate::plan::{LiveAction, LivePlan};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
@@ -23,7 +22,7 @@ use super::{mirror, notify, segments};
 const THROTTLES: [u64; 5] = [200 << 20, 100 << 20, 50 << 20, 10 << 20, 1 << 20];
 
 /// Requests a plan with the effect that makes it.
-pub(super) fn plan(state: &mut State, make: Effect, effects: &mut Vec<Effect>) {
+pub(super) fn plan(state: &mut State, make: impl Into<AppEffect>, effects: &mut Effects) {
     state.view.overlays.clear();
     state.world.live_work = Some(LiveWork {
         what: "preparing a plan".to_owned(),
@@ -35,20 +34,20 @@ pub(super) fn plan(state: &mut State, make: Effect, effects: &mut Vec<Effect>) {
 }
 
 /// Plans the balance on screen again, with the next lower throttle. After the lowest comes none.
-pub(super) fn next_throttle(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn next_throttle(state: &mut State, effects: &mut Effects) {
     if let Some(Overlay::Live(dialog)) = state.view.top()
         && let LiveAction::Balance(planned) = &dialog.plan.act
         && !dialog.applied
         && state.world.live_work.is_none()
     {
         let is_lower = |rate: &u64| planned.throttle.is_none_or(|it| *rate < it);
-        let request = FormRequest::Balance {
+        let request = AppEffect::PlanBalance {
             broker: planned.broker,
             throttle: THROTTLES.into_iter().find(is_lower),
         };
         // The dialog stays until the new plan replaces it, so that the next key does not reach the pane.
         let overlays = std::mem::take(&mut state.view.overlays);
-        plan(state, Effect::ReadForm(request), effects);
+        plan(state, request, effects);
         state.view.overlays = overlays;
     }
 }
@@ -59,7 +58,7 @@ pub(super) fn show(
     plan: Arc<LivePlan>,
     hash: String,
     command: String,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     state.world.live_work = None;
     let mut dialog = dialog(plan, hash);
@@ -80,7 +79,7 @@ fn dialog(plan: Arc<LivePlan>, hash: String) -> LiveDialog {
     }
 }
 
-fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Vec<Effect>) {
+fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Effects) {
     let loss = state.view.dialogs.admin_loss(&dialog.hash, &dialog.plan);
     let content = Review {
         text: PlanText::of_live(&dialog.plan, &loss, &dialog.hash),
@@ -96,7 +95,7 @@ fn open(state: &mut State, dialog: LiveDialog, command: String, effects: &mut Ve
 }
 
 /// Reports why no plan could be made.
-pub(super) fn on_plan_failed(state: &mut State, cause: &str, effects: &mut Vec<Effect>) {
+pub(super) fn on_plan_failed(state: &mut State, cause: &str, effects: &mut Effects) {
     state.world.live_work = None;
     notify(state, effects, Level::Error, cause);
 }
@@ -122,7 +121,7 @@ pub(super) fn obstacle(state: &State, dialog: &LiveDialog) -> Option<String> {
 }
 
 /// Sends the confirmed plan to the brokers.
-pub(super) fn apply(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn apply(state: &mut State, effects: &mut Effects) {
     let Some(Overlay::Live(dialog)) = state.view.top_mut() else {
         return;
     };
@@ -140,7 +139,7 @@ pub(super) fn on_applied(
     state: &mut State,
     hash: &str,
     result: Result<Vec<String>, String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     state.world.live_work = None;
     let (level, text) = match &result {
@@ -179,7 +178,7 @@ fn is_in_effect(plan: &LivePlan, kept: &[TemporaryChange]) -> bool {
 }
 
 /// Takes what a change has freed so far, and reports it once the deletion has finished.
-pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Vec<Effect>) {
+pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Effects) {
     if !is_in_effect(&freeing.plan, &state.world.in_force) {
         return;
     }
@@ -207,7 +206,7 @@ pub(super) fn on_freed(state: &mut State, freeing: Freeing, effects: &mut Vec<Ef
 }
 
 /// Shows what the newest change has freed.
-pub(super) fn show_freed(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn show_freed(state: &mut State, effects: &mut Effects) {
     let Some(freeing) = state.world.freeing.last() else {
         let text = "No change in this session makes Kafka delete segments.";
         return notify(state, effects, Level::Note, text);

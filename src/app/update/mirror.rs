@@ -3,18 +3,17 @@
 use crate::app::action::{Action, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::failover_actions;
 use crate::app::operation::Operation;
-use crate::app::state::forms::FormRequest;
 use crate::app::state::mirror_text::{details, is_running};
 use crate::app::state::{MirrorPage, Overlay, State};
+use crate::app::{AppEffect, Effects, failover_actions};
 use crate::present::mirror::MirrorRead;
 use crate::present::mirror::failover::{ChecklistRequest, OffsetFiles};
 
 use super::{acts, notify, replicas};
 
 /// Requests the state of MirrorMaker 2, unless it is being read.
-pub(super) fn read(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn read(state: &mut State, effects: &mut Effects) {
     if !std::mem::replace(&mut state.view.mirror.reading, true) {
         effects.push(Effect::ReadMirror);
     }
@@ -28,7 +27,7 @@ pub(super) fn on_read(state: &mut State, read: MirrorRead) {
 }
 
 /// Shows where the groups of a flow resume, or reads the flows first.
-pub(super) fn failover(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn failover(state: &mut State, effects: &mut Effects) {
     state.view.pane = PaneId::Mirror;
     match state.shown().mirror.clone() {
         Some(Ok(world)) => {
@@ -41,7 +40,7 @@ pub(super) fn failover(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Requests the checklist of the selected flow.
-fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Vec<Effect>) {
+fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Effects) {
     let Some(Ok(world)) = &state.shown().mirror else {
         return read(state, effects);
     };
@@ -49,8 +48,7 @@ fn request_checklist(state: &mut State, files: OffsetFiles, effects: &mut Vec<Ef
         Ok(flow) => {
             let text = "Reading the offsets again for the checklist…";
             state.view.tell(Level::Note, text, state.now);
-            let request = FormRequest::Checklist(ChecklistRequest { flow, files });
-            effects.push(Effect::ReadForm(request));
+            effects.push(AppEffect::MakeChecklist(ChecklistRequest { flow, files }));
         }
         Err(reason) => notify(state, effects, Level::Warn, &reason),
     }
@@ -79,7 +77,7 @@ pub(super) fn move_by(state: &mut State, rows: isize) {
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
+pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     match (action, &state.view.mirror.page) {
         (Action::Choose('d'), _) => replicas::show_details(state, &details(state)),
         (Action::Choose('C'), _) => request_checklist(state, OffsetFiles::Skip, effects),

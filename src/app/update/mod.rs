@@ -24,6 +24,7 @@ use super::cluster_volumes;
 use super::effect::{Effect, Target};
 use super::event::{Event, Level};
 use super::state::{Overlay, State};
+use crate::app::{AppEffect, AppEvent, Effects};
 use crate::present::facts::Presence;
 use crate::terms::Timestamp;
 
@@ -31,8 +32,49 @@ use crate::terms::Timestamp;
 ///
 /// Thousands of events may arrive between two frames, so rows are sorted by [`State::refresh`] and not here.
 pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
-    let mut effects = Vec::new();
+    let effects = handle(state, event.into()).into_iter();
+    effects.map(AppEffect::into_released).collect()
+}
+
+/// Works like [`update`], with the events and effects of krescue's own event loop.
+pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
+    let mut all = Effects::default();
+    let effects = &mut all;
     let was_watching = watches_cluster(state);
+    let dialogs = &mut state.view.dialogs;
+    match event {
+        AppEvent::Released(event) => on_released(state, *event, effects),
+        AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
+        AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
+        AppEvent::HostChanged => volumes::read(state, effects),
+        AppEvent::GateStarted => state.world.logs.set_at_gate(true),
+        AppEvent::PlanFacts(facts) => dialogs.facts = Some(facts),
+        AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
+        AppEvent::PlanRefused(refused) => forms::on_refused(state, refused, effects),
+        AppEvent::AppliedTitles(titles) => dialogs.applied_titles = titles,
+        AppEvent::AdminChecked(check) => {
+            dialogs.admin_checks.insert(check.hash.clone(), check);
+        }
+        AppEvent::BrokersFreed(results) => {
+            dialogs.broker_results.insert(results.hash, results.brokers);
+        }
+        AppEvent::ElectionPlanned(made) => leaders::show(state, made, effects),
+        AppEvent::Checklist(request, lines) => mirror::show_checklist(state, &request, lines),
+        AppEvent::Answered(answer) => tasks::on_answer(state, answer),
+        AppEvent::CleanupCandidates(candidates) => free_space::on_candidates(state, candidates),
+        AppEvent::CleanupAlternatives(offer) => free_space::on_alternatives(state, *offer),
+        AppEvent::BackupSpace(bytes) => state.view.segments.backup_space = Some(bytes),
+    }
+    viewer::after_event(state, effects);
+    forms::after_event(state, effects);
+    let is_watching = watches_cluster(state);
+    if is_watching != was_watching {
+        effects.push(Effect::WatchCluster(is_watching));
+    }
+    all.0
+}
+
+fn on_released(state: &mut State, event: Event, effects: &mut Effects) {
     match event {
         Event::Action { action, at } => {
             state.now = at;
@@ -40,9 +82,9 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
             // A key refers to the rows in their current order.
             state.refresh();
             check::on_action(state, &action);
-            keys::on_action(state, action, &mut effects);
+            keys::on_action(state, action, effects);
         }
-        Event::Tick(now) => on_tick(state, now, &mut effects),
+        Event::Tick(now) => on_tick(state, now, effects),
         Event::Found(choices) => {
             let several = choices.len() > 1;
             state.world.choices = choices;
@@ -52,8 +94,8 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
                 effects.push(Effect::OpenBroker(0));
             }
         }
-        Event::Opened(broker) => check::on_opened(state, *broker, &mut effects),
-        Event::Check(event) => check::on_event(state, event, &mut effects),
+        Event::Opened(broker) => check::on_opened(state, *broker, effects),
+        Event::Check(event) => check::on_event(state, event, effects),
         Event::Present(at) => {
             if let Some(broker) = &mut state.world.broker {
                 broker.at = at;
@@ -64,10 +106,10 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
             state.world.listed = Some(state.now);
             state.world.list_error = None;
             state.view.table.touch();
-            volumes::read_if_missing(state, &mut effects);
-            segments::on_listed(state, &mut effects);
+            volumes::read_if_missing(state, effects);
+            segments::on_listed(state, effects);
         }
-        Event::ListFailed(cause) => list_failed(state, cause, &mut effects),
+        Event::ListFailed(cause) => list_failed(state, cause, effects),
         Event::Bytes { log, view } => {
             if let Some(detail) = &mut state.view.detail
                 && detail.log == log
@@ -79,48 +121,41 @@ pub fn update(state: &mut State, event: Event) -> Vec<Effect> {
                 detail.bytes = Some(view);
             }
         }
-        Event::Retention(read) => segments::on_read(state, read, &mut effects),
-        Event::Volumes(read) => volumes::on_read(state, read, &mut effects),
+        Event::Retention(read) => segments::on_read(state, read, effects),
+        Event::Volumes(read) => volumes::on_read(state, read, effects),
         Event::VolumeUpdate(update) => volumes::on_update(state, *update),
         Event::Files { dir, name, files } => volumes::on_files(state, dir, name, files),
-        Event::FreeOffer(offer) => free_space::on_offer(state, offer, &mut effects),
-        Event::Kept(items) => acts::show_applied_plans(state, items, &mut effects),
-        Event::Boot(report) => boot::on_report(state, *report, &mut effects),
+        Event::FreeOffer(offer) => free_space::on_offer(state, offer, effects),
+        Event::Kept(items) => acts::show_applied_plans(state, items, effects),
+        Event::Boot(report) => boot::on_report(state, *report, effects),
         Event::PastBoots(history) => state.world.past_boots = Some(*history),
         Event::Cluster(facts) => {
-            check::on_cluster_sample(state, &facts, &mut effects);
+            check::on_cluster_sample(state, &facts, effects);
             replicas::on_sample(state, *facts);
         }
         Event::HiddenTopics(hidden) => state.world.cluster.hidden = hidden,
         Event::ClusterLost { cause, at } => {
-            check::on_cluster_lost(state, &cause, &mut effects);
+            check::on_cluster_lost(state, &cause, effects);
             replicas::on_lost(state, cause, at);
         }
         Event::StoredReplicas(stored) => replicas::on_stored(state, stored),
-        Event::FormRead(reply) => forms::on_reply(state, *reply, &mut effects),
+        Event::FormRead(reply) => forms::on_reply(state, *reply, effects),
         Event::LivePlanned { plan, hash, line } => {
-            live::show(state, plan, hash, line, &mut effects);
+            live::show(state, plan, hash, line, effects);
         }
-        Event::LivePlanFailed(cause) => live::on_plan_failed(state, &cause, &mut effects),
-        Event::LiveEnded { hash, result } => live::on_applied(state, &hash, result, &mut effects),
+        Event::LivePlanFailed(cause) => live::on_plan_failed(state, &cause, effects),
+        Event::LiveEnded { hash, result } => live::on_applied(state, &hash, result, effects),
         Event::InForce(kept) => live::on_temporary_changes(state, kept),
-        Event::Freed(freeing) => live::on_freed(state, *freeing, &mut effects),
+        Event::Freed(freeing) => live::on_freed(state, *freeing, effects),
         Event::Mirror(read) => {
             mirror::on_read(state, read);
         }
-        Event::Notice { level, text } => notify(state, &mut effects, level, &text),
+        Event::Notice { level, text } => notify(state, effects, level, &text),
         event => {
-            work::on_event(state, event, &mut effects);
-            keys::read_bytes(state, &mut effects);
+            work::on_event(state, event, effects);
+            keys::read_bytes(state, effects);
         }
     }
-    viewer::after_event(state, &mut effects);
-    forms::after_event(state, &mut effects);
-    let is_watching = watches_cluster(state);
-    if is_watching != was_watching {
-        effects.push(Effect::WatchCluster(is_watching));
-    }
-    effects
 }
 
 /// Checks whether the pane in front shows answers of the cluster.
@@ -137,7 +172,7 @@ fn watches_cluster(state: &State) -> bool {
 }
 
 /// Advances the clock, and expires write mode and the notice.
-fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effect>) {
+fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     state.now = now;
     if state.session.on_tick(now) {
         let text = "The session is read-only again after 10 minutes without a key press.";
@@ -150,13 +185,13 @@ fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effect>) {
     notice.take_if(|notice| now.0.saturating_sub(notice.at.0) > old);
 }
 
-fn list_failed(state: &mut State, cause: String, effects: &mut Vec<Effect>) {
+fn list_failed(state: &mut State, cause: String, effects: &mut Effects) {
     notify(state, effects, Level::Error, &cause);
     state.world.list_error = Some(cause);
 }
 
 /// Shows a notice and writes it to the log.
-fn notify(state: &mut State, effects: &mut Vec<Effect>, level: Level, text: &str) {
+fn notify(state: &mut State, effects: &mut Effects, level: Level, text: &str) {
     state.view.tell(level, text, state.now);
     effects.push(Effect::Log {
         target: Target::Krescue,

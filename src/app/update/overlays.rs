@@ -6,7 +6,7 @@ use crate::app::action::Action;
 use crate::app::effect::Effect;
 use crate::app::operation::Operation;
 use crate::app::state::{CommandLine, Overlay, Pending, State, WorkKind};
-use crate::app::{command, live_actions, operation};
+use crate::app::{Effects, command, live_actions, operation};
 use crate::plan::LivePlan;
 
 use super::acts::{self, review};
@@ -19,7 +19,7 @@ const MAX_HELP_LINES: usize = 200;
 pub(super) fn on_action(
     state: &mut State,
     action: Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) -> Option<Action> {
     let Some(top) = state.view.top() else {
         return Some(action);
@@ -69,7 +69,7 @@ pub(super) fn on_action(
 }
 
 /// Plans the undo of the selected plan, or shows why it cannot be undone.
-fn choose_undo(state: &mut State, effects: &mut Vec<Effect>) {
+fn choose_undo(state: &mut State, effects: &mut Effects) {
     let Some(Overlay::Kept { items, cursor, .. }) = state.view.top() else {
         return;
     };
@@ -87,7 +87,7 @@ fn choose_undo(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Starts an action of the menu, or selects it and shows why it is not available.
-fn choose_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
+fn choose_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(Overlay::Acts { items, cursor, .. }) = state.view.top() else {
         return;
     };
@@ -164,12 +164,7 @@ pub(super) fn shift(position: &mut usize, action: &Action, len: usize) {
     };
 }
 
-fn on_command(
-    state: &mut State,
-    mut line: CommandLine,
-    action: &Action,
-    effects: &mut Vec<Effect>,
-) {
+fn on_command(state: &mut State, mut line: CommandLine, action: &Action, effects: &mut Effects) {
     match action {
         Action::Enter => match command::parse(line.input.value(), state) {
             Ok(action) => {
@@ -229,7 +224,7 @@ fn complete(line: &mut CommandLine, step: isize, state: &State) {
     }
 }
 
-fn on_quit(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
+fn on_quit(state: &mut State, action: &Action, effects: &mut Effects) {
     let kind = state.world.busy().map(|work| &work.kind);
     match (action, kind) {
         (Action::Back, _) => {

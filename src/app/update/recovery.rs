@@ -3,12 +3,12 @@
 use crate::app::state::Detail;
 use crate::app::state::table::Page;
 use crate::app::state::table::digest::Entry;
-use crate::app::{Action, Effect, State};
+use crate::app::{Action, Effects, State};
 
 use super::keys;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
+pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     if state.view.detail.is_some() {
         return on_detail(state, action);
     }
@@ -60,7 +60,7 @@ fn on_detail(state: &mut State, action: &Action) -> bool {
 }
 
 /// Opens the detail of the selected partition, or the whole text of any other row.
-fn open_selected(state: &mut State, effects: &mut Vec<Effect>) {
+fn open_selected(state: &mut State, effects: &mut Effects) {
     let table = &mut state.view.table;
     match table.selected_entry() {
         Some(Entry::Partition(id)) => {

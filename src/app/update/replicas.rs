@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::app::replica_pane::{Note, details};
 use crate::app::state::replicas::ReplicaPage;
 use crate::app::state::{Overlay, StoredReplicas};
-use crate::app::{Action, Effect, State};
+use crate::app::{Action, Effects, State};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::terms::Timestamp;
 
@@ -36,7 +36,7 @@ pub(super) fn on_stored(state: &mut State, stored: Arc<StoredReplicas>) {
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Vec<Effect>) -> bool {
+pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Effects) -> bool {
     let world = state.frozen.as_ref().map_or(&state.world, |it| &it.world);
     let view = &mut state.view.replicas;
     let shows_brokers = view.page() == ReplicaPage::Brokers;

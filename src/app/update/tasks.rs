@@ -1,16 +1,16 @@
 //! Runs the commands that open the viewer, show a report or plan a rescue.
 
 use super::{acts, forms, leaders, viewer};
-use crate::app::Effect;
 use crate::app::command::Task;
 use crate::app::event::Level;
 use crate::app::operation::Operation;
+use crate::app::state::forms::FormRequest;
 use crate::app::state::forms::query::{Answer, Question};
-use crate::app::state::forms::{FormRequest, Query};
 use crate::app::state::{Overlay, State};
+use crate::app::{AppEffect, Effects};
 use crate::plan::ClusterRequest;
 
-pub(super) fn run(state: &mut State, task: Task, effects: &mut Vec<Effect>) {
+pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
     match task {
         Task::Records(partition, place) => viewer::open_at(state, partition, &place, effects),
         Task::Export(partition, from) => viewer::open_export(state, partition, from, effects),
@@ -45,8 +45,8 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Vec<Effect>) {
     }
 }
 
-pub(super) fn ask(question: Question, effects: &mut Vec<Effect>) {
-    effects.push(Effect::ReadForm(FormRequest::Query(Query(question))));
+pub(super) fn ask(question: Question, effects: &mut Effects) {
+    effects.push(AppEffect::Ask(question));
 }
 
 pub(super) fn on_answer(state: &mut State, answer: Answer) {

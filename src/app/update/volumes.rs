@@ -9,7 +9,7 @@ use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::state::volumes::{Loads, VolumeUpdate};
 use crate::app::state::{FilesOfLog, Filter, Overlay, State, Subject, UsageKey};
-use crate::app::{cluster_volumes, volume_pane};
+use crate::app::{Effects, cluster_volumes, volume_pane};
 use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::volumes::VolumesFacts;
@@ -30,14 +30,14 @@ const RECOUNT_MS: i64 = 4_000;
 const PAUSE_PER_WALK: i64 = 20;
 
 /// Starts the first walk, unless it is done or under way.
-pub(super) fn read_if_missing(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn read_if_missing(state: &mut State, effects: &mut Effects) {
     if state.world.volumes.is_none() && !state.view.volumes.is_reading {
         read(state, effects);
     }
 }
 
 /// Starts a walk. If one is under way it may have missed a change, so another one follows it.
-pub(super) fn read(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn read(state: &mut State, effects: &mut Effects) {
     let view = &mut state.view.volumes;
     if state.setup.subject == Subject::Recording {
         let text = "the recording has no volume data up to this point";
@@ -52,7 +52,7 @@ pub(super) fn read(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Samples the free space often, and walks the log dirs rarely.
-pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effect>) {
+pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     free_space::start_if_waiting(state, effects);
     if state.setup.subject == Subject::Recording {
         return;
@@ -105,7 +105,7 @@ fn has_changed_much(state: &State) -> bool {
 pub(super) fn on_read(
     state: &mut State,
     result: Result<Arc<VolumesFacts>, String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let is_done = result.as_ref().map_or(true, |it| it.report.is_whole());
     state.view.volumes.is_reading = !is_done;
@@ -154,9 +154,8 @@ pub(super) fn on_update(state: &mut State, update: VolumeUpdate) {
         VolumeUpdate::Stored(samples) => state.view.volumes.samples.extend(samples),
         VolumeUpdate::Space { at, dirs } => on_space(state, at, &dirs),
         VolumeUpdate::Reclaimable(bytes) => state.view.volumes.reclaimable = bytes,
-        VolumeUpdate::Candidates(candidates) => free_space::on_candidates(state, candidates),
-        VolumeUpdate::Alternatives(offer) => free_space::on_alternatives(state, *offer),
-        VolumeUpdate::BackupSpace(bytes) => state.view.segments.backup_space = Some(bytes),
+        // The others have events of their own.
+        _ => {}
     }
     state.view.volumes.touch_space();
 }
@@ -227,7 +226,7 @@ pub(super) fn move_by(state: &mut State, rows: isize) {
 }
 
 /// Opens the row under the cursor.
-pub(super) fn enter(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn enter(state: &mut State, effects: &mut Effects) {
     if let Some(facts) = state.shown().volumes.clone()
         && let Some((dir, name)) = state.view.volumes.enter(&facts.report)
     {
@@ -257,7 +256,7 @@ pub(super) fn toggle_mark(state: &mut State) {
 }
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Vec<Effect>) -> bool {
+pub(super) fn on_action(state: &mut State, action: &Action, _effects: &mut Effects) -> bool {
     if *action != Action::Choose('d') || cluster_volumes::is_in_front(state) {
         return false;
     }

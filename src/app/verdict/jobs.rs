@@ -10,7 +10,10 @@ use crate::present::urgency::Urgency;
 
 /// Returns the verdict while a job is running.
 pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
-    let work = world.running().filter(|work| work.is_apply())?;
+    let work = world.running().filter(|work| work.is_apply());
+    if work.is_none() && !world.logs.is_at_gate() {
+        return None;
+    }
     let plan = world.plan.as_ref().map(|shown| &shown.plan);
     let action = match plan.map(|plan| (plan.act, plan.undoes.is_some())) {
         Some((_, true)) => "undoing a plan",
@@ -18,12 +21,15 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
         Some((PlanKind::CleanUp, _)) => "freeing space",
         _ => "applying a plan",
     };
-    let reason = match work.progress.phase {
-        _ if work.stopping => "krescue is stopping the job after its current step.".to_owned(),
-        Phase::Syncing | Phase::HandingOver | Phase::Ended => {
+    let reason = match work.map(|it| (it, it.progress.phase)) {
+        None => "krescue is comparing the plan with the disk.".to_owned(),
+        Some((work, _)) if work.stopping => {
+            "krescue is stopping the job after its current step.".to_owned()
+        }
+        Some((_, Phase::Syncing | Phase::HandingOver | Phase::Ended)) => {
             "krescue is syncing its changes to disk.".to_owned()
         }
-        _ => format!("krescue is {action}{}.", work_progress(work)),
+        Some((work, _)) => format!("krescue is {action}{}.", work_progress(work)),
     };
     let next = "wait for the job. krescue then checks the host again.";
     let label = match world.presence() {

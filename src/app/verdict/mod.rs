@@ -14,7 +14,7 @@ use self::next::{Next, press};
 pub(crate) use self::running::ClusterHealth;
 pub(crate) use self::stopped::start_reason;
 pub(crate) use self::wording::{gist, place, sentence};
-use super::state::{State, Subject, World};
+use super::state::{State, Subject};
 use crate::plan::StopState;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
@@ -136,7 +136,7 @@ impl HostVerdict {
             return verdict;
         }
         if let Some(cause) = &world.list_error {
-            return unlisted(world, cause);
+            return unlisted(state, cause);
         }
         match world.presence() {
             None => without_broker(state),
@@ -200,8 +200,8 @@ fn old_facts(state: &State) -> Option<String> {
 }
 
 /// Returns the verdict on a host whose log dirs could not be listed.
-fn unlisted(world: &World, cause: &str) -> HostVerdict {
-    let label = match world.logs.assessment().verdict {
+fn unlisted(state: &State, cause: &str) -> HostVerdict {
+    let label = match state.shown().logs.assessment().verdict {
         StartVerdict::DoNotStart => Label::DO_NOT_START,
         _ => Label::Unknown,
     };
@@ -209,7 +209,8 @@ fn unlisted(world: &World, cause: &str) -> HostVerdict {
     HostVerdict::new(
         label,
         reason,
-        press('r', "to check again.").after("fix the cause, then"),
+        next::advised(state)
+            .unwrap_or_else(|| press('r', "to check again.").after("fix the cause, then")),
     )
 }
 

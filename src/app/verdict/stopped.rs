@@ -5,7 +5,9 @@ use super::wording::{dir_label, first_sentence, gist, place, sentence, work_prog
 use super::{CheckStage, HostVerdict, Label, jobs, starting};
 use crate::app::action::PaneId;
 use crate::app::state::{Logs, State, Subject, WorkKind, World};
-use crate::plan::loss::LossAccount;
+use crate::plan::loss::{LossAccount, LossEntry};
+use crate::plan::preflight::StartupEffect;
+use crate::present::host_report::Stage;
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
 use crate::present::text::{bytes, finding_sentence, plural};
@@ -15,7 +17,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
     starting::with_failures(state, jobs::with_last_job(world, of_disk(state)))
 }
 
-/// Returns the verdict when it is unknown whether a broker uses the log dirs. No check starts by itself then.
+/// Returns the verdict when it is unknown whether a broker uses the log dirs. No batch is read then.
 pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
     let unknown = "It is unknown whether the broker is running.";
     let disk = of_disk(state);
@@ -23,7 +25,8 @@ pub(super) fn maybe_running(state: &State, why: &str) -> HostVerdict {
         return disk.after(unknown);
     }
     let reason = format!("{unknown} {}", sentence(why));
-    let next = "run krescue as root or as the broker's user.";
+    let next =
+        advised(state).unwrap_or_else(|| "run krescue as root or as the broker's user.".into());
     HostVerdict::new(Label::START_WITH_CARE, reason, next)
 }
 
@@ -49,7 +52,7 @@ fn of_disk(state: &State) -> HostVerdict {
             HostVerdict::new(
                 Label::DO_NOT_START,
                 reason,
-                "wait for the end of the check.",
+                advised(state).unwrap_or_else(|| "wait for the end of the check.".into()),
             )
         }
         (None, _) if is_blocked => assessed(),
@@ -88,9 +91,15 @@ fn of_disk(state: &State) -> HostVerdict {
 /// Describes another problem that forbids the start, besides the one that the verdict is about.
 fn second_problem(logs: &Logs) -> Option<String> {
     let first = logs.assessment().cause.as_ref()?;
-    let mut problems = logs.rule_results()?.problems.iter();
-    let second = problems
-        .find(|it| Impact::of(it) == Impact::Fatal && it.finding.code != first.finding.code)?;
+    let mut problems = match logs.report() {
+        Some(report) => report.problems.iter(),
+        None => logs.rule_results()?.problems.iter(),
+    };
+    let second = problems.find(|it| {
+        Impact::of(it) == Impact::Fatal
+            && it.rule != LOG_RULE
+            && it.finding.code != first.finding.code
+    })?;
     let place = place(second).map_or_else(String::new, |place| format!(" in {place}"));
     Some(format!("Also{place}: {}", gist(&second.finding.text)))
 }
@@ -105,7 +114,11 @@ fn progress(state: &State) -> Option<String> {
         return Some(work_progress(work));
     }
     let is_due = state.setup.subject == Subject::Host || world.listed.is_none();
-    (is_due && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
+    let is_complete = world
+        .logs
+        .report()
+        .is_some_and(|it| it.stage == Stage::Complete);
+    (is_due && !is_complete && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
 }
 
 fn checking(world: &World, progress: &str) -> HostVerdict {
@@ -119,9 +132,12 @@ fn checking(world: &World, progress: &str) -> HostVerdict {
     HostVerdict::new(Label::Checking, reason, next)
 }
 
-/// The preflight rules decide whether a volume is too full. Before their first run, and in a recording, its space does.
+/// The preflight rules decide whether a volume is too full. Without them, as in a recording, its space does.
 fn measured_full_volume(world: &World) -> Option<HostVerdict> {
-    if world.logs.rule_results().is_some() || world.ended.is_some() {
+    if !world.logs.is_judged_by_rows()
+        || world.logs.rule_results().is_some()
+        || world.ended.is_some()
+    {
         return None;
     }
     let rows = &world.volumes.as_ref()?.report.rows;
@@ -142,33 +158,37 @@ fn measured_full_volume(world: &World) -> Option<HostVerdict> {
     ))
 }
 
-/// Words an assessment for the screen, with what the account of a start says about records.
-pub(crate) fn start_reason(
-    logs: &Logs,
-    assessment: &Assessment,
-    account: Option<&LossAccount>,
-) -> String {
-    let main = sentence(&assessment.reason);
-    let reason = assessment.cause.as_ref().map_or_else(
-        || all_clear(logs),
-        |cause| {
-            let detail = finding_sentence(first_sentence(&cause.finding.text));
-            match (Impact::of(cause), place(cause)) {
-                (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => main.clone(),
-                _ if cause.rule == LAST_STOP => main.clone(),
-                (Impact::Warning, Some(place)) => format!("{main} {place}: {detail}"),
-                _ => format!("{main} {detail}"),
-            }
-        },
-    );
-    let Some(account) = account else {
-        return reason;
+/// Words an assessment for the screen. The banner has no list of problems below it, so it adds the text of the cause.
+pub(crate) fn start_reason(logs: &Logs, assessment: &Assessment) -> String {
+    let reason = sentence(&assessment.reason);
+    let (main, rest) = reason.split_at(first_sentence(&reason).len());
+    let Some(cause) = &assessment.cause else {
+        return match assessment.verdict {
+            StartVerdict::SafeToStart => format!("{}{rest}", all_clear(logs)),
+            _ => reason,
+        };
     };
-    let worded = Assessment {
-        reason: reason.trim_end_matches('.').to_owned(),
-        ..assessment.clone()
-    };
-    sentence(&worded.with_account(account).reason)
+    let is_in_account = cause.at_boot != StartupEffect::MarksStray
+        && logs
+            .start_loss()
+            .is_some_and(|it| it.entries.iter().any(LossEntry::is_data_loss));
+    let refetched = logs
+        .start_loss()
+        .map(LossAccount::refetched_partitions)
+        .unwrap_or_default();
+    let is_refetched = Impact::of(cause) == Impact::Warning
+        && cause
+            .partition
+            .as_ref()
+            .is_some_and(|it| refetched.contains(it));
+    let detail = finding_sentence(first_sentence(&cause.finding.text));
+    match (Impact::of(cause), place(cause)) {
+        (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => reason,
+        (Impact::DataLoss, _) if is_in_account => reason,
+        _ if cause.rule == LAST_STOP || cause.rule == LOG_RULE && is_refetched => reason,
+        (Impact::Warning, Some(place)) => format!("{main} {place}: {detail}{rest}"),
+        _ => format!("{main} {detail}{rest}"),
+    }
 }
 
 fn all_clear(logs: &Logs) -> String {
@@ -185,9 +205,6 @@ fn all_clear(logs: &Logs) -> String {
 fn next_step(state: &State) -> Next {
     let logs = &state.shown().logs;
     advised(state).unwrap_or_else(|| match logs.assessment().verdict {
-        _ if logs.is_accounted() && !logs.was_advised() => {
-            "wait. krescue is trying the possible steps.".into()
-        }
         _ if matches!(
             logs.check_stage(),
             CheckStage::Stopped | CheckStage::Failed(_)
@@ -195,8 +212,11 @@ fn next_step(state: &State) -> Next {
         {
             press('r', "to check again.")
         }
+        _ if !logs.is_judged_by_rows() && logs.advice().is_none() => {
+            "wait. krescue is trying the possible steps.".into()
+        }
         // Another program's event loop may report a scan and no step.
-        _ if let Some(name) = undecided(logs).filter(|_| !logs.is_accounted()) => {
+        _ if let Some(name) = undecided(logs).filter(|_| logs.is_judged_by_rows()) => {
             press('R', &format!("to choose how to repair {name}."))
         }
         StartVerdict::SafeToStart => start_command(state).into(),

@@ -36,7 +36,7 @@ pub(in crate::cli) fn volumes(
         output::warn(problem);
     }
     let mut walk = Walk::new(context, volumes);
-    walk.run(|_| ControlFlow::Continue(()));
+    walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
     let report = walk.report(u64::from(args.full_at));
     let loads = measure_load(context, &inspection, &report);
     let run = inspection.run_line(context, "volumes", Reading::Structure);

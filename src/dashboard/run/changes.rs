@@ -1,15 +1,12 @@
 //! Inspects the broker again when the host has changed, so that the screen stays true without a key press.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::Dashboard;
-use crate::app::Event;
-use crate::app::event::CheckEvent;
-use crate::dashboard::host_watch::{Modified, RuleDigest, RuleRun};
-use crate::dashboard::inspect::{Message, Purpose};
+use crate::app::AppEvent;
+use crate::dashboard::host_watch::{Modified, RuleDigest, unrequested_facts};
+use crate::dashboard::inspect::{Message, Purpose, with_current_time};
 use crate::ops::broker::{Inspection, ReadWhileRunning};
-use crate::plan::preflight::LogDirFacts;
 
 /// Changes on the host start a new inspection at most this often.
 const MIN_INTERVAL: Duration = Duration::from_secs(3);
@@ -36,9 +33,7 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    pub(super) fn on_rules(&mut self, rules: RuleDigest, dirs: &[LogDirFacts]) {
-        let partitions = dirs.iter().flat_map(|dir| &dir.partitions);
-        let files: usize = partitions.map(|it| it.entries.len()).sum();
+    pub(super) fn on_rules(&mut self, rules: RuleDigest, files: usize) {
         let pause = PAUSE_PER_FILE.saturating_mul(files.try_into().unwrap_or(u32::MAX));
         self.rules = Some(rules);
         self.rules_pause = MIN_RULES_PAUSE.max(pause);
@@ -74,7 +69,7 @@ impl Dashboard {
             return;
         };
         self.changes.rules_due = None;
-        let (context, messages) = (Arc::clone(&self.context), self.messages.clone());
+        let (context, messages) = (with_current_time(&self.context), self.messages.clone());
         let id = self.newest_inspection();
         std::thread::spawn(move || {
             let begin = Instant::now();
@@ -83,7 +78,8 @@ impl Dashboard {
             let rules = inspection
                 .ok()
                 .filter(|it| it.presence.is_down())
-                .map(|it| RuleDigest::of(&RuleRun::of(&context, &it)));
+                .inspect(Inspection::take_snapshot)
+                .map(|it| RuleDigest::of(&unrequested_facts(&context, &it)));
             let polled = Message::RulesPolled(rules, begin.elapsed());
             // Sending fails only after the dashboard has closed.
             let _ = messages.send(Message::Inspection(id, Box::new(polled)));
@@ -100,7 +96,10 @@ impl Dashboard {
 
     fn is_idle(&self) -> bool {
         let world = &self.state.world;
-        world.running().is_none() && world.booting().is_none() && !self.is_inspecting()
+        world.running().is_none()
+            && self.gate.is_none()
+            && world.booting().is_none()
+            && !self.is_inspecting()
     }
 
     fn inspect_changed_host(&mut self, interval: Duration) {
@@ -112,7 +111,7 @@ impl Dashboard {
             tracing::info!(target: "krescue", "The host has changed. Checking again.");
             self.changes.inspected_at = Some(Instant::now());
             self.start_inspection(Purpose::Again);
-            self.update(Event::Check(CheckEvent::HostChanged));
+            self.update(AppEvent::HostChanged);
         }
     }
 }

@@ -1,34 +1,43 @@
 //! Schedules the automatic check of a stopped broker, and fits the operator's requests around it.
 //!
-//! An inspection runs the preflight rules, a read-only scan follows, and then the trials of the next step. The scan stays
-//! in memory, so that a plan reads again only the partitions that are damaged or have changed.
+//! The scan of the check stays in memory, so that a plan reads again only the partitions that are damaged or have changed.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use super::Dashboard;
-use super::check_scan::{CheckScan, ScanMessage};
 use crate::app::event::CheckEvent;
 use crate::app::state::Pending;
 use crate::app::verdict::CheckStage;
-use crate::app::{Event, PlanRequest};
+use crate::app::{AppEvent, Event, PlanRequest};
 use crate::dashboard::advice::Offered;
+use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
 use crate::dashboard::clock::now;
-use crate::dashboard::inspect::Purpose;
+use crate::dashboard::inspect::{Purpose, with_current_time};
+use crate::log::{FindingCode, Severity};
+use crate::ops::broker::Inspection;
+use crate::ops::preflight::Ports;
 use crate::plan::RecoveryPlan;
-use crate::plan::preflight::LogDirFacts;
+use crate::plan::preflight::Problem;
 use crate::plan::volumes::DirState;
+use crate::present::facts::LogDirFacts;
+use crate::present::host_report::Stage;
+use crate::present::start_verdict::LOG_RULE;
 
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
 pub(in crate::dashboard) struct AutoCheck {
-    /// Whether the rules have run and the scan has yet to start.
-    is_due: bool,
-    scan: Option<CheckScan>,
-    /// Counts the scans, so that late news of a cancelled one is ignored.
-    scans_started: u64,
-    /// The thread of the check, once its scan has ended and it tries the possible steps.
-    adviser: Option<CheckScan>,
+    /// The inspection whose check has yet to start.
+    due: Option<Arc<Inspection>>,
+    worker: Option<RunningCheck>,
+    /// Changes with each start and each cancellation, so that the late messages of an earlier check are ignored.
+    id: u64,
+    /// Whether the operator has asked for the check. It then binds the ports, and counts its problems in a notice.
+    is_requested: bool,
+    /// The log dirs without the problems of the check.
+    listing: Vec<LogDirFacts>,
+    /// The problems that the screen lists with those log dirs.
+    listed_problems: Option<Vec<Problem>>,
     /// The result of the last scan, until the host may have changed.
     pub(super) scanned: Option<Arc<RecoveryPlan>>,
     /// The next step that the screen names.
@@ -47,94 +56,145 @@ impl Dashboard {
     }
 
     pub(super) fn is_check_scanning(&self) -> bool {
-        self.check.scan.is_some()
+        self.state.world.logs.is_check_scanning()
     }
 
-    /// Notes that an inspection has run the rules, so that the scan can follow. A check that starts at once does not read
-    /// `dirs` again.
-    pub(super) fn on_rules_done(&mut self, dirs: Vec<LogDirFacts>) {
-        self.check.is_due |= self.check.scan.is_none();
-        self.start_check_if_due(Some(dirs));
+    /// Checks whether the snapshot of the inspection still describes the host, as far as the polls can tell.
+    pub(in crate::dashboard) fn is_snapshot_current(&self) -> bool {
+        self.check.scanned.is_some() || self.is_check_scanning()
     }
 
-    /// Starts the scan if it is due and nothing that the operator asked for is running.
+    /// Lets the check follow a listing. A scan that is under way continues, because it may have read for hours.
+    pub(super) fn on_listed(&mut self, inspection: Arc<Inspection>, listing: Vec<LogDirFacts>) {
+        let is_wanted = self.check.is_requested || !inspection.presence.is_running();
+        (self.check.listing, self.check.listed_problems) = (listing, None);
+        self.check.due = Some(inspection).filter(|_| is_wanted && !self.is_check_scanning());
+        self.start_due_check();
+    }
+
+    /// Checks the host again for `:preflight`. While the check is scanning, its next report is the answer.
+    pub(in crate::dashboard) fn request_check(&mut self) {
+        self.check.is_requested = true;
+        self.start_inspection(Purpose::Again);
+    }
+
+    /// Starts the check if it is due and nothing that the operator asked for is running.
     pub(super) fn start_due_check(&mut self) {
-        self.start_check_if_due(None);
-    }
-
-    fn start_check_if_due(&mut self, dirs: Option<Vec<LogDirFacts>>) {
-        let is_free = self.scan.is_none() && self.state.world.running().is_none();
-        if !self.check.is_due || !is_free || !self.is_broker_down() {
+        let is_free =
+            self.scan.is_none() && self.gate.is_none() && self.state.world.running().is_none();
+        let Some(inspection) = self.check.due.take_if(|_| is_free) else {
             return;
-        }
-        self.check.is_due = false;
+        };
         self.discard_check_result();
-        self.check.scan = self.start_check_thread(dirs);
-        self.update(Event::Check(CheckEvent::ScanStarted(now())));
-    }
-
-    fn start_check_thread(&mut self, dirs: Option<Vec<LogDirFacts>>) -> Option<CheckScan> {
-        self.check.scans_started += 1;
-        let (id, inspection) = (self.check.scans_started, self.inspection.as_ref()?);
-        Some(CheckScan::start(
-            id,
-            &self.context,
-            inspection,
-            dirs,
-            &self.messages,
-        ))
-    }
-
-    pub(super) fn on_scan_message(&mut self, id: u64, messages: ScanMessage) {
-        let is_running = self.check.scan.is_some() || self.check.adviser.is_some();
-        if id != self.check.scans_started || !is_running {
-            return;
+        if inspection.presence.is_down() && !inspection.log_dirs.is_empty() {
+            self.update(Event::Check(CheckEvent::ScanStarted(now())));
         }
-        match messages {
-            ScanMessage::Events(events) => events.into_iter().for_each(|event| self.update(event)),
-            ScanMessage::Scanned(plan, outlook) => {
-                self.check.adviser = self.check.scan.take();
-                self.check.scanned = Some(Arc::clone(&plan));
-                self.update(Event::Check(CheckEvent::Accounted(outlook)));
-                self.update(Event::Check(CheckEvent::Scanned(plan)));
-            }
-            ScanMessage::Advised(advice, offered) => {
-                (self.check.adviser, self.check.advised) = (None, offered);
-                let pending = self.state.view.pending;
-                self.update(Event::Check(CheckEvent::Advised(advice)));
-                // A form that waited for the check may have opened the next step instead of its recovery.
+        let is_read_only = self.context.forbidden().is_some();
+        let rows = self.state.world.logs.rows().filter(|_| is_read_only);
+        let unrecorded = rows.map(|row| {
+            let lasting = row.findings.iter().filter(|it| it.survives_startup());
+            (row.dir_name.clone(), lasting.cloned().collect())
+        });
+        let worker = CheckWorker {
+            id: self.check.id,
+            context: Arc::new(with_current_time(&self.context)),
+            inspection,
+            ports: if self.check.is_requested {
+                Ports::Try
+            } else {
+                Ports::Look
+            },
+            unrecorded: unrecorded.collect(),
+            messages: self.messages.clone(),
+            is_cancelled: Arc::default(),
+        };
+        self.check.worker = Some(worker.start());
+    }
+
+    pub(super) fn on_check_message(&mut self, id: u64, message: CheckMessage) {
+        match message {
+            _ if id != self.check.id => {}
+            CheckMessage::Progress(events) => events.into_iter().for_each(|it| self.update(it)),
+            CheckMessage::Digest(rules, files) => self.changes.on_rules(rules, files),
+            CheckMessage::Report(reported) => self.on_report(reported),
+            CheckMessage::LateAnswer(inspection) => {
                 let waiting = self.check.waiting.take();
-                if let Some(request) = waiting.filter(|_| self.state.view.pending == pending) {
-                    self.start_planning(request);
-                }
+                self.stop_check();
+                (self.check.due, self.check.waiting) = (Some(inspection), waiting);
+                self.start_due_check();
             }
-            ScanMessage::PresenceChanged => {
+            CheckMessage::PresenceChanged => {
                 self.stop_check();
                 self.start_inspection(Purpose::Again);
             }
-            ScanMessage::Failed(cause) => {
-                (self.check.scan, self.check.adviser) = (None, None);
+            CheckMessage::Failed(cause) => {
+                self.check.worker = None;
                 self.update(Event::Check(CheckEvent::Failed(cause.clone())));
                 self.fail_waiting_request(cause);
             }
         }
     }
 
-    /// Stops the scan and forgets its plan.
-    pub(in crate::dashboard) fn stop_check(&mut self) {
-        self.discard_check_result();
-        if let Some(scan) = self.check.scan.take() {
-            scan.cancel();
-            self.update(Event::Check(CheckEvent::Stopped));
+    fn on_report(&mut self, reported: Reported) {
+        let (stage, pending) = (reported.report.stage, self.state.view.pending);
+        self.list_problems(&reported.report.problems);
+        let scan = reported
+            .plan
+            .filter(|_| stage > Stage::Rules && self.is_check_scanning());
+        self.check.advised = reported.offered;
+        self.update(AppEvent::Report(reported.report, reported.advice));
+        if let Some(plan) = scan {
+            self.check.scanned = Some(Arc::clone(&plan));
+            self.update(Event::Check(CheckEvent::Scanned(plan)));
         }
+        // A form that waited for the check may have opened the next step instead of its recovery.
+        if self.state.view.pending != pending {
+            self.check.waiting = None;
+        }
+        if stage == Stage::Complete {
+            self.check.worker = None;
+            if let Some(request) = self.check.waiting.take() {
+                self.start_planning(request);
+            }
+        }
+    }
+
+    /// Shows the problems that the rows of the partitions do not show, and counts them if the operator asked for them.
+    fn list_problems(&mut self, problems: &[Problem]) {
+        let is_listed =
+            |it: &&Problem| it.rule != LOG_RULE && it.finding.severity > Severity::Routine;
+        let problems: Vec<_> = problems.iter().filter(is_listed).cloned().collect();
+        if std::mem::take(&mut self.check.is_requested) {
+            let count = |severity| {
+                problems
+                    .iter()
+                    .filter(|it| it.finding.severity == severity)
+                    .count() as u64
+            };
+            let counts = [Severity::Fatal, Severity::Loss, Severity::Warning].map(count);
+            self.update(Event::Preflight(counts));
+        }
+        if !self.check.listing.is_empty() && self.check.listed_problems.as_ref() != Some(&problems)
+        {
+            let mut listing = self.check.listing.clone();
+            add_problems(&mut listing, &problems);
+            self.check.listed_problems = Some(problems);
+            self.update(Event::Listed(listing));
+        }
+    }
+
+    /// Stops the check and forgets its scan.
+    pub(in crate::dashboard) fn stop_check(&mut self) {
+        self.update(Event::Check(CheckEvent::Stopped));
+        self.discard_check_result();
         self.cancel_waiting_request();
     }
 
     /// Forgets the last scan and ends its trials, because the host may have changed.
     pub(in crate::dashboard) fn discard_check_result(&mut self) {
-        self.check.scanned = None;
-        if let Some(adviser) = self.check.adviser.take() {
-            adviser.cancel();
+        if !self.is_check_scanning() {
+            (self.check.due, self.check.worker, self.check.scanned) = (None, None, None);
+            self.check.id += 1;
         }
     }
 
@@ -155,7 +215,7 @@ impl Dashboard {
         let world = &self.state.world;
         let is_preparing =
             *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
-        if !is_preparing && !self.is_check_scanning() && self.check.adviser.is_none() {
+        if !is_preparing && self.check.worker.is_none() {
             // Without a plan to show, the operator asked for the scan itself.
             if self.check.scanned.is_some() && self.state.view.pending == Pending::ShowPlan {
                 return false;
@@ -169,8 +229,9 @@ impl Dashboard {
     /// Makes way for a scan that reports into the rows. A check that is stopped for it starts again afterward.
     pub(super) fn pause_check(&mut self) {
         if self.is_check_scanning() {
-            self.check.is_due = true;
             self.stop_check();
+            // The answer of the cluster will be old by then.
+            self.check.due = self.inspection.as_ref().map(|it| Arc::new(it.unshared()));
         }
     }
 
@@ -199,8 +260,9 @@ impl Dashboard {
             .as_ref()
             .is_some_and(|it| it.presence.is_running())
         {
-            self.discard_check_result();
-            self.check.adviser = self.start_check_thread(None);
+            // The problems of the next startup are listed only on request.
+            self.check.listing.clear();
+            self.check.due = self.inspection.clone();
         } else {
             match world.logs.advice().map(|it| it.full_dir.is_some()) {
                 None => return,
@@ -213,8 +275,37 @@ impl Dashboard {
 
     /// Ends the scan before the program exits.
     pub(super) fn shut_down_check(&mut self) {
-        if let Some(scan) = self.check.scan.take().or(self.check.adviser.take()) {
-            scan.cancel_and_wait();
+        if let Some(worker) = self.check.worker.take() {
+            worker.cancel_and_wait();
         }
+    }
+}
+
+/// Adds each problem to its log dir, in place of the listing's less precise finding about the same file.
+/// A problem of the host is added to the first log dir.
+fn add_problems(facts: &mut [LogDirFacts], problems: &[Problem]) {
+    for problem in problems {
+        let mut finding = problem.finding.clone();
+
+        if let Some(partition) = &problem.partition {
+            finding.file = Some(match &finding.file {
+                Some(file) if file != "." => format!("{partition}/{file}"),
+                _ => partition.clone(),
+            });
+        }
+        let place = facts
+            .iter()
+            .position(|dir| Some(&dir.path) == problem.dir.as_ref())
+            .unwrap_or(0);
+        let Some(dir) = facts.get_mut(place) else {
+            continue;
+        };
+        dir.findings.retain(|known| {
+            let is_same = known.file == finding.file
+                && known.file.is_some()
+                && finding.code != FindingCode::ConfigInvalid;
+            !(is_same && known.severity == finding.severity) && known.text != finding.text
+        });
+        dir.findings.push(finding);
     }
 }

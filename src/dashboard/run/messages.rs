@@ -6,8 +6,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::Dashboard;
-use crate::app::state::forms::FormReply;
-use crate::app::{Event, Level};
+use crate::app::{AppEvent, Event, Level};
 use crate::dashboard::boot::BootObserver;
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Message, Purpose, inspect, poll_presence};
@@ -29,7 +28,12 @@ pub(super) struct Inspections {
 impl Dashboard {
     /// Inspects the broker and lists its log dirs in a thread. For a stopped broker this begins the automatic check.
     pub(in crate::dashboard) fn start_inspection(&mut self, purpose: Purpose) {
-        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
+        // The job that the gate starts would be mistaken for a broker. An inspection follows in any case.
+        let candidate = self
+            .candidates
+            .get(self.chosen)
+            .filter(|_| self.gate.is_none());
+        let Some(candidate) = candidate.cloned() else {
             return;
         };
         self.discard_check_result();
@@ -68,18 +72,18 @@ impl Dashboard {
             Message::InspectionEnded => self.inspections.is_running = false,
             Message::Inspected(inspection) => self.on_inspected(inspection),
             Message::Began(candidate, modified) => {
-                self.changes.modified = Some(modified);
+                // A scan that is under way rests on older facts, so the change must be noticed again after it.
+                if !self.is_check_scanning() {
+                    self.changes.modified = Some(modified);
+                }
                 if let Some(chosen) = self.candidates.get_mut(self.chosen) {
                     *chosen = *candidate;
                 }
             }
-            Message::RulesDone(rules, dirs) => {
-                self.changes.on_rules(rules, &dirs);
-                self.on_rules_done(dirs);
-            }
+            Message::Listed(inspection, listing) => self.on_listed(inspection, listing),
             Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_ref(), took),
             Message::Offered(offered) => self.offered = offered,
-            Message::CheckScan(id, messages) => self.on_scan_message(id, messages),
+            Message::Check(id, message) => self.on_check_message(id, message),
             Message::ReadyToScan(inspection) => self.on_inspected_for_scan(inspection),
             Message::Presence(presence, modified) => {
                 if let Some(presence) = presence {
@@ -92,20 +96,19 @@ impl Dashboard {
         }
     }
 
-    fn on_event(&mut self, event: Event) {
+    fn on_event(&mut self, event: AppEvent) {
         match &event {
-            Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
-            Event::Planned { .. } | Event::PlanFailed(_) => self.planning = None,
-            Event::FormRead(reply) if matches!(**reply, FormReply::Refused(_)) => {
-                self.planning = None;
-            }
-            Event::FormRead(reply) if matches!(**reply, FormReply::Query(_)) => {
-                self.flags.at_once = true;
-            }
-            // The damage that a verify finds can change the next step.
-            Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
-                self.start_inspection(Purpose::Again);
-            }
+            AppEvent::PlanRefused(_) => self.planning = None,
+            AppEvent::Answered(_) => self.flags.at_once = true,
+            AppEvent::Released(event) => match &**event {
+                Event::ListFailed(cause) => self.fail_waiting_request(cause.clone()),
+                Event::Planned { .. } | Event::PlanFailed(_) => self.planning = None,
+                // The damage that a verify finds can change the report.
+                Event::Verified(verified) if verified.bad > 0 && self.is_broker_down() => {
+                    self.start_inspection(Purpose::Again);
+                }
+                _ => {}
+            },
             _ => {}
         }
         self.update(event);
@@ -171,7 +174,7 @@ impl Dashboard {
     }
 
     fn is_job_running(&self) -> bool {
-        self.job.as_ref().is_some_and(WatchedJob::runs)
+        self.gate.is_some() || self.job.as_ref().is_some_and(WatchedJob::runs)
     }
 
     /// Inspects the broker again if it started or stopped.

@@ -2,10 +2,11 @@
 
 mod changes;
 mod check;
-mod check_scan;
 mod messages;
 mod requests;
 mod signals;
+#[cfg(test)]
+mod tests;
 
 use std::io;
 use std::path::PathBuf;
@@ -19,8 +20,7 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 
 use crate::app::effect::Target;
 use crate::app::state::{Overlay, Setup, Subject};
-use crate::app::{Action, Event, Level, PaneId, PlanRequest, State, update};
-use crate::engine::StartupReadProgress;
+use crate::app::{Action, AppEvent, Event, Level, PaneId, PlanRequest, State, handle};
 use crate::ops::Context;
 use crate::ops::broker::{Candidate, Inspection};
 use crate::ops::recording::{Recorder, Recording};
@@ -32,7 +32,6 @@ use crate::tui::{Appearance, Root};
 
 use self::changes::Changes;
 use self::check::AutoCheck;
-pub(super) use self::check_scan::ScanMessage;
 use self::messages::Inspections;
 use self::signals::Signals;
 use super::advice::Offered;
@@ -44,7 +43,7 @@ use super::inspect::Message;
 use super::log_view;
 use super::planning::Task;
 use super::replay::{ReplayClock, spawn_replay};
-use super::work::{RunningScan, WatchedJob};
+use super::work::{RunningGate, RunningScan, WatchedJob};
 
 /// How often scans and jobs are polled.
 const TICK: Duration = Duration::from_millis(100);
@@ -132,8 +131,11 @@ pub(crate) fn run_from(opening: Opening, start: Start) -> io::Result<Option<Stri
             let (action, at) = (Action::ShowPane(pane), dashboard.now());
             dashboard.update(Event::Action { action, at });
         }
-        dashboard.show(&mut screen, messages).await?;
+        let shown = dashboard.show(&mut screen, messages).await;
         drop(screen);
+        // A confirmed plan is applied even if the terminal is gone.
+        dashboard.finish_gate();
+        shown?;
         let job = dashboard.job.take().filter(WatchedJob::runs);
         Ok(job.map(|job| job.id().to_string()))
     })
@@ -160,8 +162,8 @@ pub(super) struct Dashboard {
     pub(super) reading: Option<Task>,
     /// The step that leads on from the newest refusal.
     offered: Option<Box<Offered>>,
-    /// How far the newest preflight is.
-    pub(super) preflight: Arc<StartupReadProgress>,
+    /// The gate, while it checks a confirmed plan.
+    pub(super) gate: Option<RunningGate>,
     pub(super) job: Option<WatchedJob>,
     /// Watches the broker's startup.
     boot: Option<BootObserver>,
@@ -219,7 +221,7 @@ impl Dashboard {
         crate::disk::report_hangs_to(move |text| {
             tracing::warn!(target: "engine", "{text}");
             let level = Level::Warn;
-            let _ = sender.send(Message::Event(Event::Notice { level, text }));
+            let _ = sender.send(Message::of(Event::Notice { level, text }));
         });
         let (replay, why) = match &opening.show {
             Show::Recording { recording, speed } => {
@@ -258,7 +260,7 @@ impl Dashboard {
             form: None,
             reading: None,
             offered: None,
-            preflight: Arc::default(),
+            gate: None,
             job: None,
             boot: None,
             recorder: None,
@@ -291,6 +293,7 @@ impl Dashboard {
             Show::AndRecord(file) => self.record(Some(file), Vec::new()),
             Show::Recording { recording, .. } => return self.start_replay(recording),
         }
+        self.state.world.logs.expect_reports();
         let choice = |candidate: &Candidate| BrokerChoice {
             label: candidate.label(),
             source: candidate.found_by.clone(),
@@ -316,10 +319,11 @@ impl Dashboard {
     }
 
     /// Applies an event to the state and runs its effects.
-    pub(super) fn update(&mut self, event: Event) {
+    pub(super) fn update(&mut self, event: impl Into<AppEvent>) {
+        let event = event.into();
         self.flags.draw = true;
         self.record_event(&event);
-        for effect in update(&mut self.state, event) {
+        for effect in handle(&mut self.state, event) {
             self.run_effect(effect);
         }
     }
@@ -420,6 +424,9 @@ impl Dashboard {
     }
 
     fn on_tick(&mut self) {
+        if self.gate.as_ref().is_some_and(|it| it.thread.is_finished()) {
+            self.finish_gate();
+        }
         self.poll_presence();
         self.poll_rules();
         self.poll_scan();
@@ -468,7 +475,6 @@ impl Drop for Dashboard {
         if let Some(scan) = &self.scan {
             scan.cancel();
         }
-        self.preflight.stop();
         self.shut_down_check();
     }
 }

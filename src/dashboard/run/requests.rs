@@ -1,19 +1,14 @@
-//! Runs the scans, plans and preflights that the operator asks for.
+//! Runs the scans and plans that the operator asks for.
 
 use std::sync::Arc;
 
 use super::Dashboard;
 use crate::app::effect::Scope;
-use crate::app::state::WorkKind;
 use crate::app::state::forms::FormRequest;
-use crate::app::{Event, Level, PlanRequest};
+use crate::app::{Event, PlanRequest};
 use crate::dashboard::clock::now;
-use crate::dashboard::failover::make_checklist;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
-use crate::dashboard::leaders::{apply_cluster, plan_cluster};
-use crate::dashboard::live::plan_balance;
 use crate::dashboard::planning::{Asked, Task, Worker};
-use crate::dashboard::preflight::preflight;
 use crate::dashboard::request::unless_default;
 use crate::dashboard::work::RunningScan;
 use crate::ops::Context;
@@ -44,30 +39,10 @@ impl Dashboard {
 
     /// Cancels the previous request of a form, and answers `request` with an [`Event::FormRead`].
     pub(in crate::dashboard) fn read_form(&mut self, request: FormRequest) {
-        if let FormRequest::Query(query) = request {
-            return self.answer_query(query.0);
-        }
         self.form = None;
         let advised = self.check.advised.as_deref();
         let step = match &request {
-            FormRequest::Cancel | FormRequest::Query(_) => return,
-            FormRequest::UseVersion(version) => return self.use_version(*version),
-            &FormRequest::Balance { broker, throttle } => {
-                let candidate = self.candidates.get(self.chosen).cloned();
-                return plan_balance(&self.context, candidate, (broker, throttle), &self.messages);
-            }
-            FormRequest::Checklist(request) => {
-                let (broker, request) = (self.inspection.as_deref(), request.clone());
-                return make_checklist(&self.context, broker, request, &self.messages);
-            }
-            FormRequest::Cluster(change) => {
-                let candidate = self.candidates.get(self.chosen).cloned();
-                return plan_cluster(&self.context, candidate, change.0.clone(), &self.messages);
-            }
-            FormRequest::ApplyCluster(hash) => {
-                let candidate = self.candidates.get(self.chosen).cloned();
-                return apply_cluster(&self.context, candidate, hash.clone(), &self.messages);
-            }
+            FormRequest::Cancel => return,
             FormRequest::Step(arguments) => {
                 let mut offered = self.offered.as_deref().into_iter().chain(advised);
                 offered.find(|it| it.arguments == *arguments)
@@ -75,18 +50,14 @@ impl Dashboard {
             FormRequest::Repairs { .. } | FormRequest::Recovery { .. } => {
                 advised.filter(|it| matches!(it.step.request, Request::Recover(_)))
             }
-            FormRequest::Truncation { .. }
-            | FormRequest::Cleanup(_)
-            | FormRequest::AcceptLoss
-            | FormRequest::Rescue(_)
-            | FormRequest::Evacuate(_) => None,
+            _ => None,
         };
         let step = step.map(|it| it.step.clone());
         self.form = self.start_worker(Asked::Form(request), step);
     }
 
     fn start_worker(&mut self, asked: Asked, step: Option<Step>) -> Option<Task> {
-        let Some(opened) = self.inspection.clone() else {
+        let Some(opened) = self.opened(self.is_snapshot_current()) else {
             self.update(Event::PlanFailed(NO_BROKER.to_owned()));
             return None;
         };
@@ -100,7 +71,7 @@ impl Dashboard {
         if let Some(Request::Recover(recovery)) = &mut step
             && recovery.partitions.is_empty()
         {
-            recovery.hand_over = unless_default(self.state.view.hand_over.0);
+            recovery.hand_over = unless_default(self.state.view.hand_over.0).or(recovery.hand_over);
         }
         let task = Task::default();
         let worker = Worker {
@@ -117,7 +88,7 @@ impl Dashboard {
     }
 
     /// Continues as if krescue had been started with `--kafka-version`.
-    fn use_version(&mut self, version: KafkaVersion) {
+    pub(in crate::dashboard) fn use_version(&mut self, version: KafkaVersion) {
         let mut context = Context::clone(&self.context);
         let source = Source::Flag {
             name: "--kafka-version",
@@ -177,24 +148,11 @@ impl Dashboard {
         }
     }
 
-    pub(in crate::dashboard) fn run_preflight(&mut self) {
-        let Some(candidate) = self.candidates.get(self.chosen).cloned() else {
-            return self.tell(Level::Warn, NO_BROKER.to_owned());
-        };
-        let shows_progress = !self.is_check_scanning();
-        if shows_progress {
-            let kind = WorkKind::Preflight;
-            self.update(Event::WorkStarted { kind, at: now() });
-        }
-        self.preflight = preflight(&self.context, candidate, shows_progress, &self.messages);
-    }
-
     /// Cancels what the operator asked for. The automatic check stops only if the operator stopped it by name.
     pub(in crate::dashboard) fn cancel_plan(&mut self) {
         if let Some(scan) = &self.scan {
             scan.cancel();
         }
-        self.preflight.stop();
         if self.requested.take().is_some() | self.planning.take().is_some() {
             self.update(Event::PlanCancelled);
         }

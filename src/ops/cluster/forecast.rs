@@ -30,6 +30,16 @@ pub async fn forecast_truncations(
     sample: &ClusterSample,
     host: &HostBroker,
 ) -> BTreeMap<TopicPartition, ReplicaForecast> {
+    forecast_from(&RealStorage, client, sample, host).await
+}
+
+/// Works like [`forecast_truncations`], and reads the log dirs through `disk`.
+pub(super) async fn forecast_from(
+    disk: &dyn crate::disk::Storage,
+    client: &Client,
+    sample: &ClusterSample,
+    host: &HostBroker,
+) -> BTreeMap<TopicPartition, ReplicaForecast> {
     let serves = sample
         .metadata
         .brokers
@@ -40,7 +50,7 @@ pub async fn forecast_truncations(
     }
     let mut recovered = BTreeSet::new();
     let mut open: BTreeMap<TopicPartition, PendingSearch> = BTreeMap::new();
-    for (partition, local) in read_follower_logs(&RealStorage, &host.log_dirs) {
+    for (partition, local) in read_follower_logs(disk, &host.log_dirs) {
         let Some(known) = sample.metadata.partitions.get(&partition) else {
             continue;
         };

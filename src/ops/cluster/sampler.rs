@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::HostBroker;
 use super::corrupt_leader::LeaderChecks;
-use super::{HostBroker, forecast_truncations};
 use crate::client::{Client, ClientError};
+use crate::disk::Snapshot;
 use crate::observe::cluster::{
     ClusterSample, Configs, HiddenTopics, ReplicaMeter, read_configs, sample_cluster,
 };
@@ -50,6 +51,8 @@ pub(crate) struct ClusterSampler {
     configs_read: Option<Instant>,
     forecasts: Forecasts,
     leader_checks: LeaderChecks,
+    /// What was just read from the log dirs. Only the next sample uses it.
+    pub(crate) snapshot: Snapshot,
 }
 
 impl ClusterSampler {
@@ -62,6 +65,7 @@ impl ClusterSampler {
             configs_read: None,
             forecasts: Forecasts::default(),
             leader_checks: LeaderChecks::default(),
+            snapshot: Snapshot::default(),
         }
     }
 
@@ -76,6 +80,7 @@ impl ClusterSampler {
         client: &Arc<Client>,
         host: Option<&HostBroker>,
     ) -> Result<ReplicaReport, ClientError> {
+        let disk = std::mem::take(&mut self.snapshot);
         let topics = Some(self.scope.topics.as_slice()).filter(|topics| !topics.is_empty());
         let mut sample = sample_cluster(client, topics, &self.configs, clock::now).await?;
         self.refresh_configs(client, &mut sample).await?;
@@ -83,7 +88,7 @@ impl ClusterSampler {
             self.expire_forecast();
         }
         if let Some(host) = host {
-            self.forecasts.update(client, host, &sample).await;
+            self.forecasts.update(&disk, client, host, &sample).await;
         }
         let broker = self.scope.broker;
         // The brokers refuse a hidden topic that is requested by name, and the caller reports that as an error.
@@ -167,7 +172,13 @@ struct Forecasts {
 }
 
 impl Forecasts {
-    async fn update(&mut self, client: &Client, host: &HostBroker, sample: &ClusterSample) {
+    async fn update(
+        &mut self,
+        disk: &Snapshot,
+        client: &Client,
+        host: &HostBroker,
+        sample: &ClusterSample,
+    ) {
         let answering = sample.brokers.iter().filter(|(_, it)| it.failure.is_none());
         let brokers: Vec<i32> = answering.map(|(id, _)| *id).collect();
         let is_fresh = self.read.is_some_and(|at| at.elapsed() < FORECAST_INTERVAL);
@@ -176,7 +187,7 @@ impl Forecasts {
             *self = Self::default();
         } else if !is_fresh || brokers != self.brokers {
             *self = Self {
-                by_partition: forecast_truncations(client, sample, host).await,
+                by_partition: super::forecast::forecast_from(disk, client, sample, host).await,
                 read: Some(Instant::now()),
                 brokers,
             };

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::usage;
-use crate::disk::RealStorage;
+use crate::disk::Storage;
 use crate::engine::{SurveyEvent, survey};
 use crate::ops::Context;
 use crate::plan::volumes::{DirProblem, UsedSample, VolumeFacts, VolumeReport};
@@ -36,10 +36,14 @@ impl Walk {
     }
 
     /// Counts all files. `progress` is called after each dir, and can stop the walk.
-    pub(crate) fn run(&mut self, mut progress: impl FnMut(&Self) -> ControlFlow<()> + Send) {
+    pub(crate) fn run(
+        &mut self,
+        disk: &dyn Storage,
+        mut progress: impl FnMut(&Self) -> ControlFlow<()> + Send,
+    ) {
         let dirs = usage::listable(&self.facts);
         let stop = AtomicBool::new(false);
-        survey(&RealStorage, &dirs, self.at, &stop, |event| {
+        survey(disk, &dirs, self.at, &stop, |event| {
             self.add(&dirs, event);
             if progress(self).is_break() {
                 stop.store(true, Ordering::Relaxed);

@@ -15,7 +15,7 @@ use crate::support::random::Random;
 
 const MAX_STEPS: usize = 6;
 
-fn seeds(default_count: u64) -> Range<u64> {
+pub(super) fn seeds(default_count: u64) -> Range<u64> {
     let number = |name| {
         std::env::var(name)
             .ok()

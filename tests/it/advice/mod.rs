@@ -3,6 +3,8 @@
 mod acceptance;
 mod acknowledged;
 mod any_damage;
+#[cfg(feature = "tui")]
+mod banner;
 mod broker;
 mod codes;
 mod commands;
@@ -13,3 +15,4 @@ mod logs;
 mod replicas;
 mod space;
 mod states;
+mod verdict;

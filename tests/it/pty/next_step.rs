@@ -62,14 +62,14 @@ fn follow(terminal: &mut Terminal) -> Vec<String> {
         screen
             .lines()
             .find(|it| it.contains("Next: "))
-            .map(str::to_owned)
+            .map(|it| it.trim().to_owned())
     };
     let (mut confirmed, mut taken) = (Vec::new(), Vec::new());
     loop {
         let screen = terminal.wait_for("a new next step", |it| {
             let is_step = [START, START_WITH_CARE, "Next: press R"]
                 .iter()
-                .any(|step| it.contains(step));
+                .any(|words| step(it).is_some_and(|line| line.contains(words)));
             is_step && !taken.contains(&step(it))
         });
         if !screen.contains("Next: press R") {

@@ -27,6 +27,14 @@ fn quit(mut terminal: Terminal) {
 #[test]
 fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
     let host = Host::new();
+    // A broker that has run has written its high watermarks.
+    for dir in ["data1", "data2"] {
+        let checkpoint = fs::File::open(host.path(dir).join("replication-offset-checkpoint"));
+        checkpoint
+            .unwrap()
+            .set_modified(std::time::SystemTime::now())
+            .unwrap();
+    }
     host.log(&[BEGUN[0], STARTED, SIGTERM]);
     let mut terminal = open(&host);
     terminal.see("SAFE TO START");

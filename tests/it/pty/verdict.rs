@@ -127,7 +127,14 @@ fn dashboard_and_preflight_agree_on_a_torn_tail() {
 
 #[test]
 fn dashboard_and_preflight_agree_on_a_corrupt_batch() {
-    Host::crashed().assert_both_say("DO NOT START");
+    let folder = tempfile::tempdir().unwrap();
+    crate::support::demo::write_only_copy(folder.path());
+    Host(folder).assert_both_say("DO NOT START");
+}
+
+#[test]
+fn dashboard_and_preflight_agree_on_a_corrupt_batch_that_kafka_refetches() {
+    Host::crashed().assert_both_say("START WITH CARE");
 }
 
 #[test]
@@ -204,9 +211,11 @@ fn a_recovery_uses_the_plan_of_the_check() {
     assert_eq!(log.matches("Scanning ").count() - again, 1, "{log}");
 }
 
-/// Returns a log dir whose scan takes far longer than a test: it has 2 TiB of holes to read.
+/// Returns a log dir whose scan takes far longer than a test: its 2,048 partitions are links to one large segment.
 fn endless_scan() -> (Tree, Terminal) {
     let tree = Tree::t4();
+    let batches = (0..400).map(|it| crate::support::fixture::segment(it * 1000));
+    tree.write("large", batches.collect::<Vec<_>>().concat());
     for number in 0..2048 {
         let dir = tree.path(&format!("d1/u-{number}"));
         std::fs::create_dir(&dir).unwrap();
@@ -214,8 +223,7 @@ fn endless_scan() -> (Tree, Terminal) {
             std::fs::copy(tree.path("d1/t-0").join(name), dir.join(name)).unwrap();
         }
         std::fs::File::create(dir.join(file_name(0, "index"))).unwrap();
-        let segment = std::fs::File::create(dir.join(file_name(0, "log"))).unwrap();
-        segment.set_len(1 << 30).unwrap();
+        std::fs::hard_link(tree.path("large"), dir.join(file_name(0, "log"))).unwrap();
     }
     let (dir, state) = (tree.path("d1"), tree.path("state"));
     let options = [
@@ -245,9 +253,9 @@ fn the_check_stops_when_the_broker_starts_and_runs_again_when_it_stops() {
 fn a_plan_for_one_partition_does_not_wait_for_the_check() {
     let (_tree, mut terminal) = endless_scan();
     terminal.type_keys(":truncate t-0 to-offset 3500\r");
-    let screen = terminal.see_dialog();
+    // The planner reads the partition before it refuses to truncate the only known copy.
+    let screen = terminal.see("Cannot truncate t-0");
     assert!(screen.contains("CHECKING"), "{screen}");
-    terminal.cancel_dialog();
     terminal.type_keys(":stop\r");
     terminal.see("START WITH CARE");
     quit(terminal);
@@ -275,6 +283,20 @@ fn preflight_and_verify_can_be_run_from_the_screen() {
     terminal.type_keys("q");
     assert!(terminal.end());
     assert_eq!(watch.changes(), Vec::<String>::new());
+}
+
+#[test]
+fn a_read_only_verify_withdraws_the_all_clear() {
+    let host = Host::recovered("set-aside");
+    edit(
+        &host.path("data1/orders-1").join(file_name(246, "log")),
+        |bytes| bytes[100] ^= 1,
+    );
+    let mut terminal = host.dashboard(&["--read-only"]);
+    terminal.see("SAFE TO START");
+    terminal.type_keys(":verify\r");
+    terminal.see("START WITH CARE  orders-1 is damaged");
+    quit(terminal);
 }
 
 #[test]

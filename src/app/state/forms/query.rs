@@ -15,7 +15,7 @@ pub struct Query(pub(crate) Question);
 
 /// The answer to a [`Query`].
 #[derive(Debug, Clone)]
-pub struct QueryAnswer(pub(crate) Answer);
+pub struct QueryAnswer(());
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Question {

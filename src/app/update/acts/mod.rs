@@ -11,7 +11,7 @@ use crate::app::state::{
     BrokerActivity, Choice, CommandLine, HandOverChoice, LogId, Overlay, Pending, ShownPlan, State,
     WorkKind,
 };
-use crate::app::{command, live_actions, operation};
+use crate::app::{Effects, command, live_actions, operation};
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::{AdminRequest, HandOver, PlanKind, StopState, TruncationTarget};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
@@ -22,7 +22,7 @@ use crate::terms::Order;
 use super::{forms, free_space, keys, live, notify, tasks};
 
 /// Starts an action, or reports why it is not available.
-pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Vec<Effect>) {
+pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effects) {
     if let Some(why) = operation::refusal(state, &act) {
         notify(state, effects, Level::Warn, &why);
         return;
@@ -107,7 +107,7 @@ fn request_without_hand_over(scope: Scope) -> PlanRequest {
 }
 
 /// Plans a balance. A running broker moves the replicas itself, and krescue moves those of a stopped one.
-fn balance(state: &mut State, effects: &mut Vec<Effect>) {
+fn balance(state: &mut State, effects: &mut Effects) {
     if matches!(state.world.presence(), Some(Presence::Down)) {
         return plan(state, request_without_hand_over(Scope::Balance), effects);
     }
@@ -125,7 +125,7 @@ fn balance(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Plans a cleanup. The form that asked for it stays open below the plan.
-pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut Vec<Effect>) {
+pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut Effects) {
     state.view.pending = Pending::ShowPlan;
     state
         .view
@@ -135,7 +135,7 @@ pub(super) fn clean_up(state: &mut State, request: CleanupRequest, effects: &mut
 }
 
 /// Runs a command. If it lacks values, opens their form, or else the command line with the start of the command.
-fn run_command(state: &mut State, line: String, effects: &mut Vec<Effect>) {
+fn run_command(state: &mut State, line: String, effects: &mut Effects) {
     if let Some(Ok(task)) = command::parse_task(&line, state) {
         return tasks::run(state, task, effects);
     }
@@ -150,7 +150,7 @@ fn run_command(state: &mut State, line: String, effects: &mut Vec<Effect>) {
     }));
 }
 
-fn postpone(state: &mut State, id: LogId, effects: &mut Vec<Effect>) {
+fn postpone(state: &mut State, id: LogId, effects: &mut Effects) {
     if let Some(row) = state.world.logs.row_mut(id) {
         row.choice = Choice::Leave;
         let text = format!(
@@ -163,7 +163,7 @@ fn postpone(state: &mut State, id: LogId, effects: &mut Vec<Effect>) {
 }
 
 /// Returns the partitions of `target`, or reports that there are none.
-fn scope(state: &mut State, target: &Target, effects: &mut Vec<Effect>) -> Option<Scope> {
+fn scope(state: &mut State, target: &Target, effects: &mut Effects) -> Option<Scope> {
     let scope = operation::scope(state, target);
     if !matches!(&scope, Scope::Logs(logs) if logs.is_empty()) {
         return Some(scope);
@@ -176,7 +176,7 @@ fn scope(state: &mut State, target: &Target, effects: &mut Vec<Effect>) -> Optio
     None
 }
 
-fn verify(state: &mut State, target: &Target, effects: &mut Vec<Effect>) {
+fn verify(state: &mut State, target: &Target, effects: &mut Effects) {
     if let Some(scope) = scope(state, target, effects) {
         let request = PlanRequest {
             verifies: true,
@@ -187,7 +187,7 @@ fn verify(state: &mut State, target: &Target, effects: &mut Vec<Effect>) {
 }
 
 /// Plans a truncation. A log dir that was shut down cleanly stays marked as clean.
-fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Vec<Effect>) {
+fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Effects) {
     let logs = &state.world.logs;
     let stop = logs.row(id).and_then(|row| logs.dir_of(row)?.stop);
     let request = PlanRequest {
@@ -203,7 +203,7 @@ fn truncate(state: &mut State, id: LogId, to: TruncationTarget, effects: &mut Ve
 }
 
 /// Plans the undo of an applied plan.
-fn undo(state: &mut State, hash: String, effects: &mut Vec<Effect>) {
+fn undo(state: &mut State, hash: String, effects: &mut Effects) {
     let request = PlanRequest {
         undoes: Some(hash),
         ..request_without_hand_over(Scope::All)
@@ -215,7 +215,7 @@ fn undo(state: &mut State, hash: String, effects: &mut Vec<Effect>) {
 pub(super) fn show_applied_plans(
     state: &mut State,
     mut items: Vec<BackupFacts>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     if state.view.pending != Pending::ShowKept {
         return;
@@ -242,7 +242,7 @@ pub(super) fn show_applied_plans(
 }
 
 /// Chooses the state in which a recovery leaves the log dirs, and plans the newest recovery again.
-pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Vec<Effect>) {
+pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut Effects) {
     state.view.hand_over = HandOverChoice(hand_over);
     let is_recovery =
         |shown: &&ShownPlan| matches!(shown.plan.act, PlanKind::Recover | PlanKind::Truncate);
@@ -277,7 +277,7 @@ pub(super) fn on_hand_over(state: &mut State, hand_over: HandOver, effects: &mut
     }
 }
 
-fn recover(state: &mut State, target: &Target, effects: &mut Vec<Effect>) {
+fn recover(state: &mut State, target: &Target, effects: &mut Effects) {
     let Some(scope) = scope(state, target, effects) else {
         return;
     };
@@ -314,14 +314,14 @@ pub(super) fn is_planned(state: &State, request: &PlanRequest) -> bool {
 }
 
 /// Reads partitions and shows the result in the Recovery pane.
-fn scan(state: &mut State, request: PlanRequest, effects: &mut Vec<Effect>) {
+fn scan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
     state.view.pending = Pending::Nothing;
     state.view.pane = PaneId::Recovery;
     state.view.overlays.clear();
     send(state, request, effects);
 }
 
-pub(super) fn plan(state: &mut State, request: PlanRequest, effects: &mut Vec<Effect>) {
+pub(super) fn plan(state: &mut State, request: PlanRequest, effects: &mut Effects) {
     plan_for_form(state, OpenForm::Planning, request, effects);
 }
 
@@ -330,7 +330,7 @@ pub(super) fn plan_for_form(
     state: &mut State,
     form: OpenForm,
     request: PlanRequest,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     state.view.pending = Pending::ShowPlan;
     state.view.dialogs.progress = None;
@@ -338,21 +338,21 @@ pub(super) fn plan_for_form(
     send(state, request, effects);
 }
 
-fn send(state: &mut State, request: PlanRequest, effects: &mut Vec<Effect>) {
+fn send(state: &mut State, request: PlanRequest, effects: &mut Effects) {
     let is_read_only = state.session.forbidden().is_some();
     state.world.logs.on_requested(&request, is_read_only);
     effects.push(Effect::Plan(request));
 }
 
 /// Shows the plan that was requested, or passes it to the recovery form that waits for it.
-pub(super) fn show_plan(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn show_plan(state: &mut State, effects: &mut Effects) {
     if !forms::on_scanned(state, effects) {
         review::open_offline(state, effects);
     }
 }
 
 /// Stops a job after its current step, or a scan at once.
-pub(super) fn stop(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn stop(state: &mut State, effects: &mut Effects) {
     let Some(work) = state.world.work.as_mut().filter(|work| work.runs()) else {
         return;
     };

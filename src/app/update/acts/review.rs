@@ -12,13 +12,13 @@ use crate::app::state::forms::review::{Blocker, EnabledBy, Review, Unfolded};
 use crate::app::state::{BrokerActivity, Overlay, PlanDialog, Prompt, ShownPlan, State};
 use crate::app::update::overlays::shift;
 use crate::app::update::{forms, keys, leaders, live, notify, viewer};
-use crate::app::{lines, operation};
+use crate::app::{Effects, lines, operation};
 use crate::plan::{HandOver, PlanKind};
 use crate::present::confirm::{Confirmation, Phrase};
 use crate::present::text::with_period;
 
 /// Opens the newest offline plan.
-pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn open_offline(state: &mut State, effects: &mut Effects) {
     let Some(shown) = &state.world.plan else {
         return;
     };
@@ -51,7 +51,7 @@ pub(in crate::app::update) fn open(
     state: &mut State,
     dialog: Overlay,
     review: Review,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     forget(state);
     let view = &mut state.view;
@@ -76,11 +76,7 @@ pub(in crate::app::update) fn forget(state: &mut State) {
 }
 
 /// Handles a key of the plan dialog.
-pub(in crate::app::update) fn on_action(
-    state: &mut State,
-    action: &Action,
-    effects: &mut Vec<Effect>,
-) {
+pub(in crate::app::update) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let controls = state.view.top_mut().and_then(Overlay::plan_controls);
     if controls.is_some_and(|controls| controls.prompt.is_some()) {
         return on_prompt(state, action, effects);
@@ -156,7 +152,7 @@ fn toggle_details(state: &mut State) {
     }
 }
 
-fn next_hand_over(state: &mut State, effects: &mut Vec<Effect>) {
+fn next_hand_over(state: &mut State, effects: &mut Effects) {
     let (Some(Overlay::Plan(_)), Some(shown)) = (state.view.top(), &state.world.plan) else {
         return;
     };
@@ -179,7 +175,7 @@ fn enable(state: &mut State, by: EnabledBy) {
 }
 
 /// Enables write mode for `:write`.
-pub(super) fn enable_by_command(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn enable_by_command(state: &mut State, effects: &mut Effects) {
     enable(state, EnabledBy::Command);
     let review = state.view.dialogs.review.as_ref();
     let is_lifted = review.is_some_and(Review::needs_write_mode);
@@ -192,7 +188,7 @@ pub(super) fn enable_by_command(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Opens the confirmation, or shows why the plan cannot be applied.
-fn ask(state: &mut State, effects: &mut Vec<Effect>) {
+fn ask(state: &mut State, effects: &mut Effects) {
     let refusal = check(state);
     let Some(review) = &mut state.view.dialogs.review else {
         return;
@@ -277,7 +273,7 @@ enum Answer {
     Typing,
 }
 
-fn on_prompt(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
+fn on_prompt(state: &mut State, action: &Action, effects: &mut Effects) {
     if matches!(action, Action::MoveBy(_)) {
         return scroll(state, action);
     }
@@ -341,7 +337,7 @@ fn answer(prompt: &mut Prompt, confirmation: &Confirmation, action: &Action) -> 
 }
 
 /// Applies the confirmed plan and ends write mode.
-fn apply(state: &mut State, effects: &mut Vec<Effect>) {
+fn apply(state: &mut State, effects: &mut Effects) {
     // The broker may have started while the phrase was typed.
     if let Some(why) = check(state) {
         if let Some(controls) = state.view.top_mut().and_then(Overlay::plan_controls) {

@@ -5,7 +5,7 @@ use crate::app::state::forms::query::Question;
 use crate::app::state::forms::{CommandsPage, OpenForm};
 use crate::app::update::overlays::shift;
 use crate::app::update::{keys, tasks};
-use crate::app::{Action, Effect, State};
+use crate::app::{Action, Effects, State};
 
 /// Shows the commands and copies the first. A line that starts with `#` is a heading.
 ///
@@ -13,7 +13,7 @@ use crate::app::{Action, Effect, State};
 pub(in crate::app::update) fn open_commands(
     state: &mut State,
     lines: Vec<String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let (mut heading, mut commands) = (None, Vec::new());
     for line in lines {
@@ -28,10 +28,10 @@ pub(in crate::app::update) fn open_commands(
         selected: 0,
     };
     copy(&page, effects);
-    push(state, OpenForm::Commands(page), &mut Vec::new());
+    push(state, OpenForm::Commands(page), &mut Effects::default());
 }
 
-fn copy(page: &CommandsPage, effects: &mut Vec<Effect>) {
+fn copy(page: &CommandsPage, effects: &mut Effects) {
     if let Some((_, command)) = page.commands.get(page.selected) {
         tasks::ask(Question::Copy(command.clone()), effects);
     }
@@ -41,7 +41,7 @@ pub(super) fn on_action(
     state: &mut State,
     mut page: CommandsPage,
     action: &Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     match action {
         Action::Enter | Action::Choose('c' | 'y') => close(state),

@@ -15,10 +15,10 @@ use crate::app::state::forms::{
 };
 use crate::app::state::{Overlay, Pending};
 use crate::app::verdict::sentence;
-use crate::app::{Action, Effect, State};
+use crate::app::{Action, Effect, Effects, State};
 
 use super::acts::{self, review};
-use super::{notify, segments, tasks};
+use super::{notify, segments};
 
 pub(super) use commands::open_commands;
 pub(super) use next_step::{
@@ -28,16 +28,12 @@ pub(super) use recover::{on_scanned, plan, plan_choices_again};
 pub(super) use truncate::{open_truncate, open_truncate_at};
 
 /// Opens the list of plans that can be undone.
-pub(super) fn open_undo(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn open_undo(state: &mut State, effects: &mut Effects) {
     acts::on_operation(state, Operation::ListKept, effects);
 }
 
 /// Asks for the plan of what is selected in the form that frees space.
-pub(super) fn plan_cleanup(
-    state: &mut State,
-    selection: CleanupSelection,
-    effects: &mut Vec<Effect>,
-) {
+pub(super) fn plan_cleanup(state: &mut State, selection: CleanupSelection, effects: &mut Effects) {
     plan(state, FormRequest::Cleanup(selection), effects);
 }
 
@@ -47,7 +43,7 @@ pub(super) fn open(state: &mut State, form: OpenForm) {
 }
 
 /// Opens a form over the open dialog, to which Esc returns.
-fn push(state: &mut State, form: OpenForm, effects: &mut Vec<Effect>) {
+fn push(state: &mut State, form: OpenForm, effects: &mut Effects) {
     close(state);
     state
         .view
@@ -102,13 +98,13 @@ fn explain(state: &mut State, title: &str, lines: Vec<String>) {
     });
 }
 
-fn request(state: &mut State, request: FormRequest, effects: &mut Vec<Effect>) {
+fn request(state: &mut State, request: FormRequest, effects: &mut Effects) {
     state.view.dialogs.request = Some(request.clone());
     state.view.dialogs.progress = None;
     effects.push(Effect::ReadForm(request));
 }
 
-fn cancel_request(state: &mut State, effects: &mut Vec<Effect>) {
+fn cancel_request(state: &mut State, effects: &mut Effects) {
     if state.view.dialogs.request.take().is_some() {
         effects.push(Effect::ReadForm(FormRequest::Cancel));
     }
@@ -127,7 +123,7 @@ fn waits_for_plan(form: &OpenForm) -> bool {
 }
 
 /// Handles a key of the open form.
-pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
+pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(form) = current(state).cloned() else {
         return;
     };
@@ -159,30 +155,13 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
 }
 
 /// Takes the facts that a form asked for.
-pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Effect>) {
+pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Effects) {
     let dialogs = &mut state.view.dialogs;
     let (request, answer) = match reply {
-        FormReply::AppliedTitles(titles) => return dialogs.applied_titles = titles,
-        FormReply::Admin(check) => {
-            dialogs.admin_checks.insert(check.hash.clone(), check);
-            return;
-        }
-        FormReply::Checklist(request, lines) => {
-            return super::mirror::show_checklist(state, &request, lines);
-        }
-        FormReply::Cluster(made) => return super::leaders::show(state, made, effects),
-        FormReply::Freed(results) => {
-            dialogs.broker_results.insert(results.hash, results.brokers);
-            return;
-        }
-        FormReply::Query(answer) => return tasks::on_answer(state, answer.0),
-        FormReply::PlanFacts(facts) => return dialogs.facts = Some(facts),
-        FormReply::Planning { done, total } => return dialogs.progress = Some((done, total)),
-        FormReply::Refused(refused) => return on_refused(state, refused, effects),
         FormReply::Answer(request, answer) if dialogs.request.as_ref() == Some(&request) => {
             (request, answer)
         }
-        FormReply::Answer(..) => return,
+        _ => return,
     };
     if let FormAnswer::Progress { done, total } = answer {
         dialogs.progress = Some((done, total));
@@ -204,7 +183,7 @@ pub(super) fn on_reply(state: &mut State, reply: FormReply, effects: &mut Vec<Ef
 }
 
 /// Shows why no plan could be made, unless the operator has stopped waiting for it.
-fn on_refused(state: &mut State, refused: Refused, effects: &mut Vec<Effect>) {
+pub(super) fn on_refused(state: &mut State, refused: Refused, effects: &mut Effects) {
     let waits_in_form = state.view.dialogs.request.take().is_some();
     if state.view.pending == Pending::ShowPlan || waits_in_form {
         (state.view.pending, state.view.notice) = (Pending::Nothing, None);
@@ -214,7 +193,7 @@ fn on_refused(state: &mut State, refused: Refused, effects: &mut Vec<Effect>) {
 }
 
 /// Cleans up after the dialogs that were closed, by a key or by any other event.
-pub(super) fn after_event(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn after_event(state: &mut State, effects: &mut Effects) {
     let is_waiting = current(state).is_some_and(|form| waits_for_plan(form));
     if is_waiting && state.view.pending != Pending::ShowPlan {
         close(state);

@@ -7,7 +7,7 @@ use crate::app::state::forms::version::{Resume, VersionForm};
 use crate::app::state::forms::{FormRequest, OpenForm};
 use crate::app::state::{Field, Overlay, Pending};
 use crate::app::update::{acts, leaders};
-use crate::app::{Action, Effect, PaneId, State, operation};
+use crate::app::{Action, AppEffect, Effects, PaneId, State, operation};
 
 use super::{current, explain, push, recover, replace};
 
@@ -15,7 +15,7 @@ use super::{current, explain, push, recover, replace};
 pub(in crate::app::update) fn open_recover(
     state: &mut State,
     first: Option<String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let form = RecoverForm {
         first,
@@ -28,7 +28,7 @@ pub(in crate::app::update) fn open_recover(
 }
 
 /// Opens the step that the check has just chosen, if a form waits for it.
-pub(in crate::app::update) fn on_advised(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn on_advised(state: &mut State, effects: &mut Effects) {
     if let Some(OpenForm::Recover(form)) = current(state).cloned()
         && form.follows_advice
         && form.step == Step::Scanning
@@ -39,7 +39,7 @@ pub(in crate::app::update) fn on_advised(state: &mut State, effects: &mut Vec<Ef
 }
 
 /// Returns `false` if the verdict has no step that the dashboard can open.
-fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Vec<Effect>) -> bool {
+fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Effects) -> bool {
     let Some(advice) = state.world.logs.advice().cloned() else {
         return false;
     };
@@ -57,7 +57,7 @@ fn follow_advice(state: &mut State, form: &RecoverForm, effects: &mut Vec<Effect
 pub(in crate::app::update) fn after_refusal(
     state: &mut State,
     is_wanted: impl Fn(&Offer) -> bool,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) -> bool {
     let (Some(Overlay::Plan(dialog)), Some(shown)) = (state.view.top(), &state.world.plan) else {
         return false;
@@ -74,7 +74,7 @@ pub(in crate::app::update) fn after_refusal(
     true
 }
 
-pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects: &mut Vec<Effect>) {
+pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects: &mut Effects) {
     match offer {
         Offer::Plan { arguments, .. } => {
             recover::plan(state, FormRequest::Step(arguments), effects);
@@ -91,7 +91,7 @@ pub(super) fn open_offer(state: &mut State, offer: Offer, then: Resume, effects:
     }
 }
 
-pub(in crate::app::update) fn open_accept_loss(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn open_accept_loss(state: &mut State, effects: &mut Effects) {
     match operation::refusal(state, &Operation::Recover(Target::All)) {
         Some(why) => explain(state, "Cannot accept a loss now", vec![why]),
         None => recover::plan(state, FormRequest::AcceptLoss, effects),
@@ -99,7 +99,7 @@ pub(in crate::app::update) fn open_accept_loss(state: &mut State, effects: &mut 
 }
 
 /// Opens the plan that copies the log dir that is selected in the Volumes pane to the other disks.
-pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn open_evacuation(state: &mut State, effects: &mut Effects) {
     let volumes = state.shown().volumes.as_ref();
     let selected = volumes.and_then(|it| state.view.volumes.dir(&it.report));
     let selected = selected.filter(|_| state.view.pane == PaneId::Volumes);
@@ -122,7 +122,7 @@ pub(super) fn on_version_action(
     state: &mut State,
     mut form: VersionForm,
     action: &Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     match (action, form.parsed()) {
         (Action::Edit(edit), _) => {
@@ -131,7 +131,7 @@ pub(super) fn on_version_action(
         }
         (Action::Enter, Err(why)) => form.error = Some(why),
         (Action::Enter, Ok(version)) => {
-            effects.push(Effect::ReadForm(FormRequest::UseVersion(version)));
+            effects.push(AppEffect::UseVersion(version));
             // The verdict and its step were made for a guessed version.
             state.world.logs.on_check_started();
             state.world.plan.take_if(|shown| !shown.applied);

@@ -9,7 +9,7 @@ use crate::app::state::{BrokerActivity, ShownPlan};
 use crate::app::update::acts::{self, review};
 use crate::app::update::overlays::shift;
 use crate::app::update::viewer;
-use crate::app::{Action, Effect, State, menu, operation};
+use crate::app::{Action, Effect, Effects, State, menu, operation};
 use crate::plan::loss::Holders;
 use crate::plan::{OnLoss, RecoveryPlan, Verdict};
 use crate::present::confirm::PlanSummary;
@@ -23,7 +23,7 @@ use super::{current, explain, leave, open, replace, request};
 const MAX_EVIDENCE_AGE_MS: i64 = 60_000;
 
 /// Begins a recovery of the whole broker.
-pub(super) fn start(state: &mut State, form: RecoverForm, effects: &mut Vec<Effect>) {
+pub(super) fn start(state: &mut State, form: RecoverForm, effects: &mut Effects) {
     if let Some(why) = operation::refusal(state, &Operation::Recover(Target::All)) {
         return explain(state, "Cannot recover now", vec![why]);
     }
@@ -36,7 +36,7 @@ pub(super) fn start(state: &mut State, form: RecoverForm, effects: &mut Vec<Effe
 }
 
 /// Continues with the newest plan. Returns `false` if the recovery form does not wait for it.
-pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Vec<Effect>) -> bool {
+pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Effects) -> bool {
     match current(state).cloned() {
         Some(OpenForm::Recover(form)) if form.step == Step::Scanning => {
             // The plan may answer an earlier request that was cancelled too late.
@@ -58,7 +58,7 @@ pub(in crate::app::update) fn on_scanned(state: &mut State, effects: &mut Vec<Ef
     }
 }
 
-fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Vec<Effect>) {
+fn after_scan(state: &mut State, form: RecoverForm, effects: &mut Effects) {
     let damaged = state.world.plan.iter().flat_map(|it| damaged(&it.plan));
     let partitions: Vec<_> = damaged
         .map(|(dir, log, _)| PartitionDir {
@@ -76,7 +76,7 @@ fn request_options(
     state: &mut State,
     mut form: RecoverForm,
     partitions: Vec<PartitionDir>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     form.step = Step::Comparing;
     open(state, OpenForm::Recover(form));
@@ -93,7 +93,7 @@ pub(super) fn choose_advised(
     state: &mut State,
     form: RecoverForm,
     advice: &Advice,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let mut options = advice.repairs.iter().flat_map(|it| &it.options);
     let can_refetch = options.any(|it| it.decision == OnLoss::SetAside && it.outcome.is_ok());
@@ -108,7 +108,7 @@ fn choose(
     state: &mut State,
     mut form: RecoverForm,
     mut repairs: Vec<PartitionRepairs>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     if repairs.is_empty() {
         return plan_recovery(state, Vec::new(), effects);
@@ -129,7 +129,7 @@ pub(super) fn on_action(
     state: &mut State,
     mut form: RecoverForm,
     action: &Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let (Step::Choosing(index), count) = (&mut form.step, form.choices.len()) else {
         return;
@@ -165,7 +165,7 @@ pub(super) fn on_action(
 pub(in crate::app::update) fn plan_choices_again(
     state: &mut State,
     earlier: FormRequest,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     match earlier {
         FormRequest::Recovery { decisions, .. } => plan_recovery(state, decisions, effects),
@@ -173,11 +173,7 @@ pub(in crate::app::update) fn plan_choices_again(
     }
 }
 
-fn plan_recovery(
-    state: &mut State,
-    decisions: Vec<(PartitionDir, OnLoss)>,
-    effects: &mut Vec<Effect>,
-) {
+fn plan_recovery(state: &mut State, decisions: Vec<(PartitionDir, OnLoss)>, effects: &mut Effects) {
     let recovery = FormRequest::Recovery {
         decisions,
         hand_over: state.view.hand_over.0,
@@ -186,11 +182,7 @@ fn plan_recovery(
 }
 
 /// Waits for the plan that answers `wanted`.
-pub(in crate::app::update) fn plan(
-    state: &mut State,
-    wanted: FormRequest,
-    effects: &mut Vec<Effect>,
-) {
+pub(in crate::app::update) fn plan(state: &mut State, wanted: FormRequest, effects: &mut Effects) {
     let form = RecoverForm {
         step: Step::Planning,
         ..RecoverForm::default()
@@ -203,7 +195,7 @@ pub(super) fn on_answer(
     state: &mut State,
     form: RecoverForm,
     (request, answer): (FormRequest, FormAnswer),
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     match answer {
         FormAnswer::Choices(choices) => choose(state, form, choices.0, effects),

@@ -8,7 +8,7 @@ use crate::app::state::forms::{FormAnswer, FormRequest, OpenForm, PartitionDir};
 use crate::app::update::acts;
 use crate::app::update::overlays::shift;
 use crate::app::verdict::sentence;
-use crate::app::{Action, Effect, State, operation};
+use crate::app::{Action, Effects, State, operation};
 use crate::present::facts::Presence;
 use crate::terms::Offset;
 
@@ -18,7 +18,7 @@ use super::{cancel_request, close, current, explain, leave, open, replace, reque
 pub(in crate::app::update) fn open_truncate(
     state: &mut State,
     partition: Option<String>,
-    _effects: &mut Vec<Effect>,
+    _effects: &mut Effects,
 ) {
     if let Some(why) = operation::refusal(state, &Operation::Recover(Target::All)) {
         let mut lines = vec![why];
@@ -43,7 +43,7 @@ pub(in crate::app::update) fn open_truncate_at(
     state: &mut State,
     partition: String,
     offset: Offset,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     open_truncate(state, Some(partition), effects);
     if let Some(OpenForm::Truncate(mut form)) = current(state).cloned() {
@@ -69,7 +69,7 @@ pub(super) fn on_action(
     state: &mut State,
     mut form: TruncateForm,
     action: &Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     match (form.focus, action) {
         (TruncateField::Partition, Action::Edit(edit)) => {
@@ -119,7 +119,7 @@ pub(super) fn on_action(
 }
 
 /// Checks the fields, and requests the preview if they are valid.
-fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Vec<Effect>) {
+fn check(state: &mut State, form: &mut TruncateForm, effects: &mut Effects) {
     let logs = &state.world.logs;
     let partition = form
         .log

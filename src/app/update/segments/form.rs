@@ -1,7 +1,7 @@
 //! Opens the retention form and handles its keys.
 
+use crate::app::Effects;
 use crate::app::action::{Action, PaneId};
-use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::retention_pane::no_facts;
 use crate::app::state::segments::{FormRow, FormStatus, RetentionForm, parse_partition};
@@ -19,7 +19,7 @@ const MAX_SCROLL: usize = 8;
 pub(in crate::app::update) fn open_form(
     state: &mut State,
     partition: Option<String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     super::read(state, effects);
     let facts = state.shown().retention.clone();
@@ -74,7 +74,7 @@ fn proposed_scope(
 pub(in crate::app::update) fn on_form_action(
     state: &mut State,
     action: &Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let facts = state.shown().retention.clone();
     let host = facts.as_ref().map(|facts| &facts.host);
@@ -112,7 +112,7 @@ pub(in crate::app::update) fn on_form_action(
 }
 
 /// Closes the form and asks for the plan. If no plan is possible, the form stays open and shows why.
-fn submit(state: &mut State, effects: &mut Vec<Effect>) {
+fn submit(state: &mut State, effects: &mut Effects) {
     let route = state.view.segments.form.as_ref().map(|it| it.route(state));
     let view = &mut state.view.segments;
     match (route, &mut view.form) {

@@ -6,8 +6,8 @@ mod reading;
 pub(super) use form::{on_form_action, on_plan_failed, open_form, reopen_form};
 pub(super) use reading::{on_listed, on_read, read, read_if_missing};
 
+use crate::app::Effects;
 use crate::app::action::Action;
-use crate::app::effect::Effect;
 use crate::app::retention_pane::advice;
 use crate::app::state::{
     Filter, HostKey, HostRow, LogKey, Overlay, RetentionFacts, State, log_key, segment_keys,
@@ -17,7 +17,7 @@ use crate::present::retention;
 use crate::terms::Timestamp;
 
 /// Handles an action while the pane is in front and no dialog is open. Returns `false` to leave it to the shared keys.
-pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Effect>) -> bool {
+pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effects) -> bool {
     match action {
         // `:orders-2` opens that partition in this pane.
         Action::JumpTo(name) => {
@@ -50,7 +50,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Vec<Ef
 }
 
 /// Follows the clock.
-pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effect>) {
+pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     form::drop_stale_form(state);
     reading::on_tick(state, now, effects);
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::app::Effects;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
@@ -24,14 +25,14 @@ const FORM_PAUSE_MS: i64 = 5_000;
 const FORM_PAUSE_PER_READ: i64 = 5;
 
 /// Reads the facts unless they are there or being read.
-pub(in crate::app::update) fn read_if_missing(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn read_if_missing(state: &mut State, effects: &mut Effects) {
     if state.world.retention.is_none() {
         read(state, effects);
     }
 }
 
 /// Reads the facts again.
-pub(in crate::app::update) fn read(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn read(state: &mut State, effects: &mut Effects) {
     let is_possible = state.world.broker.is_some() && state.setup.subject == Subject::Host;
     if !is_possible || state.view.segments.is_reading {
         return;
@@ -47,7 +48,7 @@ pub(in crate::app::update) fn read(state: &mut State, effects: &mut Vec<Effect>)
 }
 
 /// Follows a new listing of the log dirs, which also comes after each applied plan.
-pub(in crate::app::update) fn on_listed(state: &mut State, effects: &mut Vec<Effect>) {
+pub(in crate::app::update) fn on_listed(state: &mut State, effects: &mut Effects) {
     let ended = state.view.segments.last_read.ended;
     let is_fresh = ended.is_some_and(|at| state.now.0.saturating_sub(at.0) < FRESH_MS);
     if !is_fresh || host_has_changed(state) {
@@ -56,7 +57,7 @@ pub(in crate::app::update) fn on_listed(state: &mut State, effects: &mut Vec<Eff
 }
 
 /// Reads the facts again if they are old and on screen.
-pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effect>) {
+pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) {
     let last = &state.view.segments.last_read;
     let (Some(started), Some(ended)) = (last.started, last.ended) else {
         return;
@@ -80,7 +81,7 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Vec<Effec
 pub(in crate::app::update) fn on_read(
     state: &mut State,
     result: Result<Arc<RetentionFacts>, String>,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let view = &mut state.view.segments;
     let was_requested = std::mem::take(&mut view.is_reading);

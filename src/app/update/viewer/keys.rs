@@ -11,7 +11,7 @@ use crate::app::state::forms::query::Question;
 use crate::app::state::viewer::{InputKind, Purpose, Sought, Viewer};
 use crate::app::update::forms;
 use crate::app::update::tasks::ask;
-use crate::app::{Action, Effect, State};
+use crate::app::{Action, Effects, State};
 use crate::plan::parse_time;
 use crate::present::records::{Anchor, Entry, Grain};
 use crate::terms::{Offset, Timestamp};
@@ -23,7 +23,7 @@ const MARGIN: usize = 60;
 pub(in crate::app::update) fn on_action(
     state: &mut State,
     action: &Action,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) -> bool {
     let Some(viewer) = &mut state.view.dialogs.viewer else {
         return false;
@@ -94,7 +94,7 @@ fn move_by(viewer: &mut Viewer, rows: isize) -> Option<Offset> {
 }
 
 /// Handles the actions that do not move in the window.
-fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Vec<Effect>) -> bool {
+fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Effects) -> bool {
     let Some(viewer) = &mut state.view.dialogs.viewer else {
         return false;
     };
@@ -150,7 +150,7 @@ fn on_command(state: &mut State, action: &Action, here: Offset, effects: &mut Ve
     true
 }
 
-fn search(state: &mut State, from: Offset, effects: &mut Vec<Effect>) {
+fn search(state: &mut State, from: Offset, effects: &mut Effects) {
     if let Some(viewer) = &mut state.view.dialogs.viewer {
         viewer.record = None;
         let anchor = Anchor::Text(from, viewer.search.clone());
@@ -158,7 +158,7 @@ fn search(state: &mut State, from: Offset, effects: &mut Vec<Effect>) {
     }
 }
 
-fn on_input(state: &mut State, action: &Action, effects: &mut Vec<Effect>) {
+fn on_input(state: &mut State, action: &Action, effects: &mut Effects) {
     let Some(viewer) = &mut state.view.dialogs.viewer else {
         return;
     };

@@ -13,7 +13,7 @@ use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::Question;
 use crate::app::state::viewer::{InputKind, Page, Purpose, Sought, Viewer};
 use crate::app::state::{Detail, DetailItem, Field, Overlay, SegmentKey, State, Subject};
-use crate::app::{Effect, PaneId, command, menu};
+use crate::app::{Effects, PaneId, command, menu};
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::present::records::{Anchor, Grain, Window};
 use crate::terms::{Offset, Order};
@@ -23,7 +23,7 @@ pub(super) fn open(
     state: &mut State,
     partition: PartitionDir,
     (anchor, grain): (Anchor, Grain),
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     if state.setup.subject == Subject::Recording {
         return state
@@ -63,7 +63,7 @@ pub(super) fn open_at(
     state: &mut State,
     partition: PartitionDir,
     place: &str,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let losses = state
         .world
@@ -93,7 +93,7 @@ pub(super) fn open_export(
     state: &mut State,
     partition: PartitionDir,
     from: Offset,
-    effects: &mut Vec<Effect>,
+    effects: &mut Effects,
 ) {
     let file = Field::proposed(format!("{}.jsonl", partition.name));
     open(
@@ -109,7 +109,7 @@ pub(super) fn open_export(
 }
 
 /// Opens the records of the selected row. On the overview, they are the first ones that a start would lose.
-pub(super) fn open_selected(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn open_selected(state: &mut State, effects: &mut Effects) {
     if open_row(state, Grain::Records, effects) {
         return;
     }
@@ -132,7 +132,7 @@ pub(super) fn open_selected(state: &mut State, effects: &mut Vec<Effect>) {
 }
 
 /// Opens the selected finding at its records, or the selected segment at its `rows`. Returns `false` on any other row.
-pub(super) fn open_row(state: &mut State, rows: Grain, effects: &mut Vec<Effect>) -> bool {
+pub(super) fn open_row(state: &mut State, rows: Grain, effects: &mut Effects) -> bool {
     let (view, world) = (&state.view, state.shown());
     let place = || {
         let row = menu::selected_partition(state)?;
@@ -198,12 +198,7 @@ fn ranked(account: &LossAccount) -> Vec<&LossEntry> {
 }
 
 /// Opens the viewer at a loss on this host, from the one with the index `from` on. Returns `false` if there is none.
-fn open_loss(
-    state: &mut State,
-    account: &LossAccount,
-    from: usize,
-    effects: &mut Vec<Effect>,
-) -> bool {
+fn open_loss(state: &mut State, account: &LossAccount, from: usize, effects: &mut Effects) -> bool {
     let (losses, logs) = (ranked(account), &state.world.logs);
     let mut all = losses
         .iter()
@@ -231,7 +226,7 @@ fn open_loss(
 }
 
 /// Opens the records that the plan on screen loses.
-pub(super) fn open_plan(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn open_plan(state: &mut State, effects: &mut Effects) {
     let Some(loss) = state.plan_loss() else {
         return;
     };
@@ -243,7 +238,7 @@ pub(super) fn open_plan(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects: &mut Vec<Effect>) {
+fn read(state: &mut State, anchor: Anchor, purpose: Purpose, effects: &mut Effects) {
     let dialogs = &mut state.view.dialogs;
     let Some(viewer) = &mut dialogs.viewer else {
         return;
@@ -302,7 +297,7 @@ pub(super) fn on_window(state: &mut State, id: u64, window: Result<Option<Arc<Wi
 }
 
 /// Closes the viewer, and returns the dialogs that it covered.
-pub(super) fn close(state: &mut State, effects: &mut Vec<Effect>) -> Vec<Overlay> {
+pub(super) fn close(state: &mut State, effects: &mut Effects) -> Vec<Overlay> {
     let Some(viewer) = state.view.dialogs.viewer.take() else {
         return Vec::new();
     };
@@ -313,7 +308,7 @@ pub(super) fn close(state: &mut State, effects: &mut Vec<Effect>) -> Vec<Overlay
 }
 
 /// Closes the viewer once another pane is in front.
-pub(super) fn after_event(state: &mut State, effects: &mut Vec<Effect>) {
+pub(super) fn after_event(state: &mut State, effects: &mut Effects) {
     let viewer = state.view.dialogs.viewer.as_ref();
     if viewer.is_some_and(|it| it.pane != state.view.pane) {
         close(state, effects);

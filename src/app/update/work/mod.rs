@@ -4,6 +4,7 @@ mod messages;
 
 use std::sync::Arc;
 
+use crate::app::Effects;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, PlanRequest, Scope, Target};
 use crate::app::event::{Event, Level};
@@ -21,7 +22,7 @@ use crate::terms::Timestamp;
 use super::{acts, notify, segments, volumes};
 
 /// Handles an event of a scan, a plan or a job.
-pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Vec<Effect>) {
+pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Effects) {
     match event {
         Event::WorkStarted { kind, at } => on_started(state, kind, at),
         Event::JobFound {
@@ -94,6 +95,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Vec<Effect
             notify(state, effects, Level::Note, "Stopped. Nothing was changed.");
         }
         Event::ApplyFailed(cause) => {
+            state.world.logs.set_at_gate(false);
             if let Some(shown) = &mut state.world.plan {
                 shown.applied = false;
             }
@@ -104,7 +106,7 @@ pub(super) fn on_event(state: &mut State, event: Event, effects: &mut Vec<Effect
     }
 }
 
-fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Vec<Effect>) {
+fn on_planned(state: &mut State, shown: ShownPlan, effects: &mut Effects) {
     finish_request(state);
     let logs = &mut state.world.logs;
     if shown.request.scope == Scope::All {
@@ -166,6 +168,7 @@ fn on_started(state: &mut State, kind: WorkKind, at: Timestamp) {
         WorkKind::Preflight => {}
         WorkKind::Apply { plan, .. } => {
             world.killed = None;
+            world.logs.set_at_gate(false);
             match world.plan.as_ref().filter(|shown| shown.hash == *plan) {
                 Some(shown) => world.logs.on_job_started(&shown.plan),
                 None => world.logs.on_apply_started(),
@@ -199,7 +202,7 @@ pub(super) fn finish_scan(state: &mut State, outcome: JobOutcome) {
     }
 }
 
-fn on_job_event(state: &mut State, event: &JobEvent, effects: &mut Vec<Effect>) {
+fn on_job_event(state: &mut State, event: &JobEvent, effects: &mut Effects) {
     if state.world.logs.is_repeated(event) {
         return;
     }
@@ -212,7 +215,7 @@ fn on_job_event(state: &mut State, event: &JobEvent, effects: &mut Vec<Effect>) 
     }
 }
 
-fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Vec<Effect>) {
+fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) {
     let Some(work) = state.world.work.as_mut() else {
         return;
     };

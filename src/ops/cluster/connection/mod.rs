@@ -11,6 +11,7 @@ pub(crate) use identity::{ExpectedCluster, confirm_cluster};
 
 use super::running::peers;
 use crate::client::{Address, Client, ClientError, network};
+use crate::cluster::MetadataImage;
 use crate::format::properties::Properties;
 use crate::observe::cluster::SAMPLE_TIMEOUT;
 use crate::observe::read_text;
@@ -71,6 +72,15 @@ pub fn live_client(
     context: &Context,
     candidate: Result<Candidate, OpError>,
 ) -> Result<LiveClient, OpError> {
+    live_client_with(context, candidate, None)
+}
+
+/// Works like [`live_client`]. With the `image` of the metadata log, it does not read that log.
+pub(crate) fn live_client_with(
+    context: &Context,
+    candidate: Result<Candidate, OpError>,
+    image: Option<Arc<MetadataImage>>,
+) -> Result<LiveClient, OpError> {
     refuse_in_demo(&[])?;
     let expected = ExpectedCluster::of(context, candidate.as_ref());
     let properties = match &context.command_config {
@@ -95,7 +105,7 @@ pub fn live_client(
             let (mut list, mut found_by) = local_listener(&candidate, properties.as_ref())?;
             if let Some(host) = &host
                 && !list.iter().any(is_listening)
-                && let Some(others) = other_brokers(context, &candidate, host)
+                && let Some(others) = other_brokers(context, &candidate, host, image)
             {
                 list.extend(others);
                 found_by.push_str(if candidate.broker.uses_zookeeper() {
@@ -241,10 +251,15 @@ fn other_brokers(
     context: &Context,
     candidate: &Candidate,
     host: &HostBroker,
+    image: Option<Arc<MetadataImage>>,
 ) -> Option<Vec<Address>> {
     host.cluster_id.as_ref()?;
-    let topics = cluster_topic_settings(&context.settings, candidate, &host.log_dirs).ok()?;
-    let others = peers(context, topics.image.as_deref()?, host.node_id);
+    let read = || {
+        cluster_topic_settings(&context.settings, candidate, &host.log_dirs)
+            .ok()?
+            .image
+    };
+    let others = peers(context, image.or_else(read).as_deref()?, host.node_id);
     (!others.is_empty()).then_some(others)
 }
 

@@ -1,12 +1,14 @@
-//! Tracks the automatic check, and assesses the next startup from the preflight rules and the rows.
+//! Holds the newest report of the automatic check.
+//!
+//! A recording and the event loop of another program have no report. Their verdict comes from the rows.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 use std::sync::{Arc, OnceLock};
 
 use super::is_problem;
 use crate::app::effect::PlanRequest;
 use crate::app::event::RuleResults;
-use crate::app::state::advice::{Advice, StartOutlook};
+use crate::app::state::advice::Advice;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::state::table::status::Status;
 use crate::app::state::{LogId, LogRow, Logs};
@@ -14,8 +16,9 @@ use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::host_report::{HostReport, Stage};
 use crate::present::start_verdict::{
-    Assessment, Impact, PartitionFindings, damage_text, partition_problems, problem_of,
+    Assessment, PartitionFindings, damage_text, partition_problems, problem_of,
 };
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{Timestamp, permission_denied};
@@ -25,19 +28,30 @@ use crate::terms::{Timestamp, permission_denied};
 pub(super) struct Check {
     stage: CheckStage,
     rules: Rules,
-    outlook: Option<Arc<StartOutlook>>,
+    source: Source,
+    /// Whether the gate is comparing a confirmed plan with the disk.
+    is_at_gate: bool,
     advice: Option<Arc<Advice>>,
     /// The rows whose files a job or a broker has changed since they were scanned.
     outdated: HashSet<LogId>,
     /// Startup failures before this time no longer decide the verdict.
     failures_dismissed_at: Option<Timestamp>,
-    last_stop: Option<Arc<LastStop>>,
+    last_stop: Option<LastStop>,
     lifecycle: Option<Lifecycle>,
     /// When the last watched startup succeeded.
     up_at: Option<Timestamp>,
     /// When the last scan of the check ended.
     checked_at: Option<Timestamp>,
     cache: Cache,
+}
+
+/// Where the verdict comes from.
+#[derive(Debug, Clone, PartialEq, Default)]
+enum Source {
+    #[default]
+    Rows,
+    /// The newest report, unless the host may have changed since.
+    Report(Option<Arc<HostReport>>),
 }
 
 /// Where the problems of the host and of its log dirs come from.
@@ -66,8 +80,8 @@ impl PartialEq for Cache {
 struct Derived {
     assessment: Assessment,
     reason: String,
-    /// Whether a verify or a requested preflight has found something worse than the check did.
-    is_worse: bool,
+    /// The partitions whose damage costs no record, because Kafka refetches from the leader.
+    refetched: BTreeSet<String>,
     damage: Option<String>,
 }
 
@@ -107,8 +121,11 @@ impl Check {
     }
 
     fn prepare(&mut self) {
-        (self.outlook, self.advice) = (None, None);
         if self.stage != CheckStage::Scanning {
+            if let Source::Report(report) = &mut self.source {
+                *report = None;
+            }
+            self.advice = None;
             self.stage = CheckStage::Preparing;
         }
     }
@@ -150,44 +167,59 @@ impl Logs {
         &self.derived().reason
     }
 
-    /// Returns the next step that the check chose, unless something worse was found since.
+    /// Returns the way to open the report's next step.
     pub(crate) fn advice(&self) -> Option<&Arc<Advice>> {
-        let advice = self.results.check.advice.as_ref();
-        advice.filter(|_| !self.derived().is_worse)
+        self.results.check.advice.as_ref()
     }
 
-    /// Checks whether the check has drawn up the loss account of a start.
-    pub(crate) fn is_accounted(&self) -> bool {
-        self.results.check.outlook.is_some()
+    /// Returns the newest report, unless the host may have changed since.
+    pub(crate) fn report(&self) -> Option<&HostReport> {
+        match &self.results.check.source {
+            Source::Report(report) => report.as_deref(),
+            Source::Rows => None,
+        }
+    }
+
+    /// Makes the verdict wait for the reports of the check.
+    pub(crate) fn expect_reports(&mut self) {
+        self.results.check.source = Source::Report(None);
+    }
+
+    pub(crate) fn is_judged_by_rows(&self) -> bool {
+        self.results.check.source == Source::Rows
+    }
+
+    pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
+        let check = &mut self.results.check;
+        check.last_stop.clone_from(&report.last_stop);
+        (check.source, check.advice) = (Source::Report(Some(report)), advice);
+        check.invalidate();
     }
 
     /// Returns what a start of the broker would lose, once the check knows it.
     pub(crate) fn start_loss(&self) -> Option<&crate::plan::loss::LossAccount> {
-        Some(&self.results.check.outlook.as_ref()?.loss)
+        Some(
+            &self
+                .report()
+                .filter(|it| it.stage > Stage::Rules && self.is_checked())?
+                .loss,
+        )
     }
 
     /// Checks whether the leader is proved to have every record that Kafka's recovery would delete from `row`.
     pub(crate) fn is_refetched(&self, row: &LogRow) -> bool {
-        let outlook = self.results.check.outlook.as_ref();
         matches!(
             row.status(),
             Status::NeedsDecision | Status::Postponed | Status::ToTrim
-        ) && outlook.is_some_and(|it| it.refetched.contains(&row.dir_name))
-            && !self.derived().is_worse
+        ) && self.derived().refetched.contains(&row.dir_name)
     }
 
-    /// Checks whether the check has chosen a next step, even one that is out of date.
-    pub(crate) fn was_advised(&self) -> bool {
-        self.results.check.advice.is_some()
+    pub(crate) fn is_at_gate(&self) -> bool {
+        self.results.check.is_at_gate
     }
 
-    pub(crate) fn on_accounted(&mut self, outlook: Arc<StartOutlook>) {
-        self.results.check.outlook = Some(outlook);
-        self.results.check.invalidate();
-    }
-
-    pub(crate) fn on_advised(&mut self, advice: Arc<Advice>) {
-        self.results.check.advice = Some(advice);
+    pub(crate) fn set_at_gate(&mut self, is_at_gate: bool) {
+        self.results.check.is_at_gate = is_at_gate;
     }
 
     /// Describes the damaged records that are known to be on disk.
@@ -206,12 +238,7 @@ impl Logs {
 
     /// Returns why the stopped broker stopped.
     pub(crate) fn last_stop(&self) -> Option<&LastStop> {
-        self.results.check.last_stop.as_deref()
-    }
-
-    pub(crate) fn on_last_stop(&mut self, stop: Arc<LastStop>) {
-        self.results.check.last_stop = Some(stop);
-        self.results.check.invalidate();
+        self.results.check.last_stop.as_ref()
     }
 
     /// Returns the last known phase of a process that held the log dirs.
@@ -298,17 +325,21 @@ impl Logs {
                 .iter()
                 .filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
             let first = damaged.next();
-            let of_rows = Assessment::of(&problems);
-            let impact = |it: &Assessment| it.cause.as_ref().map_or(Impact::Note, Impact::of);
-            let outlook = self.results.check.outlook.as_deref();
-            let is_worse = outlook.is_some_and(|it| impact(&of_rows) < impact(&it.assessment));
-            let checked = outlook.filter(|_| !is_worse);
-            let assessment = checked.map_or(of_rows, |it| it.assessment.clone());
+            let assessment = match &self.results.check.source {
+                Source::Rows => Assessment::of(&problems),
+                Source::Report(Some(report)) if report.verdict().is_some() => {
+                    report.assessment.clone()
+                }
+                Source::Report(_) => Assessment::of(&[not_covered()]),
+            };
             Derived {
-                reason: start_reason(self, &assessment, checked.map(|it| &it.loss)),
+                reason: start_reason(self, &assessment),
                 damage: first.map(|(name, damage)| damage_text(name, damage, damaged.count())),
+                refetched: self
+                    .report()
+                    .map(|it| it.loss.refetched_partitions())
+                    .unwrap_or_default(),
                 assessment,
-                is_worse,
             }
         })
     }
@@ -340,12 +371,7 @@ impl Logs {
         }
         problems.extend(of_rows);
         if !self.is_checked() {
-            let text = "The check has not covered every partition.";
-            problems.push(Problem::new(
-                FindingCode::NotLookedAt,
-                StartupEffect::Nothing,
-                text,
-            ));
+            problems.push(not_covered());
         }
         problems
     }
@@ -367,6 +393,11 @@ impl Logs {
         problem.finding.survives_startup()
             || id.is_none_or(|id| !self.results.check.outdated.contains(&id))
     }
+}
+
+fn not_covered() -> Problem {
+    let text = "The check has not covered every partition.";
+    Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text)
 }
 
 /// An error that only krescue's own permissions caused says nothing about Kafka's startup.

@@ -1,0 +1,230 @@
+//! Runs the check of `preflight` in a thread, and sends its reports. It takes no lock and stores no plan.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
+use std::time::{Duration, Instant};
+
+use tokio::sync::mpsc::UnboundedSender;
+
+use super::advice::{Offered, advice, error_text};
+use super::clock::now;
+use super::host_watch::{RuleDigest, unrequested_facts};
+use super::inspect::Message;
+use super::planning::Task;
+use crate::app::Event;
+use crate::app::state::advice::Advice;
+use crate::engine::{DraftPlan, EngineError, PlanHandle};
+use crate::log::Finding;
+use crate::ops::broker::{Inspection, presence_of};
+use crate::ops::check::{CheckObserver, Checked, Depth, HostFacts, check};
+use crate::ops::offline::prepare::Observer;
+use crate::ops::preflight::Ports;
+use crate::ops::preflight::facts::startup_facts_of_dirs;
+use crate::ops::{Context, OpError};
+use crate::plan::RecoveryPlan;
+use crate::present::host_report::HostReport;
+
+/// How often the thread reports its progress, and looks whether it was cancelled.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long the check waits for the other brokers. If they answer later, it begins again.
+const CLUSTER_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long the program waits for a cancelled check when it exits. A read from a failing disk may never return.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// What the thread reports.
+pub(super) enum CheckMessage {
+    Progress(Vec<Event>),
+    /// What later runs of the rules are compared with, and the number of files that a run lists.
+    Digest(RuleDigest, usize),
+    Report(Reported),
+    /// The other brokers have answered, after the check had stopped waiting for them.
+    LateAnswer(Arc<Inspection>),
+    /// The broker started or stopped, so the result is void.
+    PresenceChanged,
+    Failed(String),
+}
+
+/// A partial or complete report, with what the forms need to open its step.
+pub(super) struct Reported {
+    pub(super) report: Arc<HostReport>,
+    pub(super) advice: Option<Arc<Advice>>,
+    pub(super) offered: Option<Box<Offered>>,
+    pub(super) plan: Option<Arc<RecoveryPlan>>,
+}
+
+/// The handle of the thread. Dropping it cancels the check.
+pub(super) struct RunningCheck {
+    task: Task,
+    /// Disconnects when the thread ends.
+    ended: Receiver<()>,
+}
+
+impl RunningCheck {
+    /// Cancels the check and lets it remove its temporary files.
+    pub(super) fn cancel_and_wait(self) {
+        drop(self.task);
+        let _ = self.ended.recv_timeout(EXIT_TIMEOUT);
+    }
+}
+
+#[derive(Clone)]
+pub(super) struct CheckWorker {
+    pub(super) id: u64,
+    pub(super) context: Arc<Context>,
+    pub(super) inspection: Arc<Inspection>,
+    pub(super) ports: Ports,
+    /// The damage that a verify has found in each partition, and that a read-only session could not record.
+    pub(super) unrecorded: HashMap<String, Vec<Finding>>,
+    pub(super) messages: UnboundedSender<Message>,
+    pub(super) is_cancelled: Arc<AtomicBool>,
+}
+
+impl CheckWorker {
+    pub(super) fn start(mut self) -> RunningCheck {
+        let task = Task(Arc::clone(&self.is_cancelled));
+        let (alive, ended) = mpsc::channel();
+        std::thread::spawn(move || {
+            let _alive = alive;
+            // The dashboard ignores the error of a check that it has cancelled.
+            if let Err(error) = self.run() {
+                self.send(CheckMessage::Failed(error_text(&error)));
+            }
+        });
+        RunningCheck { task, ended }
+    }
+
+    fn run(&mut self) -> Result<(), OpError> {
+        if self.inspection.presence.is_running() {
+            // The files of a running broker have changed since it was inspected.
+            let mut current = self.inspection.unshared();
+            current.presence = presence_of(&current.candidate, &current.guarded);
+            if !current.presence.is_running() {
+                self.send(CheckMessage::PresenceChanged);
+                return Ok(());
+            }
+            current.read_metadata(&self.context)?;
+            self.inspection = Arc::new(current);
+        }
+        let (context, opened) = (Arc::clone(&self.context), Arc::clone(&self.inspection));
+        opened.take_snapshot();
+        let deadline = Instant::now() + CLUSTER_TIMEOUT;
+        let answer = self.ask_cluster();
+        let facts = unrequested_facts(&context, &opened);
+        if opened.presence.is_down() && !opened.has_cluster_answer() {
+            let partitions = facts.startup.dirs.iter().flat_map(|it| &it.partitions);
+            let files = partitions.map(|it| it.entries.len()).sum();
+            self.send(CheckMessage::Digest(RuleDigest::of(&facts), files));
+        }
+        if let Ok(asked) = answer.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
+            self.inspection = asked;
+        }
+        drop(answer);
+        let inspection = Arc::clone(&self.inspection);
+        let ports = self.ports.if_stopped(&inspection.presence);
+        let mut startup = startup_facts_of_dirs(&context, &inspection, ports, facts.startup.dirs);
+        startup.config.controllers = facts.startup.config.controllers;
+        let facts = HostFacts {
+            context: &context,
+            inspection: &inspection,
+            startup,
+        };
+        let checked = check(&facts, Depth::Batches, self)?;
+        self.on_partial(&checked)
+    }
+
+    /// Asks the other brokers of a stopped one which replicas they hold, in a thread.
+    fn ask_cluster(&self) -> Receiver<Arc<Inspection>> {
+        // Without a buffer, an answer is either taken or returned to its sender.
+        let (sender, answer) = mpsc::sync_channel(0);
+        if self.inspection.presence.is_down() && !self.inspection.has_cluster_answer() {
+            let worker = self.clone();
+            std::thread::spawn(move || {
+                let mut asked = worker.inspection.sharing();
+                if let Some(finding) = asked.ask_cluster(&worker.context) {
+                    tracing::debug!(target: "client", "{}", finding.text);
+                }
+                if let Err(late) = sender.send(Arc::new(asked))
+                    && late.0.has_cluster_answer()
+                {
+                    worker.send(CheckMessage::LateAnswer(late.0));
+                }
+            });
+        }
+        answer
+    }
+
+    /// Waits for a scan. If it `is_shown`, forwards its events and counters.
+    fn wait(&self, handle: PlanHandle, is_shown: bool) -> Result<DraftPlan, OpError> {
+        loop {
+            if self.is_cancelled.load(Ordering::Relaxed) {
+                handle.cancel();
+            }
+            let first = handle.events().recv_timeout(POLL_INTERVAL);
+            let has_ended = matches!(first, Err(RecvTimeoutError::Disconnected));
+            if is_shown {
+                let events = first.into_iter().chain(handle.events().try_iter());
+                let mut events: Vec<Event> = events.map(Event::Work).collect();
+                let (progress, at) = (handle.progress(), now());
+                events.push(Event::Progress { progress, at });
+                self.send(CheckMessage::Progress(events));
+            }
+            if has_ended {
+                return Ok(handle.join()?);
+            }
+        }
+    }
+
+    fn send(&self, message: CheckMessage) {
+        // Sending fails only after the dashboard has closed.
+        let _ = self.messages.send(Message::Check(self.id, message));
+    }
+}
+
+/// The trials of a step do not show in the rows, which describe the host as it is.
+impl Observer for CheckWorker {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        self.wait(handle, false)
+    }
+}
+
+impl CheckObserver for CheckWorker {
+    fn scan(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        if !self.inspection.presence.is_down() {
+            return self.follow(handle);
+        }
+
+        let mut made = self.wait(handle, true)?;
+        if !presence_of(&self.inspection.candidate, &self.inspection.guarded).is_down() {
+            self.send(CheckMessage::PresenceChanged);
+            return Err(EngineError::Cancelled.into());
+        }
+        for log in made
+            .plan
+            .log_dirs
+            .iter_mut()
+            .flat_map(|it| &mut it.partitions)
+        {
+            let mut known = self.unrecorded.remove(&log.dir_name).unwrap_or_default();
+            known.retain(|old| log.findings.iter().all(|new| new.damage != old.damage));
+            log.findings.extend(known);
+        }
+        crate::disk::release_free_memory();
+        Ok(made)
+    }
+
+    fn on_partial(&mut self, checked: &Checked) -> Result<(), OpError> {
+        if self.is_cancelled.load(Ordering::Relaxed) {
+            return Err(EngineError::Cancelled.into());
+        }
+        let next = checked.report.next.as_ref();
+        self.send(CheckMessage::Report(Reported {
+            report: Arc::new(checked.report.clone()),
+            advice: advice(&self.context, &self.inspection, checked).map(Arc::new),
+            offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
+            plan: checked.plan.clone(),
+        }));
+        Ok(())
+    }
+}
