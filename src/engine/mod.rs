@@ -48,6 +48,7 @@ pub use job::handle::{
 pub(crate) use job::job_dir::jobs_dir;
 pub use job::job_run::run_job;
 pub use job::job_spec::{Confirmed, JobId, JobSpec, ParseJobIdError, Who};
+pub(crate) use mirror_facts::{CommitReach, read_commits};
 pub use mirror_facts::{
     FactsRequest, read_cluster_facts, read_copied_facts, read_copies, read_group_commits,
     read_uncopied,
@@ -72,11 +73,15 @@ pub(crate) use planning::{
     cleanup_ways::add_moves,
     relocation_job::make_relocations,
 };
-pub(crate) use planning::{plan_job::start_plan_reusing, reuse::EarlierScan};
+pub(crate) use planning::{
+    plan_job::{PlanSources, PlanUse, start_plan_from},
+    reuse::EarlierScan,
+    scan_cache::ScanCache,
+};
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
-pub(crate) use read::follower_logs::read_histories;
 pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
+pub(crate) use read::follower_logs::{read_broker_epoch, read_histories};
 pub(crate) use read::gaps::read_around_bad_sectors;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
 pub use read::metadata_dir::{follow_metadata_dir, read_metadata_dir};
@@ -84,8 +89,9 @@ pub(crate) use read::metadata_dir::{read_current_files, read_valid_records};
 pub use read::node_files::{NodeFiles, read_node_files};
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::read_replica_ends;
+pub(crate) use read::startup_facts::StartupReader;
 pub use read::startup_facts::{StartupReadProgress, read_startup_facts};
-pub(crate) use segments::read_retention_with_times;
+pub(crate) use segments::{Frontier, read_retention_with_times, read_segment_time};
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};

@@ -12,7 +12,7 @@ pub(crate) mod accept;
 pub(crate) mod account;
 pub(crate) mod backups;
 pub(crate) mod balance;
-mod cluster_losses;
+pub(crate) mod cluster_losses;
 mod commands;
 mod copies;
 pub(crate) mod evacuation;

@@ -111,7 +111,10 @@ pub(crate) fn check_decisions(
             return Err(OpError::usage(format!(
                 "--decide names {partition}, which needs no decision"
             ))
-            .hint("Run the command without --decide to list the partitions that need one."));
+            .hint(match choice {
+OnLoss::SetAside => "An undamaged replica can be set aside only if a running leader is proved to have it, and this broker is out of the ISR.",
+_ => "Run the command without --decide to list the partitions that need one.",
+}));
         }
     }
     Ok(())

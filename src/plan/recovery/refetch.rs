@@ -39,7 +39,7 @@ impl Recovery {
         if !matches!(DirName::parse(&self.dir_name), DirName::Normal(_)) {
             return Some("Kafka does not replicate into a directory with this name".to_owned());
         }
-        if inputs.quarantine.is_none() {
+        if inputs.quarantine.is_none() && !self.is_redundant() {
             return Some("there is no quarantine, so no backup would remain".to_owned());
         }
         let in_the_way = self.listing.iter().find(|entry| {
@@ -53,6 +53,12 @@ impl Recovery {
             return Some("Kafka does not start without the partition's topic id".to_owned());
         }
         replicas.forbids_set_aside(inputs.now)
+    }
+
+    /// Checks whether the replica is undamaged, and its leader is proved to have all of it.
+    fn is_redundant(&self) -> bool {
+        let end = self.state.log_end_offset.filter(|_| self.state.loss.reasons.is_empty());
+        self.proof.zip(end).is_some_and(|(proof, end)| proof.covers(end))
     }
 
     /// Returns whether `partition.metadata` exists but is malformed.
@@ -80,16 +86,17 @@ impl Recovery {
                 "the leader's log, which is not proved to have the same records".to_owned()
             }
         };
-        let text = format!(
-            "The whole replica moves to the quarantine, and Kafka refetches {refetched}. \
+        let (fate, keep) = match self.inputs.quarantine {
+Some(_) => ("moves to the quarantine", " Keep the quarantine until this replica is in sync again."),
+None => ("is deleted without a backup", ""),
+};
+let text = format!(
+            "The whole replica {fate}, and Kafka refetches {refetched}. \
              This broker is not in the ISR. In sync {}: {others}. Leader: {leader}.",
             replicas.source(self.inputs.now)
         );
-        let next = format!(
-            "Start this broker while an in-sync replica is up: {others}. Keep the quarantine \
-             until this replica is in sync again."
-        );
-        Some(Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).next(next))
+let next = format!("Start this broker while an in-sync replica is up: {others}.{keep}");
+Some(Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).next(next))
     }
 
     /// Returns the steps that move the replica to the quarantine.

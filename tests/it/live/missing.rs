@@ -267,6 +267,7 @@ fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
         let dir = tree.path("d1").display().to_string();
         tree.write("logs/server.log", format!(
             "{at} Loading logs from log dirs [{dir}] (kafka.log.LogManager)\n\
+             {at} Recovering 1 logs from {dir} since no clean shutdown file was found (kafka.log.LogManager)\n\
              {at} [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)\n\
              {at} Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)\n"
         ));

@@ -11,6 +11,7 @@ mod copies;
 pub(crate) mod groups;
 pub(crate) mod leaders;
 mod loss;
+mod missing;
 mod next_step;
 mod released;
 mod replicas;
