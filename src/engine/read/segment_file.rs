@@ -100,7 +100,14 @@ impl SegmentFile {
         if self.buffer.len() < index(end - start) {
             self.buffer.resize(index(end - start), 0);
         }
-        self.held = start..start;
+        // The windows of a large batch overlap, and their common part is not read again.
+        let mut kept_until = start;
+        if self.held.contains(&start) {
+            kept_until = self.held.end.min(end);
+            let kept = index(start - self.held.start)..index(kept_until - self.held.start);
+            self.buffer.copy_within(kept, 0);
+        }
+        self.held = start..kept_until;
         let mut step = end - start;
         while self.held.end < end {
             let at = self.held.end;

@@ -257,3 +257,13 @@ fn a_truncation_reads_its_partition_and_the_newest_commits() {
         false
     );
 }
+
+#[test]
+fn damage_among_large_batches_costs_two_more_passes() {
+    let Some(host) = Host::new() else { return };
+    host.node.add_records("t0-0", &[64 * MIB, 64 * MIB]);
+    host.node.damage("t0-0");
+    let read = sum(&host.run("preflight").0.bytes, "/t0-0/", ".log");
+    // The batches around the damage are also searched.
+    assert!(read < (3 * 64 + 16) * MIB, "{read}");
+}
