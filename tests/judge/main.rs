@@ -161,7 +161,7 @@ fn batches_beside_a_foreign_sector_or_before_a_wrong_base_offset_stay() {
 #[test]
 fn values_and_foreign_batches_that_fit_by_chance_are_not_accepted() {
     assert_right(&[
-        1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653,
+        1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653, 720_618, 721_701,
     ]);
 }
 

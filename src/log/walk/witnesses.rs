@@ -145,8 +145,15 @@ impl Votes {
                 && segment.previous_epoch.is_some()
                 && segment.is_dense_at(segment.base_offset)
                 && (segment.is_gapless || has_other_epoch(&previous) && has_other_epoch(header));
-            self.is_out_of_place |=
-                starts_late || !segment.can_hold(&previous) && !segment.can_hold(header);
+            // The cleaner drops an entry of the transaction index together with its marker.
+            let skipped = segment.base_offset..previous.base_offset;
+            let lacks_abort = at == 0
+                && segment.is_dense_at(segment.base_offset)
+                && (segment.witnesses.aborts.first())
+                    .is_some_and(|it| skipped.contains(&it.last_offset));
+            self.is_out_of_place |= starts_late
+                || lacks_abort
+                || !segment.can_hold(&previous) && !segment.can_hold(header);
         }
         // One wrong base offset contradicts every file, but says nothing against the batches around it.
         let may_have_moved = self.previous.is_some_and(|(_, previous)| {
@@ -182,15 +189,22 @@ impl Votes {
     fn add_epoch(&mut self, segment: &SegmentContext, position: u64, header: &BatchHeader) {
         self.first = self.first.or((position == 0).then_some(*header));
         let epoch = header.partition_leader_epoch;
-        if let Some(first) = self.first.filter(|it| !segment.starts_with(it))
+        if self.first.is_none_or(|it| !segment.starts_with(&it))
             && let Some(listed) = segment.epoch_at(header.base_offset)
             && listed.epoch != epoch
             && segment.lists_epoch(epoch)
         {
-            // A startup that has read a wrong epoch lists the true one too late.
-            let may_be_true = first.base_offset == segment.base_offset
-                && epoch > listed.epoch
-                && segment.next_epoch.is_none_or(|it| epoch <= it);
+            // A startup that has read a wrong epoch lists that one, and the true one too late.
+            let may_be_true = match self.first {
+                Some(first) => {
+                    first.base_offset == segment.base_offset
+                        && epoch > listed.epoch
+                        && segment.next_epoch.is_none_or(|it| epoch <= it)
+                }
+                None => {
+                    epoch > listed.epoch || segment.next_epoch.is_none_or(|it| it < listed.epoch)
+                }
+            };
             self.other_epochs += u32::from(!may_be_true);
             self.is_out_of_place |= self.other_epochs > 1;
         }
