@@ -112,17 +112,21 @@ impl DiskError {
     }
 
     fn failure(&self) -> Option<IoFailure> {
-let hang = self.is_hang().then_some(IoFailure::Hang);
-hang.or(self.source.raw_os_error().map(IoFailure::Errno))
-}
+        let hang = self.is_hang().then_some(IoFailure::Hang);
+        hang.or(self.source.raw_os_error().map(IoFailure::Errno))
+    }
 
-/// Checks whether the disk could not read a part of a file.
-pub(crate) fn is_bad_sector(&self) -> bool { self.action == DiskAction::Read && self.failure() == Some(IoFailure::BAD_SECTOR) }
+    /// Checks whether the disk could not read a part of a file.
+    pub(crate) fn is_bad_sector(&self) -> bool {
+        self.action == DiskAction::Read && self.failure() == Some(IoFailure::BAD_SECTOR)
+    }
 
-/// Checks whether the disk hangs, cannot read, or has a corrupt file system.
-pub(crate) fn is_disk_failure(&self) -> bool { self.failure().is_some_and(IoFailure::is_disk_failure) }
+    /// Checks whether the disk hangs, cannot read, or has a corrupt file system.
+    pub(crate) fn is_disk_failure(&self) -> bool {
+        self.failure().is_some_and(IoFailure::is_disk_failure)
+    }
 
-/// Checks whether the volume or the quota has no block or no inode left.
+    /// Checks whether the volume or the quota has no block or no inode left.
     pub(crate) fn is_out_of_space(&self) -> bool {
         matches!(
             self.source.kind(),

@@ -5,6 +5,7 @@
 
 pub mod admin;
 pub mod broker;
+pub(crate) mod check;
 pub(crate) mod cleanup;
 pub(crate) mod clock;
 pub mod cluster;

@@ -4,7 +4,7 @@ use crate::engine::{PlanSpec, Reading};
 use crate::log::FindingCode;
 use crate::ops::broker::inspection::{has_problems, overflow_dir};
 use crate::ops::broker::{Inspection, ReadWhileRunning};
-use crate::ops::preflight::checks::version_check;
+use crate::ops::check::version_check;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::plan::{PartitionPlan, RecoveryPlan, Verdict};

@@ -29,12 +29,12 @@ mod producer;
 pub(crate) mod shell;
 mod timestamp;
 
+pub(crate) use io_failure::{
+    DISK_HANGS, IoFailure, lead_in, permission_denied, reports_bad_sector, reports_disk_failure,
+};
 pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};
 pub(crate) use order::Order;
 pub use partition::{TopicPartition, Uuid};
-pub(crate) use io_failure::{IoFailure, lead_in,
-    DISK_HANGS, permission_denied, reports_bad_sector, reports_disk_failure,
-};
 pub use producer::{ProducerEpoch, ProducerId};
 pub use timestamp::Timestamp;

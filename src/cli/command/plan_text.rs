@@ -39,7 +39,7 @@ pub(super) struct PlanText<'a> {
 impl PlanText<'_> {
     /// Prints what the plan does and what it leaves unresolved.
     pub(super) fn headline(&mut self, is_preview: bool) -> io::Result<()> {
-        if let Some(text) = start_warning(self.plan) {
+        if let Some(text) = start_warning(self.plan, &self.inspection.holders()) {
             paragraph(self.out, 0, danger(text))?;
         }
         let answer = heading(summary::headline(self.plan, self.hash));
@@ -163,7 +163,10 @@ impl PlanText<'_> {
         if let Some(command) = self.way_back(applied) {
             writeln!(self.out, "To undo: {}", output::command(command))?;
         }
-        if is_done && start_warning(self.plan).is_none() && self.plan.config_change().is_none() {
+        if is_done
+            && start_warning(self.plan, &self.inspection.holders()).is_none()
+            && self.plan.config_change().is_none()
+        {
             self.how_to_start()
         } else {
             Ok(())

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicU64;
 
 use super::dir_facts::{DirFacts, read_whole};
-use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::disk::{DiskError, EntryKind, ReadOptions, ReadRateLimiter, Storage, WindowBuffer};
 use crate::engine::mirror_facts::log_end;
 use crate::engine::planning::discover::same_dirs;
+use crate::format::clean_shutdown::parse_broker_epoch;
 use crate::format::file_name::{
-    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
+    CLEAN_SHUTDOWN_MARKER, DirName, FileKind, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA,
+    PartitionFile,
 };
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
@@ -110,7 +111,11 @@ pub(crate) fn read_histories(
 
 /// Reads the broker epoch in the clean shutdown marker of `log_dir`.
 pub(crate) fn read_broker_epoch(storage: &dyn Storage, log_dir: &Path) -> Option<i64> {
-    let bytes = read_whole(storage, &log_dir.join(CLEAN_SHUTDOWN_MARKER), limits::SMALL_FILE.bytes());
+    let bytes = read_whole(
+        storage,
+        &log_dir.join(CLEAN_SHUTDOWN_MARKER),
+        limits::SMALL_FILE.bytes(),
+    );
     parse_broker_epoch(&bytes.ok()?).filter(|it| *it >= 0)
 }
 

@@ -232,7 +232,10 @@ impl Advisor<'_> {
             format!(
                 "Wait until {} leads {names} without this broker in the ISR, then check again: it has records that \
                  this replica would lose. To give them up, run: krescue{options} {command}",
-                brokers(ahead)
+                format_args!(
+                    "broker {}",
+                    Vec::from_iter(ahead.iter().map(i32::to_string)).join(" or ")
+                )
             )
         } else {
             return None;

@@ -39,7 +39,7 @@ pub(super) fn add_checkpoint_fixes(facts: &StartupFacts, problems: &mut [Problem
 }
 
 /// Leaves one problem for each evacuation, and one warning for each log dir whose disk has failed a call.
-pub(super) fn summarize(facts: &StartupFacts, problems: &mut Vec<Problem>) {
+pub(crate) fn summarize(facts: &StartupFacts, problems: &mut Vec<Problem>) {
     drop_evacuated_duplicates(facts, problems);
     let failures = problems
         .iter()

@@ -28,6 +28,7 @@ mod stop;
 mod stray;
 #[cfg(test)]
 mod testing;
+pub(crate) mod verdict;
 mod volumes;
 
 pub(crate) use checkpoints::rewrite_unreadable_checkpoint;

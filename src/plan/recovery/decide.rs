@@ -48,7 +48,9 @@ impl Recovery {
     pub(super) fn is_set_aside(&self) -> bool {
         let is_refused = matches!(self.stopped, Some(Verdict::Refused { .. }));
         self.inputs.on_loss == OnLoss::SetAside
-            && (is_refused || self.stopped.is_none() && (self.proof.is_some() || !self.state.loss.reasons.is_empty()))
+            && (is_refused
+                || self.stopped.is_none()
+                    && (self.proof.is_some() || !self.state.loss.reasons.is_empty()))
             && self.forbids_set_aside().is_none()
     }
 

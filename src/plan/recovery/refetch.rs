@@ -57,8 +57,13 @@ impl Recovery {
 
     /// Checks whether the replica is undamaged, and its leader is proved to have all of it.
     fn is_redundant(&self) -> bool {
-        let end = self.state.log_end_offset.filter(|_| self.state.loss.reasons.is_empty());
-        self.proof.zip(end).is_some_and(|(proof, end)| proof.covers(end))
+        let end = self
+            .state
+            .log_end_offset
+            .filter(|_| self.state.loss.reasons.is_empty());
+        self.proof
+            .zip(end)
+            .is_some_and(|(proof, end)| proof.covers(end))
     }
 
     /// Returns whether `partition.metadata` exists but is malformed.
@@ -87,16 +92,19 @@ impl Recovery {
             }
         };
         let (fate, keep) = match self.inputs.quarantine {
-Some(_) => ("moves to the quarantine", " Keep the quarantine until this replica is in sync again."),
-None => ("is deleted without a backup", ""),
-};
-let text = format!(
+            Some(_) => (
+                "moves to the quarantine",
+                " Keep the quarantine until this replica is in sync again.",
+            ),
+            None => ("is deleted without a backup", ""),
+        };
+        let text = format!(
             "The whole replica {fate}, and Kafka refetches {refetched}. \
              This broker is not in the ISR. In sync {}: {others}. Leader: {leader}.",
             replicas.source(self.inputs.now)
         );
-let next = format!("Start this broker while an in-sync replica is up: {others}.{keep}");
-Some(Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).next(next))
+        let next = format!("Start this broker while an in-sync replica is up: {others}.{keep}");
+        Some(Finding::new(FindingCode::DecisionTaken, Severity::Warning, text).next(next))
     }
 
     /// Returns the steps that move the replica to the quarantine.

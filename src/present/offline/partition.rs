@@ -67,8 +67,7 @@ fn repair_text(ask: &LossDecision) -> String {
         OnLoss::Leave => "keeps its damage, and no record is deleted (leave).".to_owned(),
         OnLoss::CutHere => format!("will lose {loss} and keep its later segments (cut-here)."),
         OnLoss::SetAside => {
-            "will be moved to the quarantine and replaced by the leader's log (set-aside)."
-                .to_owned()
+            "will leave the log dir and be replaced by the leader's log (set-aside).".to_owned()
         }
         _ if ask.accepted => {
             format!("will lose {loss}, as it would if Kafka started (like-kafka).")

@@ -106,8 +106,8 @@ pub(crate) struct Script {
     /// -1 means that there is no leader.
     pub(crate) leader: i32,
     pub(crate) log_start: i64,
-/// The answer to a search by timestamp, instead of the log end offset.
-pub(crate) first_since: Option<i64>,
+    /// The answer to a search by timestamp, instead of the log end offset.
+    pub(crate) first_since: Option<i64>,
     pub(crate) replica_bytes: i64,
     /// The topic's own `retention.ms`.
     pub(crate) retention: Option<&'static str>,
@@ -154,7 +154,8 @@ impl Scripted {
             describes_partitions: true,
             reads: 0,
             leader: 3,
-            log_start: 0, first_since: None,
+            log_start: 0,
+            first_since: None,
             replica_bytes: 500_000,
             retention: None,
             quota: None,
@@ -338,7 +339,10 @@ impl Script {
             }
             LIST_OFFSETS => {
                 let offset = if tail(11).starts_with(&long(-2)) {
-                    self.log_start } else if let Some(first) = self.first_since.filter(|_| tail(11)[0] == 0) { first } else {
+                    self.log_start
+                } else if let Some(first) = self.first_since.filter(|_| tail(11)[0] == 0) {
+                    first
+                } else {
                     self.ends[usize::from(id == 3)]
                 };
                 of_t(fields![int(0), short(0), long(-1), long(offset), int(1)])

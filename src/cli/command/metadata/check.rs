@@ -12,9 +12,9 @@ use crate::cli::command::findings::{
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::{JsonReport, Report as _};
 use crate::engine::Reading;
+use crate::ops::check::exit_of;
 use crate::ops::metadata::{better_backup, inspect, interrupted_repair, read_node};
 use crate::ops::preflight::Ports;
-use crate::ops::preflight::start::exit_of;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::metadata::{Advice, LocalNode, advise};
 use crate::plan::preflight::{METADATA_LOG_DIR, MetadataStartup, metadata_log_problems};
