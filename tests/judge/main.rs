@@ -161,13 +161,18 @@ fn batches_beside_a_foreign_sector_or_before_a_wrong_base_offset_stay() {
 #[test]
 fn values_and_foreign_batches_that_fit_by_chance_are_not_accepted() {
     assert_right(&[
-        1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653, 720_618, 721_701,
+        1_000_578, 1_054_828, 1_003_857, 1_026_946, 1_058_857, 1_066_653, 720_618, 721_701, 831_321,
     ]);
 }
 
 #[test]
 fn a_donor_replaces_all_of_a_longer_foreign_file() {
     assert_right(&[611_363, 611_366, 611_599]);
+}
+
+#[test]
+fn a_zeroed_base_offset_hides_no_loss_in_a_compacted_log() {
+    assert_right(&[830_457]);
 }
 
 fn assert_right(seeds: &[u64]) {

@@ -11,6 +11,7 @@ mod order;
 mod origin;
 mod placement;
 mod range;
+mod records;
 mod search;
 mod source;
 #[cfg(test)]
@@ -274,10 +275,20 @@ impl<'a> BatchWalk<'a> {
         header: &BatchHeader,
     ) -> Placement {
         let (segment, placed) = (self.segment, self.placed(position, header));
-        if !self.is_dense {
-            return placed.judge(source);
-        }
         let end = position + header.size();
+        if !self.is_dense {
+            return match (
+                placed.judge(source),
+                self.offset_before_zeroing(source, position, header),
+            ) {
+                // The damaged bytes had at least one offset.
+                (Placement::Unopposed, Some(other)) if header.base_offset == self.next_offset => {
+                    Placement::Moved(other)
+                }
+                (Placement::Unopposed, Some(other)) => Placement::Ambiguous { other, until: end },
+                (placement, _) => placement,
+            };
+        }
         let log_end = segment.checkpoints.into_iter().flatten().max();
         let segment_end = segment.next_base.or(log_end);
         let following = if end == segment.len {
@@ -311,6 +322,27 @@ impl<'a> BatchWalk<'a> {
             Placement::Unopposed if !is_announced => Placement::Ambiguous { other, until: end },
             placement => placement,
         }
+    }
+
+    /// Returns a higher base offset that fits too, if a zeroed sector reaches into that field.
+    fn offset_before_zeroing(
+        &self,
+        source: &mut impl SegmentSource,
+        position: u64,
+        header: &BatchHeader,
+    ) -> Option<Offset> {
+        let zeroed = SECTOR - position % SECTOR;
+        if source
+            .read(position - position % SECTOR, SECTOR)
+            .iter()
+            .any(|it| *it != 0)
+        {
+            return None;
+        }
+        let other = header.base_offset.plus(1 << (8 * (8 - zeroed.min(8))));
+        let next = valid_at(source, position + header.size(), self.segment.len);
+        let limit = next.map(|it| it.base_offset).or(self.segment.next_base)?;
+        (other.plus(span(header)) <= limit).then_some(other)
     }
 
     /// Checks the fields outside the checksum of the batch at the walk's position.

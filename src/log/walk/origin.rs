@@ -15,12 +15,11 @@
 use std::ops::Range;
 
 use super::correction::{checked_size, flipped_bit};
+use super::records::records_end;
 use super::search::{lengths_before, next_header};
 use super::source::{SegmentSource, crc_of, fits, header_at, valid_at};
 use super::witnesses::{Votes, differ_in_one_bit};
 use super::{SegmentContext, shows_compaction, span};
-use crate::format::Cursor;
-use crate::format::compression::Compression;
 use crate::format::record_batch::{BatchHeader, CHECKED_FROM, CRC_OFFSET, HEADER_LEN, MAGIC};
 use crate::format::zeros::are_zeros;
 use crate::terms::{Offset, Order, limits};
@@ -29,8 +28,6 @@ use crate::terms::{Offset, Order, limits};
 const LONG_RUN: u64 = 1 << 20;
 /// The smallest unit that a disk writes or loses.
 pub(super) const SECTOR: u64 = 512;
-/// The most bytes that the varints at the start of a record have.
-const RECORD_START: u64 = 26;
 
 /// Bytes in which no batch counts as part of the log.
 #[derive(Debug, Clone)]
@@ -152,7 +149,28 @@ impl<'a> Survey<'a> {
             runs.push((run, origin));
             left = right;
         }
+        if position == 0 && self.is_foreign_file(&runs) {
+            for (_, origin) in runs.iter_mut().filter(|it| it.1 != Origin::Foreign) {
+                *origin = Origin::Ambiguous;
+            }
+        }
         Some(self.settle(&runs, expected))
+    }
+
+    /// Checks whether no file speaks for any run, and the segment ends exactly with batches that a file contradicts.
+    ///
+    /// A foreign sector would end inside a batch, so the whole file may be another partition's.
+    fn is_foreign_file(&self, runs: &[(Run, Origin)]) -> bool {
+        runs.iter().all(|it| it.0.votes.result().0 == 0)
+            && runs.last().is_some_and(|(last, _)| {
+                last.range.end == self.segment.len
+                    && last.range.end > last.range.start + last.first.size()
+                    && last.votes.result().1 > 0
+                    && self
+                        .segment
+                        .next_base
+                        .is_some_and(|it| it != last.next_offset)
+            })
     }
 
     /// Excludes the runs that are not the log's. No run is kept at the cost of one that is proven.
@@ -438,37 +456,6 @@ pub(super) fn is_spliced(
             && header_at(source, end + next.size())
                 .is_some_and(|it| it.base_offset == next.next_offset())
     })
-}
-
-/// Returns the position up to which the records of the damaged batch at `start` still parse. The last can be torn.
-fn records_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> u64 {
-    let mut end = start + HEADER_LEN as u64;
-    if header.attributes.compression() != Ok(Compression::None) {
-        return end;
-    }
-    for _ in 0..header.records_count {
-        match record_end(source, end, header) {
-            Some(next) => end = next,
-            None => break,
-        }
-    }
-    end
-}
-
-/// Returns the end of the record at `start`, if its length agrees with those of its key and value.
-fn record_end(source: &mut impl SegmentSource, start: u64, header: &BatchHeader) -> Option<u64> {
-    let field_len = |cursor: &mut Cursor<'_>| match cursor.varint().ok()? {
-        -1 => Some(0),
-        len => u64::try_from(len).ok(),
-    };
-    let mut cursor = Cursor::new(source.read(start, RECORD_START));
-    let end = u64::try_from(cursor.varint().ok()?).ok()? + start + cursor.position() as u64;
-    let (attributes, _) = (cursor.i8().ok()?, cursor.varlong().ok()?);
-    let is_inside = (0..=header.last_offset_delta).contains(&cursor.varint().ok()?);
-    let key_end = field_len(&mut cursor)? + start + cursor.position() as u64;
-    let mut cursor = Cursor::new(source.read(key_end, RECORD_START));
-    let value_end = field_len(&mut cursor)? + key_end + cursor.position() as u64;
-    (attributes == 0 && is_inside && value_end < end).then_some(end)
 }
 
 /// Checks whether the sector at `start` goes on with bytes that are neither zeros nor the header of a batch from `expected`.
