@@ -138,7 +138,17 @@ fn check_options(invocation: &Invocation) -> Result<Option<Finding>, OpError> {
         let context = Context::read(global, Flags::default())?;
         check_partition_paths(&context, &invocation.partition_paths)?;
     }
-    if global.record.is_some() && !matches!(command, None | Some(Command::Watch(_))) {
+    // Scripts may pass the option to these commands, which accept and ignore it.
+    let ignores_record = matches!(
+        command,
+        Some(
+            Command::AcceptLoss(_) | Command::Evacuate(_) | Command::Elect(_) | Command::Groups(_)
+        )
+    );
+    if global.record.is_some()
+        && !ignores_record
+        && !matches!(command, None | Some(Command::Watch(_)))
+    {
         return Err(OpError::usage(
             "--record works only with the dashboard and with `krescue watch`",
         ));

@@ -37,7 +37,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) enum CheckMessage {
     Progress(Vec<Event>),
     /// What later runs of the rules are compared with, and the number of files that a run lists.
-    Digest(RuleDigest, usize),
+    Digest(Box<RuleDigest>, usize),
     Report(Reported),
     /// The other brokers have answered, after the check had stopped waiting for them.
     LateAnswer(Arc<Inspection>),
@@ -115,7 +115,10 @@ impl CheckWorker {
         if opened.presence.is_down() && !opened.has_cluster_answer() {
             let partitions = facts.startup.dirs.iter().flat_map(|it| &it.partitions);
             let files = partitions.map(|it| it.entries.len()).sum();
-            self.send(CheckMessage::Digest(RuleDigest::of(&facts), files));
+            self.send(CheckMessage::Digest(
+                Box::new(RuleDigest::of(&facts)),
+                files,
+            ));
         }
         if let Ok(asked) = answer.recv_timeout(deadline.saturating_duration_since(Instant::now())) {
             self.inspection = asked;

@@ -43,7 +43,7 @@ impl Dashboard {
                 plan_balance(context, candidate(), (broker, throttle), messages);
             }
             AppEffect::PlanElection(request) => {
-                plan_cluster(context, candidate(), request, messages)
+                plan_cluster(context, candidate(), request, messages);
             }
             AppEffect::ApplyElection(hash) => apply_cluster(context, candidate(), hash, messages),
             AppEffect::MakeChecklist(request) => {

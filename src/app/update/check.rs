@@ -97,13 +97,11 @@ pub(super) fn on_event(state: &mut State, event: CheckEvent, effects: &mut Effec
             state.world.logs.on_check_scanned(&plan, state.now);
             effects.push(summary(state, &plan));
         }
-        CheckEvent::Stopped => {
-            if world.logs.is_check_scanning() {
-                world.logs.stop_check();
-                finish_scan(state, JobOutcome::Stopped);
-                let text = "The check was stopped before its end.".to_owned();
-                effects.push(log(Target::Krescue, Level::Note, text));
-            }
+        CheckEvent::Stopped if world.logs.is_check_scanning() => {
+            world.logs.stop_check();
+            finish_scan(state, JobOutcome::Stopped);
+            let text = "The check was stopped before its end.".to_owned();
+            effects.push(log(Target::Krescue, Level::Note, text));
         }
         CheckEvent::Failed(cause) => {
             let text = format!("The check failed. {}", sentence(&cause));

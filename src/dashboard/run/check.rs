@@ -115,7 +115,7 @@ impl Dashboard {
         match message {
             _ if id != self.check.id => {}
             CheckMessage::Progress(events) => events.into_iter().for_each(|it| self.update(it)),
-            CheckMessage::Digest(rules, files) => self.changes.on_rules(rules, files),
+            CheckMessage::Digest(rules, files) => self.changes.on_rules(*rules, files),
             CheckMessage::Report(reported) => self.on_report(reported),
             CheckMessage::LateAnswer(inspection) => {
                 let waiting = self.check.waiting.take();

@@ -234,7 +234,11 @@ impl Advisor<'_> {
                  this replica would lose. To give them up, run: krescue{options} {command}",
                 format_args!(
                     "broker {}",
-                    Vec::from_iter(ahead.iter().map(i32::to_string)).join(" or ")
+                    ahead
+                        .iter()
+                        .map(i32::to_string)
+                        .collect::<Vec<_>>()
+                        .join(" or ")
                 )
             )
         } else {

@@ -28,7 +28,6 @@ fn assert_same(case: &str, home: &Path, config: &Path) -> String {
     let summary = run(home, &[&options[..], &["preflight", "--json"]].concat()).summary();
     let verdict = summary["verdict"].as_str().unwrap();
     let step = summary["next_text"].as_str().unwrap();
-    println!("{case}: {verdict}: {step}");
 
     let mut terminal = Terminal::krescue(&options, home, (400, 24));
     let squeeze = |text: &str| text.to_lowercase().split_whitespace().collect::<String>();

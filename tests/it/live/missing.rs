@@ -128,7 +128,7 @@ fn records_that_are_meant_to_be_deleted_are_not_missing() {
         |it| append(it, "server.properties", b"log.retention.bytes=300000\n"),
         |it| {
             it.tree
-                .write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n")
+                .write("d1/log-start-offset-checkpoint", "0\n1\nt 0 1000\n");
         },
         |it| it.script().topic_id = "AAAAAAAAAAAAAAAAAAA77A",
         |it| {
@@ -250,7 +250,7 @@ fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
         for file in [MARKER, "d1/replication-offset-checkpoint"] {
             File::open(tree.path(file))
                 .unwrap()
-                .set_modified(SystemTime::now() - day * days)
+                .set_modified(SystemTime::from(jiff::Timestamp::now()) - day * days)
                 .unwrap();
         }
         let at = (jiff::Timestamp::now() - day)

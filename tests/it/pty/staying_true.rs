@@ -32,7 +32,7 @@ fn a_startup_that_fails_between_two_polls_withdraws_the_all_clear() {
         let checkpoint = fs::File::open(host.path(dir).join("replication-offset-checkpoint"));
         checkpoint
             .unwrap()
-            .set_modified(std::time::SystemTime::now())
+            .set_modified(jiff::Timestamp::now().into())
             .unwrap();
     }
     host.log(&[BEGUN[0], STARTED, SIGTERM]);

@@ -21,6 +21,7 @@ pub(super) struct Remedy {
 }
 
 /// A cluster and what has happened to it.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Scene {
     pub(super) cluster: Cluster,
     /// The broker that a fault hits, unless the drill names another one.
