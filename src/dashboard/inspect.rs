@@ -43,7 +43,7 @@ pub(super) enum Message {
     /// The log dirs were listed, unless none can be used. The check can follow.
     Listed(Arc<Inspection>, Vec<LogDirFacts>),
     /// The rules ran again, in this time. There is no result unless the broker is stopped.
-    RulesPolled(Option<RuleDigest>, Duration),
+    RulesPolled(Option<Box<RuleDigest>>, Duration),
     /// A message from the check with this number.
     Check(u64, CheckMessage),
     /// The step that leads on from the newest refusal.

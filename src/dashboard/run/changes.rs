@@ -80,7 +80,7 @@ impl Dashboard {
                 .filter(|it| it.presence.is_down())
                 .inspect(Inspection::take_snapshot)
                 .map(|it| RuleDigest::of(&unrequested_facts(&context, &it)));
-            let polled = Message::RulesPolled(rules, begin.elapsed());
+            let polled = Message::RulesPolled(rules.map(Box::new), begin.elapsed());
             // Sending fails only after the dashboard has closed.
             let _ = messages.send(Message::Inspection(id, Box::new(polled)));
         });

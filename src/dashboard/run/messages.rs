@@ -81,7 +81,7 @@ impl Dashboard {
                 }
             }
             Message::Listed(inspection, listing) => self.on_listed(inspection, listing),
-            Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_ref(), took),
+            Message::RulesPolled(rules, took) => self.on_rules_polled(rules.as_deref(), took),
             Message::Offered(offered) => self.offered = offered,
             Message::Check(id, message) => self.on_check_message(id, message),
             Message::ReadyToScan(inspection) => self.on_inspected_for_scan(inspection),
