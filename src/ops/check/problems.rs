@@ -36,8 +36,21 @@ pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: 
     );
     // The rules report most findings of the host and the log dirs in their own words, with the repair.
     let is_new = |new: &Problem| {
+        // The scan reports a full volume for each log dir that it could list, and the rules once.
+        let is_about_space = new.finding.code == FindingCode::LogDir
+            && new.finding.file.is_none()
+            && plan
+                .log_dirs
+                .iter()
+                .any(|dir| Some(&dir.path) == new.dir.as_ref() && !dir.partitions.is_empty());
         let repeats = |it: &Problem| {
             it.finding.text == new.finding.text
+                || is_about_space
+                    && it.finding.severity > Severity::Routine
+                    && matches!(
+                        it.finding.code,
+                        FindingCode::NoSpace | FindingCode::NoInodes
+                    )
                 || it.dir == new.dir && it.finding.code == new.finding.code
                 || (it.dir == new.dir || new.dir.is_none())
                     && it.finding.severity == Severity::Fatal
