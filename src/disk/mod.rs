@@ -31,6 +31,7 @@ mod superblock;
 mod tree_usage;
 mod unpack;
 mod user;
+mod view;
 mod volume;
 mod watchdog;
 
@@ -63,6 +64,7 @@ pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Stora
 pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};
 pub use unpack::{UnpackError, unpack};
+pub(crate) use view::DiskView;
 pub(crate) use volume::is_on_parents_mount;
 pub use volume::{Volume, VolumeSpace};
 

@@ -13,10 +13,10 @@ use foldhash::HashMap;
 use super::direct::PAGE_BYTES;
 use super::error::{DiskAction, DiskError};
 use super::hang::{Care, care_of};
-use super::ownership::Ownership;
 use super::packed_listing::PackedListing;
 use super::plain_file::PlainFile;
-use super::storage::{FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
+use super::storage::{Listed, ReadAt, RealStorage, Storage};
+use super::view::DiskView;
 
 /// The memory for listings, which is enough for about a million files. Further ones are read each time.
 const MAX_LISTING_BYTES: usize = 32 << 20;
@@ -72,17 +72,12 @@ fn charge(used: &AtomicUsize, path: &Path, bytes: usize) -> usize {
     )
 }
 
-/// Implements changes as refusals. The first parameter of each is a path.
-macro_rules! refuse {
-    ($($name:ident($($more:ty),*);)*) => {$(
-        fn $name(&self, path: &Path $(, _: $more)*) -> Result<(), DiskError> {
-            Err(DiskError::new(DiskAction::Write, path, io::ErrorKind::ReadOnlyFilesystem.into()))
-        }
-    )*};
-}
+impl DiskView for Snapshot {
+    fn base(&self) -> &dyn Storage {
+        &RealStorage
+    }
 
-impl Storage for Snapshot {
-    fn list(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
+    fn entries(&self, dir: &Path) -> Result<Vec<Listed>, DiskError> {
         let Some(memory) = self.memory() else {
             return RealStorage.list(dir);
         };
@@ -99,7 +94,7 @@ impl Storage for Snapshot {
         Ok(listed)
     }
 
-    fn list_sparing(
+    fn entries_sparing(
         &self,
         dir: &Path,
         spares: fn(&str) -> bool,
@@ -112,11 +107,7 @@ impl Storage for Snapshot {
         }
     }
 
-    fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        RealStorage.stat(path)
-    }
-
-    fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+    fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         let Some(memory) = self.memory() else {
             return RealStorage.open(path);
         };
@@ -139,12 +130,6 @@ impl Storage for Snapshot {
             file,
             bytes,
         }))
-    }
-
-    refuse! {
-        write_file(&[u8], &Ownership); copy_range(u64, u64, &Path); copy_into(Piece, &Path);
-        set_owner(&Ownership); set_mtime(i64); set_len(u64); rename(&Path); link(&Path);
-        remove(); remove_dir(); create_dir(); sync_file(); sync_dir(); sync_volume();
     }
 }
 

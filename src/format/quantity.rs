@@ -55,6 +55,16 @@ pub(crate) fn counted(count: impl std::fmt::Display, noun: &str) -> String {
     format!("{count} {noun}{}", if count == "1" { "" } else { "s" })
 }
 
+/// Lists the first `max` items, and counts the rest.
+pub(crate) fn short_list(items: impl IntoIterator<Item = impl ToString>, max: usize) -> String {
+    let mut items = items.into_iter().fuse();
+    let shown: Vec<_> = items.by_ref().take(max).map(|it| it.to_string()).collect();
+    match items.count() {
+        0 => shown.join(", "),
+        more => format!("{} and {more} more", shown.join(", ")),
+    }
+}
+
 /// Formats `seconds` in its two largest units: `45 s`, `18 min`, `1 h 12 min`, `3 d 4 h`.
 pub(crate) fn duration_text(seconds: u64) -> String {
     let (minutes, hours, days) = (seconds / 60, seconds / 3600, seconds / 86_400);

@@ -10,7 +10,7 @@ use super::flow::Flow;
 use super::lag::flow_status;
 use super::policy::PolicyClass;
 use super::write_access::{WriteAccess, rights_on_target, write_rights};
-use crate::format::quantity::{counted, duration_text};
+use crate::format::quantity::{counted, duration_text, short_list};
 use crate::terms::{Timestamp, shell};
 
 /// How long a group without members keeps its commits unless `offsets.retention.minutes` says otherwise: 7 days.
@@ -382,9 +382,5 @@ fn write(flow: &Flow) -> PromoteStep {
 /// Lists the first names and counts the rest.
 pub(super) fn list(names: &BTreeSet<&str>) -> String {
     const SHOWN: usize = 12;
-    let shown: Vec<&str> = names.iter().copied().take(SHOWN).collect();
-    match names.len().saturating_sub(SHOWN) {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
+    short_list(names, SHOWN)
 }

@@ -231,6 +231,28 @@ pub struct LogDirPlan {
     pub undo: Option<DirUndo>,
 }
 
+impl LogDirPlan {
+    /// Returns an empty plan for a log dir.
+    pub(crate) fn empty(path: PathBuf) -> Self {
+        Self {
+            path,
+            stop: StopState::Unclean,
+            hand_over: HandOver::None,
+            recovery_points: None,
+            lowered: None,
+            log_starts: None,
+            arrival: None,
+            departure: None,
+            removes_marker: false,
+            findings: Vec::new(),
+            partitions: Vec::new(),
+            stamps: Vec::new(),
+            mends: Vec::new(),
+            undo: None,
+        }
+    }
+}
+
 /// A plan for log dirs.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct RecoveryPlan {

@@ -2,6 +2,7 @@
 
 use jiff::tz::TimeZone;
 
+use crate::format::quantity::short_list;
 use crate::terms::Timestamp;
 
 /// The placeholder for an unknown number.
@@ -62,6 +63,22 @@ pub fn percent(part: u64, whole: u64) -> Option<u64> {
     (whole > 0).then(|| u64::try_from(percent).unwrap_or(u64::MAX).min(100))
 }
 
+/// Returns the first sentence of `text`.
+pub(crate) fn first_sentence(text: &str) -> &str {
+    let end = text.find(". ").map(|period| period + 1);
+    end.and_then(|end| text.get(..end)).unwrap_or(text)
+}
+
+/// Formats progress as ` (42%, about 4 min left)`, with the parts that are known.
+pub(crate) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> String {
+    match (percent, seconds_left.map(duration)) {
+        (Some(percent), Some(left)) => format!(" ({percent}%, about {left} left)"),
+        (Some(percent), None) => format!(" ({percent}%)"),
+        (None, Some(left)) => format!(" (about {left} left)"),
+        (None, None) => String::new(),
+    }
+}
+
 /// Returns the time of day in `zone`: `14:02:31`.
 pub fn clock(at: Timestamp, zone: &TimeZone) -> String {
     jiff::Timestamp::from_millisecond(at.0).map_or_else(
@@ -113,12 +130,7 @@ pub(crate) fn span(from: Timestamp, to: Timestamp) -> Option<String> {
 /// Returns the first few topic names as a comma-separated list, followed by the number of the others.
 pub(crate) fn topic_list<'a>(topics: impl IntoIterator<Item = &'a str>) -> String {
     const NAMED: usize = 4;
-    let mut topics = topics.into_iter();
-    let first: Vec<&str> = topics.by_ref().take(NAMED).collect();
-    match topics.count() {
-        0 => first.join(", "),
-        more => format!("{} and {more} more", first.join(", ")),
-    }
+    short_list(topics, NAMED)
 }
 
 /// Ends a fragment with a period.

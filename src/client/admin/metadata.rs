@@ -36,6 +36,19 @@ pub struct ClusterMetadata {
     pub refused: Vec<(String, KafkaError)>,
 }
 
+impl ClusterMetadata {
+    /// Returns the partitions that each broker leads.
+    pub(crate) fn by_leader(&self) -> BTreeMap<i32, Vec<TopicPartition>> {
+        let mut leaders: BTreeMap<i32, Vec<_>> = BTreeMap::new();
+        for (partition, known) in &self.partitions {
+            if let Some(leader) = known.leader {
+                leaders.entry(leader).or_default().push(partition.clone());
+            }
+        }
+        leaders
+    }
+}
+
 /// A partition as a `Metadata` response describes it.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PartitionMetadata {

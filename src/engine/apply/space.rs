@@ -405,7 +405,6 @@ fn existing_ancestor(path: &Path) -> PathBuf {
 mod tests {
     use super::*;
     use crate::disk::RealStorage;
-    use crate::engine::planning::dir_plan::bare_dir_plan;
     use crate::plan::{CheckpointEntry, PlanKind, StopState};
     use crate::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
@@ -439,7 +438,7 @@ mod tests {
     fn log_dir(path: &Path) -> LogDirPlan {
         LogDirPlan {
             stop: StopState::Clean,
-            ..bare_dir_plan(path.to_owned())
+            ..LogDirPlan::empty(path.to_owned())
         }
     }
 

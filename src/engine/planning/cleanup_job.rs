@@ -12,11 +12,11 @@ use super::cleanup_choice::Choice;
 use super::cleanup_log::{CleanupLog, is_regular_file, trim_leader_epochs};
 use super::cleanup_ways::{add_ways, removable_bytes};
 use crate::disk::{Listed, Storage, SubDir};
-use crate::engine::read::dir_facts::{DirFacts, read_whole};
+use crate::engine::read::dir_facts::DirFacts;
+use crate::engine::read::follower_logs::topic_id;
 use crate::engine::store::plan_store::DraftPlan;
 use crate::engine::{EngineError, Replicas};
-use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
-use crate::format::partition_metadata::PartitionMetadata;
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::UsageKind;
 use crate::plan::cleanup::{
     CleanupGoal, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, PartitionBytes, Selection,
@@ -26,7 +26,7 @@ use crate::plan::preflight::log_need;
 use crate::plan::{
     CheckpointEntry, HandOver, LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan, Verdict,
 };
-use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid, limits};
+use crate::terms::{KafkaVersion, Offset, Order, Timestamp, TopicPartition, Uuid};
 
 /// Checks whether a stray or future directory is really obsolete, given its log dir, its name and its topic id if
 /// known.
@@ -431,20 +431,11 @@ impl CleanupDir {
                 .collect()
         });
         LogDirPlan {
-            path,
             stop: self.facts.stop,
-            hand_over: HandOver::None,
-            recovery_points: None,
-            lowered: None,
             log_starts,
-            mends: Vec::new(),
-            arrival: None,
-            departure: None,
-            removes_marker: false,
-            findings: Vec::new(),
             partitions,
             stamps: self.facts.stamps.clone(),
-            undo: None,
+            ..LogDirPlan::empty(path)
         }
     }
 }
@@ -459,17 +450,6 @@ fn with_evidence(spec: &CleanupSpec, log: &FreeableLog) -> FreeableLog {
         log.segments.truncate(count);
     }
     log
-}
-
-/// Reads the topic id of a partition dir.
-fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
-    let bytes = read_whole(
-        storage,
-        &dir.join(PARTITION_METADATA),
-        limits::SMALL_FILE.bytes(),
-    )
-    .ok()?;
-    PartitionMetadata::parse(&bytes).ok().map(|of| of.topic_id)
 }
 
 #[cfg(test)]

@@ -49,20 +49,15 @@ pub(in crate::engine) fn dir_plan(
         .then(|| recovery_points(&facts.recovery_points, &partitions))
         .flatten();
     LogDirPlan {
-        path: facts.path,
         stop: facts.stop,
         hand_over,
         recovery_points,
         lowered: marker_goes_first.then(LoweredCheckpoints::default),
-        log_starts: None,
-        arrival: None,
-        departure: None,
         removes_marker,
         findings: facts.findings,
         partitions,
         stamps: facts.stamps,
-        mends: Vec::new(),
-        undo: None,
+        ..LogDirPlan::empty(facts.path)
     }
 }
 
@@ -70,27 +65,7 @@ pub(in crate::engine) fn dir_plan(
 pub(in crate::engine) fn failed_dir_plan(path: PathBuf, finding: Finding) -> LogDirPlan {
     LogDirPlan {
         findings: vec![finding],
-        ..bare_dir_plan(path)
-    }
-}
-
-/// Returns an empty plan for a log dir.
-pub(in crate::engine) fn bare_dir_plan(path: PathBuf) -> LogDirPlan {
-    LogDirPlan {
-        path,
-        stop: StopState::Unclean,
-        hand_over: HandOver::None,
-        recovery_points: None,
-        lowered: None,
-        log_starts: None,
-        arrival: None,
-        departure: None,
-        removes_marker: false,
-        findings: Vec::new(),
-        partitions: Vec::new(),
-        stamps: Vec::new(),
-        mends: Vec::new(),
-        undo: None,
+        ..LogDirPlan::empty(path)
     }
 }
 

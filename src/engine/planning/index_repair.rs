@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64};
 
 use super::bad_sectors::is_unreadable_index;
-use super::dir_plan::{bare_dir_plan, failed_dir_plan};
+use super::dir_plan::failed_dir_plan;
 use super::discover::{DirReading, Discovered, discover_partitions};
 use super::log_target::LogTarget;
 use super::plan_spec::PlanSpec;
@@ -141,7 +141,7 @@ fn dir_plan(facts: DirFacts, mut partitions: Vec<PartitionPlan>) -> LogDirPlan {
         stop: facts.stop,
         partitions,
         stamps: facts.stamps,
-        ..bare_dir_plan(facts.path)
+        ..LogDirPlan::empty(facts.path)
     }
 }
 

@@ -382,20 +382,13 @@ fn dir_plan(dir: &DirFacts, moves: &[Moved<'_>]) -> LogDirPlan {
     partitions.extend(own.into_values().cloned());
     partitions.order_by(|a, b| a.dir_name.cmp(&b.dir_name));
     LogDirPlan {
-        path: dir.path.clone(),
         stop: dir.stop,
-        hand_over: HandOver::None,
-        recovery_points: None,
-        lowered: None,
-        log_starts: None,
         arrival: moved_checkpoints(dir, &arrivals),
         departure: moved_checkpoints(dir, &departures),
         removes_marker: arriving.any(|it| it.planned.removes_target_marker),
-        findings: Vec::new(),
         partitions,
         stamps: dir.stamps.clone(),
-        mends: Vec::new(),
-        undo: None,
+        ..LogDirPlan::empty(dir.path.clone())
     }
 }
 

@@ -500,7 +500,7 @@ mod tests {
     use std::path::PathBuf;
 
     use super::*;
-    use crate::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, RealStorage};
+    use crate::disk::{DiskError, DiskView, ReadAt, RealStorage};
     use crate::terms::{KafkaVersion, Timestamp};
 
     /// The fault that a segment read encounters.
@@ -534,70 +534,17 @@ mod tests {
         }
     }
 
-    fn read_only<T>(path: &Path) -> Result<T, DiskError> {
-        let error = io::Error::from(io::ErrorKind::ReadOnlyFilesystem);
-        Err(DiskError::new(crate::disk::DiskAction::Write, path, error))
-    }
+    impl DiskView for Troubled {
+        fn base(&self) -> &dyn Storage {
+            &RealStorage
+        }
 
-    impl Storage for Troubled {
-        fn list_sparing(
-            &self,
-            dir: &Path,
-            spares: fn(&str) -> bool,
-        ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
-            RealStorage.list_sparing(dir, spares)
-        }
-        fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-            RealStorage.stat(path)
-        }
-        fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+        fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
             match self.0 {
                 _ if path.extension().is_none_or(|kind| kind != "log") => RealStorage.open(path),
                 Trouble::Vanished => RealStorage.open(&path.join("gone")),
                 trouble => Ok(Box::new(BadLog(trouble))),
             }
-        }
-        fn write_file(&self, path: &Path, _: &[u8], _: &Ownership) -> Result<(), DiskError> {
-            read_only(path)
-        }
-        fn copy_range(&self, _: &Path, _: u64, _: u64, to: &Path) -> Result<(), DiskError> {
-            read_only(to)
-        }
-        fn copy_into(&self, _: &Path, _: Piece, to: &Path) -> Result<(), DiskError> {
-            read_only(to)
-        }
-        fn set_owner(&self, path: &Path, _: &Ownership) -> Result<(), DiskError> {
-            read_only(path)
-        }
-        fn set_mtime(&self, path: &Path, _: i64) -> Result<(), DiskError> {
-            read_only(path)
-        }
-        fn set_len(&self, path: &Path, _: u64) -> Result<(), DiskError> {
-            read_only(path)
-        }
-        fn rename(&self, _: &Path, to: &Path) -> Result<(), DiskError> {
-            read_only(to)
-        }
-        fn link(&self, _: &Path, to: &Path) -> Result<(), DiskError> {
-            read_only(to)
-        }
-        fn remove(&self, path: &Path) -> Result<(), DiskError> {
-            read_only(path)
-        }
-        fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-            read_only(dir)
-        }
-        fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-            read_only(dir)
-        }
-        fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
-            read_only(path)
-        }
-        fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
-            read_only(dir)
-        }
-        fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
-            read_only(path)
         }
     }
 

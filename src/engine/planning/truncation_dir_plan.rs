@@ -58,20 +58,15 @@ pub(in crate::engine) fn truncation_dir_plan(
         }),
     };
     LogDirPlan {
-        path: facts.path,
         stop: facts.stop,
         hand_over,
         recovery_points,
         lowered: (!cuts.is_empty()).then_some(lowered),
-        log_starts: None,
-        arrival: None,
-        departure: None,
         removes_marker: is_clean && !cuts.is_empty(),
         findings: facts.findings,
         partitions,
         stamps: facts.stamps,
-        mends: Vec::new(),
-        undo: None,
+        ..LogDirPlan::empty(facts.path)
     }
 }
 

@@ -235,23 +235,15 @@ impl Undo<'_> {
             undo.late.extend(undo.marker.take());
         }
         Ok(LogDirPlan {
-            path: dir.path.clone(),
             stop: match now {
                 Some(_) => StopState::Clean,
                 None => StopState::Unclean,
             },
-            hand_over: HandOver::None,
-            recovery_points: None,
-            lowered: None,
-            log_starts: None,
-            arrival: None,
-            departure: None,
             removes_marker,
-            findings: Vec::new(),
             partitions,
             stamps: stamps(&listing),
-            mends: Vec::new(),
             undo: Some(undo),
+            ..LogDirPlan::empty(dir.path.clone())
         })
     }
 

@@ -131,7 +131,8 @@ fn epochs(storage: &dyn Storage, dir: &Path) -> Option<LeaderEpochs> {
     ))
 }
 
-pub(super) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
+/// Reads the topic id of a partition dir.
+pub(in crate::engine) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let bytes = read_whole(
         storage,
         &dir.join(PARTITION_METADATA),

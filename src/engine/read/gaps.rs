@@ -5,9 +5,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use super::dir_facts::read_whole;
-use crate::disk::{
-    DiskAction, DiskError, FileStat, Listed, Ownership, PAGE_BYTES, Piece, ReadAt, Storage,
-};
+use crate::disk::{DiskAction, DiskError, DiskView, PAGE_BYTES, ReadAt, Storage};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::plan::FileStamp;
 use crate::plan::evacuation::{GapMap, MAP_SUFFIX, unsalvaged};
@@ -129,13 +127,12 @@ impl ReadAt for FileWithGaps {
     }
 }
 
-fn read_only(path: &Path) -> Result<(), DiskError> {
-    let error = io::ErrorKind::ReadOnlyFilesystem.into();
-    Err(DiskError::new(DiskAction::Write, path, error))
-}
+impl DiskView for WithGaps<'_> {
+    fn base(&self) -> &dyn Storage {
+        self.inner
+    }
 
-impl Storage for WithGaps<'_> {
-    fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+    fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         let file = self.inner.open(path)?;
         Ok(match self.files.iter().find(|(it, _)| it == path) {
             Some((_, gaps)) => Box::new(FileWithGaps {
@@ -144,73 +141,5 @@ impl Storage for WithGaps<'_> {
             }),
             None => file,
         })
-    }
-
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
-        self.inner.list_sparing(dir, spares)
-    }
-
-    fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        self.inner.stat(path)
-    }
-
-    fn write_file(&self, path: &Path, _: &[u8], _: &Ownership) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn copy_range(&self, _: &Path, _: u64, _: u64, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn copy_into(&self, _: &Path, _: Piece, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn set_owner(&self, path: &Path, _: &Ownership) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn set_mtime(&self, path: &Path, _: i64) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn set_len(&self, path: &Path, _: u64) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn rename(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn link(&self, path: &Path, _: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn remove_dir(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn create_dir(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn sync_dir(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
-    }
-
-    fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
-        read_only(path)
     }
 }

@@ -8,7 +8,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::disk::{DiskError, FileStat, Listed, Ownership, Piece, ReadAt, Storage};
+use crate::disk::{DiskError, DiskView, ReadAt, Storage};
 use crate::plan::Content;
 use crate::plan::salvage::Part;
 
@@ -16,7 +16,7 @@ use crate::plan::salvage::Part;
 pub(in crate::engine) type ContentLookup =
     Arc<dyn Fn(&Content) -> io::Result<Arc<[u8]>> + Send + Sync>;
 
-/// Storage in which the files in `files` read differently. Everything else goes to `inner`.
+/// A view of `inner` in which the files in `files` read differently.
 pub(in crate::engine) struct PatchedStorage<'a> {
     pub(in crate::engine) inner: &'a dyn Storage,
     pub(in crate::engine) files: HashMap<PathBuf, Vec<Part>>,
@@ -91,8 +91,12 @@ impl ReadAt for PatchedFile {
     }
 }
 
-impl Storage for PatchedStorage<'_> {
-    fn open(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
+impl DiskView for PatchedStorage<'_> {
+    fn base(&self) -> &dyn Storage {
+        self.inner
+    }
+
+    fn open_file(&self, path: &Path) -> Result<Box<dyn ReadAt>, DiskError> {
         let Some(parts) = self.files.get(path) else {
             return self.inner.open(path);
         };
@@ -103,73 +107,5 @@ impl Storage for PatchedStorage<'_> {
             contents: self.contents.clone(),
             loaded: Mutex::new(None),
         }))
-    }
-
-    fn copy_range(&self, from: &Path, position: u64, len: u64, to: &Path) -> Result<(), DiskError> {
-        self.inner.copy_range(from, position, len, to)
-    }
-
-    fn link(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.inner.link(from, to)
-    }
-
-    fn list_sparing(
-        &self,
-        dir: &Path,
-        spares: fn(&str) -> bool,
-    ) -> Result<(Vec<Listed>, Vec<String>), DiskError> {
-        self.inner.list_sparing(dir, spares)
-    }
-
-    fn stat(&self, path: &Path) -> Result<FileStat, DiskError> {
-        self.inner.stat(path)
-    }
-
-    fn write_file(&self, path: &Path, bytes: &[u8], owner: &Ownership) -> Result<(), DiskError> {
-        self.inner.write_file(path, bytes, owner)
-    }
-
-    fn copy_into(&self, from: &Path, piece: Piece, to: &Path) -> Result<(), DiskError> {
-        self.inner.copy_into(from, piece, to)
-    }
-
-    fn set_owner(&self, path: &Path, owner: &Ownership) -> Result<(), DiskError> {
-        self.inner.set_owner(path, owner)
-    }
-
-    fn set_mtime(&self, path: &Path, mtime_ns: i64) -> Result<(), DiskError> {
-        self.inner.set_mtime(path, mtime_ns)
-    }
-
-    fn set_len(&self, path: &Path, len: u64) -> Result<(), DiskError> {
-        self.inner.set_len(path, len)
-    }
-
-    fn rename(&self, from: &Path, to: &Path) -> Result<(), DiskError> {
-        self.inner.rename(from, to)
-    }
-
-    fn remove(&self, path: &Path) -> Result<(), DiskError> {
-        self.inner.remove(path)
-    }
-
-    fn remove_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        self.inner.remove_dir(dir)
-    }
-
-    fn create_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        self.inner.create_dir(dir)
-    }
-
-    fn sync_file(&self, path: &Path) -> Result<(), DiskError> {
-        self.inner.sync_file(path)
-    }
-
-    fn sync_dir(&self, dir: &Path) -> Result<(), DiskError> {
-        self.inner.sync_dir(dir)
-    }
-
-    fn sync_volume(&self, path: &Path) -> Result<(), DiskError> {
-        self.inner.sync_volume(path)
     }
 }

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use super::plan_store::{create_dirs, sync_dir};
+use super::plan_store::{create_dirs, remove_if_there, sync_dir};
 use super::prune::prune_admin_plans;
 use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, AuditRecord, audit_line};
@@ -309,10 +309,5 @@ pub(super) fn read<T: for<'de> Deserialize<'de>>(path: &Path) -> Result<T, Engin
 }
 
 pub(super) fn remove(path: &Path) -> Result<(), EngineError> {
-    match files::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
-            Err(DiskError::new(DiskAction::Remove, path, error).into())
-        }
-        _ => Ok(()),
-    }
+    Ok(remove_if_there(path)?)
 }

@@ -82,7 +82,6 @@ fn packed_line(value: &impl Serialize) -> io::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::planning::dir_plan::bare_dir_plan;
     use crate::engine::store::plan_hash::plan_hash;
     use crate::plan::{
         FileStamp, HandOver, LogDirPlan, PlanKind, Quarantine, Step, StepAction, Verdict,
@@ -113,7 +112,7 @@ mod tests {
         };
         let dir = |(number, count): (usize, &usize)| LogDirPlan {
             partitions: (0..*count).map(log).collect(),
-            ..bare_dir_plan(format!("/data{number}").into())
+            ..LogDirPlan::empty(format!("/data{number}").into())
         };
         RecoveryPlan {
             schema: 1,

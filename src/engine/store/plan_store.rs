@@ -385,7 +385,7 @@ pub(in crate::engine) fn sync_dir(dir: &Path) -> Result<(), DiskError> {
         .map_err(DiskError::of(DiskAction::Sync, dir))
 }
 
-fn remove_if_there(path: &Path) -> Result<(), DiskError> {
+pub(super) fn remove_if_there(path: &Path) -> Result<(), DiskError> {
     match files::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             Err(DiskError::new(DiskAction::Remove, path, error))

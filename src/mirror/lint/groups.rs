@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::rule::Rules;
+use crate::format::quantity::short_list;
 use crate::mirror::deployment::Deployment;
 use crate::mirror::facts::{ClusterFacts, GROUPS_TOPIC};
 use crate::mirror::failover::{PositionNote, failover_positions};
@@ -106,7 +107,7 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
         rules.add_for_flow(
             "W-GRP-EXCL",
             flow,
-            Some(abbreviated(&groups)),
+            Some(short_list(&groups, MAX_LISTED)),
             text,
             format!(
                 "If the groups must fail over, include them with {} and {}.",
@@ -124,12 +125,12 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
             _ => format!(
                 "{} groups read only topics that are not copied ({}), so they get no checkpoint.",
                 groups.len(),
-                abbreviated(&groups)
+                short_list(&groups, MAX_LISTED)
             ),
         };
         let place = match &groups[..] {
             [group] => (*group).to_owned(),
-            _ => abbreviated(&topics),
+            _ => short_list(&topics, MAX_LISTED),
         };
         rules.add_for_flow(
             "W-GRP-TOPIC",
@@ -138,20 +139,10 @@ fn left_out(rules: &mut Rules<'_>, flow: &Flow) {
             text,
             format!(
                 "Add {} to the flow's {} setting.",
-                abbreviated(&topics),
+                short_list(&topics, MAX_LISTED),
                 deployment.filter("topics")
             ),
         );
-    }
-}
-
-/// Lists the first names and counts the rest.
-fn abbreviated(names: &[&str]) -> String {
-    let shown = names.iter().copied().take(MAX_LISTED);
-    let shown: Vec<&str> = shown.collect();
-    match names.len().saturating_sub(MAX_LISTED) {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
     }
 }
 

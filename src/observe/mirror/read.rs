@@ -165,7 +165,7 @@ async fn read_ends(
     described: &Described,
     facts: &mut ClusterFacts,
 ) -> Result<(), ClientError> {
-    for (leader, partitions) in by_leader(described) {
+    for (leader, partitions) in described.by_leader() {
         let starts = client
             .offsets(leader, OffsetSpec::LogStart, &partitions)
             .await;
@@ -229,16 +229,6 @@ fn leaderless(known: &PartitionMetadata) -> String {
         .error
         .map_or_else(String::new, |error| format!(": {error}"));
     format!("its state is unknown because it has no leader{cause}")
-}
-
-fn by_leader(described: &Described) -> BTreeMap<i32, Vec<TopicPartition>> {
-    let mut leaders: BTreeMap<i32, Vec<TopicPartition>> = BTreeMap::new();
-    for (partition, known) in &described.partitions {
-        if let Some(leader) = known.leader {
-            leaders.entry(leader).or_default().push(partition.clone());
-        }
-    }
-    leaders
 }
 
 /// Returns whether any broker creates topics automatically; `None` if a broker does not report the setting.

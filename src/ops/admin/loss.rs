@@ -203,7 +203,7 @@ pub(crate) async fn loss_of(
     if time.is_some() || size.is_some() {
         // A negative timestamp has another meaning in a request.
         let since = time.map(|ms| now.0.saturating_sub(ms).max(0));
-        for (leader, partitions) in by_leader(metadata) {
+        for (leader, partitions) in metadata.by_leader() {
             let answers =
                 LeaderOffsets::ask(client, leader, &partitions, since, settings.is_tiered());
             let answers = answers.await?;
@@ -343,16 +343,6 @@ impl LeaderOffsets {
             bytes: (!self.is_tiered).then_some(on_disk),
         })
     }
-}
-
-fn by_leader(metadata: &ClusterMetadata) -> BTreeMap<i32, Vec<TopicPartition>> {
-    let mut leaders: BTreeMap<i32, Vec<_>> = BTreeMap::new();
-    for (partition, known) in &metadata.partitions {
-        if let Some(leader) = known.leader {
-            leaders.entry(leader).or_default().push(partition.clone());
-        }
-    }
-    leaders
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use super::account::AdminPlan;
 use crate::client::Client;
 use crate::engine::LiveStore;
 use crate::ops::cluster::connection::bootstrap_list;
+use crate::ops::mirror::request::command_config_option;
 use crate::ops::offline::repeated_options;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::LivePlan;
@@ -94,11 +95,4 @@ pub(crate) fn krescue_command(context: &Context, arguments: &str) -> String {
         repeated_options(context),
         command_config_option(context)
     )
-}
-
-fn command_config_option(context: &Context) -> String {
-    let file = context.command_config.as_ref();
-    file.map_or_else(String::new, |file| {
-        format!(" --command-config {}", shell::quote(file.as_os_str()))
-    })
 }

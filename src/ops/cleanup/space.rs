@@ -5,7 +5,6 @@ use std::path::Path;
 
 use crate::disk::VolumeSpace;
 use crate::format::file_name::DirName;
-use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::plan::cleanup::LeaderCopy;
@@ -44,8 +43,7 @@ pub(super) fn followers(inspection: &Inspection, facts: &StartupFacts) -> Follow
             return None;
         };
         let leader = *cluster.leaders.get(partition)?;
-        let ours = log.metadata.bytes().map(PartitionMetadata::parse);
-        let ours = ours.and_then(|it| Some(it.ok()?.topic_id));
+        let ours = log.topic_id();
         let theirs = cluster.metadata.topic_ids.get(&partition.topic);
         let segments = log.segments();
         let follower = Follower {

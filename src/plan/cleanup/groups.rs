@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::format::quantity::short_list;
 use crate::plan::GroupBelow;
 use crate::terms::{Offset, TopicPartition};
 
@@ -102,14 +103,10 @@ fn ranges(numbers: &[i32]) -> String {
 /// Formats a short list of groups: `billing (at 120), audit (at 4) and 2 more`.
 pub fn groups_text(groups: &[GroupBelow]) -> String {
     const MAX_LISTED: usize = 6;
-    let named = groups.iter().take(MAX_LISTED);
-    let named: Vec<String> = named
-        .map(|of| format!("{} (at {})", of.group, of.committed))
-        .collect();
-    match groups.len().saturating_sub(MAX_LISTED) {
-        0 => named.join(", "),
-        more => format!("{} and {more} more", named.join(", ")),
-    }
+    let named = groups
+        .iter()
+        .map(|of| format!("{} (at {})", of.group, of.committed));
+    short_list(named, MAX_LISTED)
 }
 
 #[cfg(test)]

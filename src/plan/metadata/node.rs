@@ -15,7 +15,6 @@ use crate::format::file_name::{DirName, PartitionFile, REMOTE_LOG_INDEX_CACHE, l
 use crate::format::leader_epoch_checkpoint;
 use crate::format::meta_properties::MetaProperties;
 use crate::format::metadata_record::Voter;
-use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::quorum_state::QuorumState;
 use crate::plan::preflight::{
     Diagnosis, DirState, LogContents, LogDirFacts, MetadataLogFacts, PartitionFacts, StartupFacts,
@@ -276,7 +275,7 @@ impl LocalNode {
             .collect();
         let is_unusable = |log: &&PartitionFacts| match &log.parsed {
             DirName::Normal(_) => {
-                log.unreadable.is_some() || log.bytes() > 0 && topic_id(log).is_none()
+                log.unreadable.is_some() || log.bytes() > 0 && log.topic_id().is_none()
             }
             DirName::Stray(_) => log.unreadable.is_some(),
             DirName::Future(partition) => !live.contains(partition),
@@ -397,14 +396,6 @@ fn meta(dir: &LogDirFacts) -> Option<MetaProperties> {
     MetaProperties::parse(dir.meta.bytes()?).ok()
 }
 
-fn topic_id(log: &PartitionFacts) -> Option<Uuid> {
-    Some(
-        PartitionMetadata::parse(log.metadata.bytes()?)
-            .ok()?
-            .topic_id,
-    )
-}
-
 fn replica(
     log_dir: &Path,
     directory_id: Option<Uuid>,
@@ -429,7 +420,7 @@ fn replica(
         facts: ReplicaFacts {
             topic: partition.topic.clone(),
             partition: partition.partition,
-            topic_id: topic_id(log)?,
+            topic_id: log.topic_id()?,
             directory_id,
             is_stray: matches!(log.parsed, DirName::Stray(_)),
             bytes: log.bytes(),

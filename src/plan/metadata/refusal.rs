@@ -2,6 +2,8 @@
 
 use std::fmt::Display;
 
+use crate::format::quantity::short_list;
+
 /// The most names that one message lists.
 const MAX_NAMES: usize = 8;
 
@@ -54,16 +56,7 @@ impl Refusal {
 
 /// Lists the first few items, and counts the rest.
 pub(super) fn listed(items: impl IntoIterator<Item = impl Display>) -> String {
-    let mut items = items.into_iter();
-    let shown: Vec<String> = items
-        .by_ref()
-        .take(MAX_NAMES)
-        .map(|it| it.to_string())
-        .collect();
-    match items.count() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
+    short_list(items, MAX_NAMES)
 }
 
 /// Names nodes by their ids: `node 2`, or `nodes 2, 3`.

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::GapSearch;
 use crate::plan::EntryKind;
-use crate::terms::{KafkaVersion, Offset, Order, Timestamp};
+use crate::terms::{KafkaVersion, Offset, Order, Timestamp, Uuid};
 
 /// Everything that Kafka's startup depends on. An unknown fact is `None`, and the rules that need it are skipped.
 #[derive(Debug, Clone)]
@@ -308,6 +309,12 @@ pub struct SegmentFacts {
 }
 
 impl PartitionFacts {
+    /// Returns the topic id, if `partition.metadata` is valid.
+    pub(crate) fn topic_id(&self) -> Option<Uuid> {
+        let metadata = PartitionMetadata::parse(self.metadata.bytes()?).ok()?;
+        Some(metadata.topic_id)
+    }
+
     /// Returns the base offset and the end of each segment that is empty although its index is not and later ones exist.
     pub(crate) fn emptied_segments(&self) -> Vec<(Offset, Offset)> {
         let segments = self.segments();

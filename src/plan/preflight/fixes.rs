@@ -72,20 +72,11 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
         .iter()
         .filter(|log| !matches!(log.parsed, DirName::Invalid | DirName::RemoteLogIndexCache));
     LogDirPlan {
-        path: dir.path.clone(),
         stop: if dir.is_clean() {
             StopState::Clean
         } else {
             StopState::Unclean
         },
-        hand_over: HandOver::None,
-        recovery_points: None,
-        lowered: None,
-        log_starts: None,
-        arrival: None,
-        departure: None,
-        removes_marker: false,
-        findings: Vec::new(),
         partitions: partitions
             .map(|log| log_plan(log, steps.remove(log.dir_name.as_str())))
             .collect(),
@@ -96,7 +87,7 @@ pub(crate) fn dir_plan(dir: &LogDirFacts, problems: &[Problem]) -> LogDirPlan {
             .map(stamp)
             .collect(),
         mends: repairs,
-        undo: None,
+        ..LogDirPlan::empty(dir.path.clone())
     }
 }
 

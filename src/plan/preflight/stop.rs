@@ -7,7 +7,7 @@ use super::problem::{Problem, StartupEffect};
 use super::startup_time::{ASSUMED_RATES, dir_reads, estimate_startup_time};
 use crate::cluster::MetadataImage;
 use crate::format::file_name::DirName;
-use crate::format::quantity::{counted, size_text};
+use crate::format::quantity::{counted, short_list, size_text};
 use crate::log::{FindingCode, Severity};
 use crate::plan::duration_text;
 use crate::terms::{KafkaVersion, Order, Timestamp};
@@ -309,20 +309,12 @@ pub(super) fn metadata_age(written: Timestamp, now: Timestamp) -> String {
 
 fn numbers(partitions: &[i32]) -> String {
     const SHOWN: usize = 10;
-    let shown: Vec<String> = partitions
-        .iter()
-        .take(SHOWN)
-        .map(ToString::to_string)
-        .collect();
     let noun = if partitions.len() == 1 {
         "partition"
     } else {
         "partitions"
     };
-    match partitions.len() {
-        0..=SHOWN => format!("{noun} {}", shown.join(", ")),
-        more => format!("{noun} {} and {} more", shown.join(", "), more - SHOWN),
-    }
+    format!("{noun} {}", short_list(partitions, SHOWN))
 }
 
 /// Reports how much Kafka would scan at startup if the broker crashed now.

@@ -24,9 +24,7 @@ pub(super) fn unknown_topic_id(image: &MetadataImage, log: &PartitionFacts) -> O
     let DirName::Normal(partition) = &log.parsed else {
         return None;
     };
-    let topic_id = PartitionMetadata::parse(log.metadata.bytes()?)
-        .ok()?
-        .topic_id;
+    let topic_id = log.topic_id()?;
     let is_unknown = match image.topic_name(topic_id) {
         Some(name) => name == partition.topic && image.partition(partition).is_none(),
         None => true,

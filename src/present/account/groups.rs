@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::weighed;
+use crate::format::quantity::short_list;
 use crate::plan::loss::{AffectedGroup, Copies, GroupEffect, LossAccount, LossEntry};
 use crate::present::loss::MAX_NAMES;
 use crate::present::plan_line::{PlanLine, Tone, line};
@@ -38,15 +39,8 @@ pub(super) fn groups_text(entries: &[&LossEntry]) -> Option<String> {
         });
         (of_entries.map(|it| it.group.as_str())).collect::<BTreeSet<_>>()
     };
-    let names = |groups: BTreeSet<&str>| {
-        let names = Vec::from_iter(groups);
-        let shown = names.get(..MAX_NAMES).unwrap_or(&names).join(", ");
-        match names.len() {
-            0 => None,
-            1..=MAX_NAMES => Some(shown),
-            all => Some(format!("{shown} and {} more", all - MAX_NAMES)),
-        }
-    };
+    let names =
+        |groups: BTreeSet<&str>| (!groups.is_empty()).then(|| short_list(groups, MAX_NAMES));
     let unread = groups(GroupEffect::Unread, true);
     let in_doubt = names(&groups(GroupEffect::Unread, false) - &unread)
         .map(|it| format!("Possibly not read yet by {it}."));

@@ -2,6 +2,7 @@
 
 use crate::plan::refill::{Refill, StartMethod};
 use crate::plan::{ColdStartPlan, NewestLog, QuorumOutlook, StartupSlot};
+use crate::present::metadata_check::ids_text;
 use crate::present::text::{count, offset, plural};
 use crate::terms::shell;
 
@@ -79,9 +80,9 @@ pub(crate) fn quorum_lines(quorum: &QuorumOutlook) -> Vec<String> {
         outcome.to_owned(),
         format!(
             "Voters: {} (from {}). Among these hosts: {}. A majority is {}.",
-            ids(&quorum.voters),
+            ids_text(&quorum.voters),
             quorum.voters_source,
-            ids(&quorum.present),
+            ids_text(&quorum.present),
             quorum.needed
         ),
     ];
@@ -156,13 +157,5 @@ fn brokers(broker_ids: &[i32]) -> String {
     } else {
         "brokers"
     };
-    format!("{noun} {}", ids(broker_ids))
-}
-
-fn ids(ids: &[i32]) -> String {
-    if ids.is_empty() {
-        return "none".to_owned();
-    }
-    let ids: Vec<String> = ids.iter().map(ToString::to_string).collect();
-    ids.join(", ")
+    format!("{noun} {}", ids_text(broker_ids))
 }

@@ -1,6 +1,5 @@
 //! Reads the dumped file by position.
 
-use std::io;
 use std::path::{Path, PathBuf};
 
 use crate::disk::{DiskAction, DiskError, ReadAt, RealStorage, Storage as _};
@@ -43,7 +42,7 @@ impl Source {
     pub(super) fn read(&self, position: u64, count: usize) -> Result<Vec<u8>, OpError> {
         let left = self.len.saturating_sub(position);
         let mut bytes = vec![0; usize::try_from(left).unwrap_or(count).min(count)];
-        let done = self.fill(&mut bytes, position).map_err(|error| {
+        let done = self.file.fill(&mut bytes, position).map_err(|error| {
             let error = DiskError::new(DiskAction::Read, &self.path, error).at(position);
             OpError::failed("cannot read the file")
                 .code(ErrorCode::FileUnreadable)
@@ -71,17 +70,6 @@ impl Source {
             }
             at += bytes.len() as u64;
         }
-    }
-
-    fn fill(&self, bytes: &mut [u8], position: u64) -> io::Result<usize> {
-        let mut done = 0;
-        while let Some(rest) = bytes.get_mut(done..).filter(|rest| !rest.is_empty()) {
-            match self.file.read_at(rest, position + done as u64)? {
-                0 => break,
-                read => done += read,
-            }
-        }
-        Ok(done)
     }
 }
 

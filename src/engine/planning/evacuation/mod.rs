@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use self::targets::{OtherDir, read_others};
 use super::cleanup_log::{is_regular_file, segments_of};
-use super::dir_plan::bare_dir_plan;
 use super::log_target::is_temp_file;
 use crate::disk::{Listed, PAGE_BYTES, Storage, SubDir, watch_failing_dir};
 use crate::engine::read::dir_facts::DirFacts;
@@ -129,7 +128,7 @@ pub(crate) fn plan_evacuation(
         findings: checkpoint_findings(&source),
         partitions,
         stamps: source.stamps.clone(),
-        ..bare_dir_plan(source.path.clone())
+        ..LogDirPlan::empty(source.path.clone())
     }];
     log_dirs.extend(dirs.into_iter().enumerate().filter_map(|(index, dir)| {
         let arriving = arriving.get(&index).map(Vec::as_slice);

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use super::EvacuationSpec;
 use crate::disk::{DiskError, Storage, VolumeSpace};
-use crate::engine::planning::dir_plan::bare_dir_plan;
 use crate::engine::planning::relocation_checkpoints::moved_checkpoints;
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, META_PROPERTIES};
@@ -146,7 +145,7 @@ impl OtherDir {
                 && (source.stop, self.facts.stop) == (StopState::Unclean, StopState::Clean),
             stamps: self.facts.stamps,
             mends,
-            ..bare_dir_plan(self.facts.path)
+            ..LogDirPlan::empty(self.facts.path)
         })
     }
 }

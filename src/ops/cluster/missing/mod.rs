@@ -6,7 +6,6 @@ mod old_disk;
 
 use crate::format::file_name::DirName;
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
-use crate::format::partition_metadata::PartitionMetadata;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::plan::RecoveryPlan;
@@ -23,6 +22,8 @@ pub(crate) const OLD_DISK: &str = "old_disk";
 pub(crate) struct MissingRecords {
     pub(crate) problems: Vec<Problem>,
     pub(crate) losses: Vec<LossEntry>,
+    /// Whether [`Self::by_commits`] has yet to run.
+    pub(crate) awaits_commits: bool,
 }
 
 /// A stopped broker.
@@ -52,6 +53,52 @@ impl MissingRecords {
         plan: Option<&RecoveryPlan>,
         last_stop: Option<&LastStop>,
     ) -> Self {
+        let mut found = Self::for_verdict(context, inspection, facts, plan, last_stop);
+        if let Some(plan) = plan.filter(|_| std::mem::take(&mut found.awaits_commits)) {
+            let late = Self::by_commits(context, inspection, facts, plan);
+            found.problems.extend(late.problems);
+            found.losses.extend(late.losses);
+        }
+        found
+    }
+
+    /// Works like [`Self::find`], but reads the commits only if they can forbid the start.
+    pub(crate) fn for_verdict(
+        context: &Context,
+        inspection: &Inspection,
+        facts: &StartupFacts,
+        plan: Option<&RecoveryPlan>,
+        last_stop: Option<&LastStop>,
+    ) -> Self {
+        Self::search(context, inspection, facts, |host, replicas, found| {
+            head::report(host, replicas, found);
+            let old = old_disk::report(host, replicas, last_stop, found);
+            if old.is_empty() {
+                found.awaits_commits = inspection.has_cluster_answer();
+            } else if let Some(plan) = plan {
+                commits::report(host, replicas, plan, &old, found);
+            }
+        })
+    }
+
+    /// Warns of the commits beyond a log end, where no log dir is known to be old.
+    pub(crate) fn by_commits(
+        context: &Context,
+        inspection: &Inspection,
+        facts: &StartupFacts,
+        plan: &RecoveryPlan,
+    ) -> Self {
+        Self::search(context, inspection, facts, |host, replicas, found| {
+            commits::report(host, replicas, plan, &old_disk::OldDirs::default(), found);
+        })
+    }
+
+    fn search(
+        context: &Context,
+        inspection: &Inspection,
+        facts: &StartupFacts,
+        report: impl for<'a> FnOnce(&Host<'a>, &[Replica<'a>], &mut Self),
+    ) -> Self {
         let mut found = Self::default();
         let Some(id) = inspection
             .node_id()
@@ -69,11 +116,7 @@ impl MissingRecords {
         let replicas: Vec<_> = logs
             .filter_map(|(dir, log)| host.replica(dir, log))
             .collect();
-        head::report(&host, &replicas, &mut found);
-        let old = old_disk::report(&host, &replicas, last_stop, &mut found);
-        if let Some(plan) = plan {
-            commits::report(&host, &replicas, plan, &old, &mut found);
-        }
+        report(&host, &replicas, &mut found);
         found
     }
 }
@@ -95,10 +138,8 @@ impl<'a> Host<'a> {
                 let id = image.topic(&partition.topic)?.assigned_id();
                 (id, &*it.replicas, &*it.isr, Some(it.leader_epoch))
             };
-        let ours = (log.metadata.bytes()).and_then(|it| PartitionMetadata::parse(it).ok());
-        let is_same_topic = ours
-            .zip(topic_id)
-            .is_none_or(|(ours, id)| ours.topic_id == id);
+        let ours = log.topic_id();
+        let is_same_topic = ours.zip(topic_id).is_none_or(|(ours, id)| ours == id);
         (is_same_topic && assigned.contains(&self.id)).then_some(Replica {
             dir,
             log,

@@ -12,7 +12,7 @@ use crate::cluster::inspection::{
 use crate::cluster::release_support::{METADATA_VERSION, first_release_with, is_newer_than_known};
 use crate::cluster::replay::ReplayFault;
 use crate::format::file_name::{META_PROPERTIES, QUORUM_STATE};
-use crate::format::quantity::counted;
+use crate::format::quantity::{counted, short_list};
 use crate::plan::preflight::PartitionFacts;
 use crate::terms::{KafkaVersion, lead_in};
 
@@ -424,15 +424,7 @@ fn strays_text(strays: &[&PartitionFacts]) -> String {
 }
 
 fn names(all: &[String]) -> String {
-    let shown: Vec<String> = all
-        .iter()
-        .take(MAX_NAMES)
-        .map(|name| printable(name))
-        .collect();
-    match all.len() - shown.len() {
-        0 => shown.join(", "),
-        more => format!("{} and {more} more", shown.join(", ")),
-    }
+    short_list(all.iter().map(|name| printable(name)), MAX_NAMES)
 }
 
 /// Escapes the control characters in text that comes from a file.
