@@ -19,6 +19,8 @@ use crate::terms::Order;
 pub(crate) const BATCHES_UNREAD: &str = "batches_unread";
 /// The rule that reports a segment which an interrupted job left half split.
 pub(crate) const HALF_SPLIT: &str = "half_split";
+/// The rule that reports an interrupted job which only its own command can finish.
+pub(crate) const UNFINISHED_JOB: &str = "unfinished_job";
 /// The rule name of the findings that come from reading the partitions.
 pub(crate) const LOG_RULE: &str = "log";
 
@@ -269,6 +271,22 @@ fn last_stop_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem
     let failure = warnings.iter().find(|it| it.rule == LAST_STOP)?;
     let reason = "the broker failed the last time, and the cause may remain";
     Some((reason.to_owned(), failure))
+}
+
+/// Describes the damaged records among `problems`.
+pub(crate) fn known_damage(problems: &[Problem]) -> Option<String> {
+    let all = problems.iter();
+    let mut damaged = all.filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
+    let Some((name, damage)) = damaged.next() else {
+        let short = problems
+            .iter()
+            .find(|it| it.rule == super::leaders::REMOVED_HEAD)?;
+        return Some(format!(
+            "The oldest segments of {} are missing",
+            short.partition.as_ref()?
+        ));
+    };
+    Some(damage_text(name, damage, damaged.count()))
 }
 
 /// Describes the first damaged place of a host, and counts the `more` others.

@@ -2,8 +2,11 @@
 
 mod decisions;
 mod exit;
+mod health;
 mod problems;
+mod unscanned;
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 pub(crate) use self::decisions::OpenDecisions;
@@ -12,7 +15,9 @@ pub(crate) use self::exit::{FailPolicy, exit_of};
 pub(crate) use self::problems::version_check;
 use self::problems::{add_scanned, defer_epoch_repairs, settle_refetched, skipped_checks};
 use crate::engine::{DraftPlan, PlanHandle, Reading};
-use crate::mirror::GROUPS_TOPIC;
+use crate::log::Severity;
+use crate::plan::preflight::verdict::StartVerdict;
+
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::leaders::startup::{Leadership, last_copies};
@@ -26,16 +31,12 @@ use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::ops::startup::probe::{StartupProbe, probe_startup};
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::{Cause, Copies, LossAccount, Outlook};
+use crate::plan::loss::{LossAccount, Outlook};
 use crate::plan::preflight::{Problem, StartupFacts};
 use crate::present::host_report::{BrokerState, HostReport, Stage};
 use crate::present::next_step::NextStep;
 use crate::present::offline::options::PartitionRepairs;
 use crate::present::start_verdict::Assessment;
-use crate::present::status::segment_bytes;
-
-/// A check names the consumer groups of a loss only if their commits on disk are no larger than this. A plan always does.
-const MAX_COMMIT_BYTES: u64 = 4 << 20;
 
 /// How much of the partitions the caller wants read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -96,6 +97,16 @@ pub(crate) trait CheckObserver: Observer {
         Ok(())
     }
 
+    /// Takes the warnings that were found after the verdict. The complete report has them too.
+    fn on_late(&mut self, _problems: &[Problem]) -> Result<(), OpError> {
+        Ok(())
+    }
+
+    /// Returns what the caller has found in the parts of the partitions that a check does not read.
+    fn verified(&mut self) -> Vec<Problem> {
+        Vec::new()
+    }
+
     /// Returns whether the check chooses a next step, which takes trial plans.
     fn wants_step(&self) -> bool {
         true
@@ -121,6 +132,7 @@ pub(crate) struct Checked {
     /// What stored plans found. They stand in for the batches if those are not read.
     pub(crate) decisions: Option<OpenDecisions>,
     pub(crate) probe: StartupProbe,
+    awaits_commits: bool,
 }
 
 /// Runs only the preflight rules.
@@ -141,6 +153,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
         problems,
         loss: LossAccount::default(),
         last_stop,
+        health: None,
         next: None,
     }
 }
@@ -167,6 +180,7 @@ pub(crate) fn check(
         step: None,
         repairs: Vec::new(),
         decisions: None,
+        awaits_commits: false,
         probe: StartupProbe::Unknown,
     };
     observer.on_partial(&checked)?;
@@ -195,21 +209,34 @@ pub(crate) fn check(
         inventory: Inventory::of(inspection, &facts.startup),
     };
     checked.judge(facts, &books, &plan, reading);
-    observer.on_partial(&checked)?;
-    if is_scan && commit_bytes(&plan) <= MAX_COMMIT_BYTES {
-        books.name_groups(&mut checked.report.loss, Some(&plan));
+    checked.add_verified(observer.verified());
+    if inspection.presence.is_running() {
+        checked.report.health = Some(health::health(facts, &checked.report, &checked.probe));
     }
-    if checked.report.broker == BrokerState::Starting {
-        let text = format!(
-            "Follow the startup: krescue{} watch",
-            repeated_options(context)
-        );
-        checked.set_step(NextStep::outside(None, text).into());
-    } else if observer.wants_step() {
+    // A commit beyond a log end is a warning, so it can change no other verdict.
+    if checked.report.assessment.verdict == StartVerdict::SafeToStart {
+        checked.add_commits(facts, &plan);
+    }
+    observer.on_partial(&checked)?;
+    if let Some(late) = checked.add_commits(facts, &plan) {
+        observer.on_late(&late)?;
+    }
+    if is_scan {
+        books.name_groups_if_cheap(&mut checked.report.loss, &plan);
+    }
+    if checked.report.broker != BrokerState::Starting && observer.wants_step() {
         let mut advisor = Advisor::new(context, inspection, is_scan.then_some(plan), observer);
         let proposal = advisor.for_broker(facts.situation(&checked.report));
         checked.repairs = advisor.repairs;
         checked.set_step(proposal);
+    }
+    if *checked.report.next_step() == NextStep::NOTHING
+        && let Some(health) = &checked.report.health
+        && let Some(text) = health
+            .step
+            .text(&format!("krescue{}", repeated_options(context)))
+    {
+        checked.set_step(NextStep::outside(None, text).into());
     }
     checked.report.stage = Stage::Complete;
     Ok(checked)
@@ -219,6 +246,39 @@ impl Checked {
     fn set_step(&mut self, proposal: Proposal) {
         self.report.next = Some(proposal.shown);
         self.step = proposal.step;
+    }
+
+    /// Asks the cluster for commits beyond the log ends, once. Returns the new problems, if there are any.
+    fn add_commits(&mut self, facts: &HostFacts<'_>, plan: &RecoveryPlan) -> Option<Vec<Problem>> {
+        let find =
+            || MissingRecords::by_commits(facts.context, facts.inspection, &facts.startup, plan);
+        let found = std::mem::take(&mut self.awaits_commits)
+            .then(find)
+            .filter(|it| !it.problems.is_empty())?;
+        let report = &mut self.report;
+        let at = report.problems.len().saturating_sub(self.skipped);
+        report
+            .problems
+            .splice(at..at, found.problems.iter().cloned());
+        report.loss.merge(found.losses);
+        report.assessment = Assessment::of(&report.problems).with_account(&report.loss);
+        Some(found.problems)
+    }
+
+    /// Adds the problems of partitions in which the check found none. Startup does not meet them, so they are warnings.
+    fn add_verified(&mut self, mut found: Vec<Problem>) {
+        let report = &mut self.report;
+        let is_serious = |it: &&Problem| it.finding.severity > Severity::Routine;
+        let known = report.problems.iter().filter(is_serious);
+        let known: HashSet<_> = known.map(|it| &it.partition).collect();
+        found.retain(|it| is_serious(&it) && !known.contains(&it.partition));
+        for problem in found.iter_mut().filter(|it| !it.finding.survives_startup()) {
+            problem.finding.severity = Severity::Warning;
+        }
+        if !found.is_empty() {
+            report.problems.splice(0..0, found);
+            report.assessment = Assessment::of(&report.problems).with_account(&report.loss);
+        }
     }
 
     /// Completes the problems and the loss account with what `plan` has read, and gives the verdict.
@@ -255,43 +315,26 @@ impl Checked {
         problems.extend(last_copies(context, Some(plan), &loss));
         leadership.settle(problems);
         problems.extend(leadership.problems);
-        if inspection.presence.is_down() {
-            let missing = MissingRecords::find(
-                context,
-                inspection,
-                &facts.startup,
-                Some(plan),
-                self.report.last_stop.as_ref(),
-            );
-            problems.extend(missing.problems);
-            loss.merge(missing.losses);
-        }
+        let missing = MissingRecords::for_verdict(
+            context,
+            inspection,
+            &facts.startup,
+            Some(plan),
+            self.report.last_stop.as_ref(),
+        );
+        self.awaits_commits = missing.awaits_commits;
+        missing.replace_in(problems, &mut loss);
         let skipped = skipped_checks(inspection, reading, &self.by_rules);
         self.skipped = skipped.len();
         problems.extend(skipped);
         loss.merge(leadership.losses);
-        let mut assessment = Assessment::of(problems).with_account(&loss);
-        if reading == Reading::Structure
-            && loss
-                .of_cause(Cause::StartupRecovery)
-                .any(|it| it.other_copies == Copies::Unknown)
-        {
-            assessment.reason += ". The other brokers were not asked for a copy";
+        if reading == Reading::Structure {
+            unscanned::ask_about_losses(facts, plan, &loss, &self.by_rules, problems);
         }
-        self.report.assessment = assessment;
+        self.report.assessment = Assessment::of(problems).with_account(&loss);
         self.report.loss = loss;
         self.report.stage = Stage::Scanned;
     }
-}
-
-/// Returns the size of the partitions in which consumer groups commit.
-fn commit_bytes(plan: &RecoveryPlan) -> u64 {
-    let logs = plan.partitions().filter(|log| {
-        log.topic_partition
-            .as_ref()
-            .is_some_and(|it| it.topic == GROUPS_TOPIC)
-    });
-    logs.map(segment_bytes).sum()
 }
 
 /// Inspects the broker of `earlier` again, and checks its names and sizes.

@@ -28,7 +28,9 @@ use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::options::PartitionRepairs;
-use crate::present::start_verdict::{BATCHES_UNREAD, HALF_SPLIT, Impact, is_unreadable};
+use crate::present::start_verdict::{
+    BATCHES_UNREAD, HALF_SPLIT, Impact, UNFINISHED_JOB, is_unreadable,
+};
 use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::present::text::with_period;
 
@@ -212,7 +214,10 @@ impl Advisor<'_> {
             // The lock is a reason not to start only if its holder is no broker.
             let mut blocking = found.blocking();
             let lock = blocking.find(|it| it.finding.code == FindingCode::LockHeld);
-            return lock.map_or_else(|| NextStep::NOTHING.into(), outside);
+            let step = lock
+                .map(outside)
+                .or_else(|| super::refetch::before_start(found));
+            return step.unwrap_or_else(|| NextStep::NOTHING.into());
         };
         let code = code_name(FindingCode::NoSpace);
         let is_served = matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir));
@@ -406,7 +411,7 @@ impl Advisor<'_> {
             return first;
         }
         let with_rule = |rule| found.problems.iter().find(|it| it.rule == rule);
-        if let Some(problem) = with_rule(FIRST_LEADER) {
+        if let Some(problem) = with_rule(UNFINISHED_JOB).or_else(|| with_rule(FIRST_LEADER)) {
             return outside(problem);
         }
         if let Some(problem) = with_rule(LAST_COPY) {

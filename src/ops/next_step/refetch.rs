@@ -1,10 +1,12 @@
 //! The next step for replicas that lack records although Kafka can load them.
 
+use std::collections::BTreeSet;
+
 use super::host::{Candidate, Situation, outside};
 use super::{Advisor, Proposal};
 use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
-use crate::ops::cluster::missing::OLD_DISK;
+use crate::ops::cluster::missing::{OLD_DISK, REMOVED_MIDDLE};
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::preflight::LogDirFacts;
 use crate::plan::{HandOver, OnLoss};
@@ -12,15 +14,16 @@ use crate::present::findings::code_name;
 use crate::present::leaders::{REMOVED_HEAD, names};
 
 impl Advisor<'_> {
-    /// Sets aside the replicas whose oldest segments were removed.
+    /// Sets aside the replicas whose segments were removed.
     pub(super) fn refetch(&mut self, found: Situation<'_>) -> Option<Candidate> {
         let cluster = self.inspection.cluster()?;
         let blocking = (found.problems.iter()).filter(|it| it.finding.severity >= Severity::Loss);
-        let (removed, others): (Vec<_>, Vec<_>) = blocking.partition(|it| it.rule == REMOVED_HEAD);
+        let (removed, others): (Vec<_>, Vec<_>) =
+            blocking.partition(|it| [REMOVED_HEAD, REMOVED_MIDDLE].contains(&it.rule));
         let partitions = removed
             .iter()
             .filter_map(|it| DirName::parse(it.partition.as_ref()?).partition().cloned());
-        let partitions: Vec<_> = partitions
+        let partitions: BTreeSet<_> = partitions
             .filter(|it| cluster.proof(it).is_some())
             .collect();
         partitions.first()?;
@@ -37,7 +40,7 @@ impl Advisor<'_> {
             // Without a marker, Kafka would scan the last segment of every other partition.
             recovery.hand_over = Some(HandOver::Clean);
         } else {
-            recovery.partitions = partitions;
+            recovery.partitions = partitions.into_iter().collect();
         }
         let step = Box::new(self.step(Request::Recover(recovery)));
         Some(Candidate::Try(
@@ -54,7 +57,8 @@ pub(super) fn before_start(found: Situation<'_>) -> Option<Proposal> {
         .problems
         .iter()
         .filter(|it| !it.finding.next.is_empty());
-    let problem = problems.find(|it| [REMOVED_HEAD, OLD_DISK].contains(&it.rule))?;
+    let problem =
+        problems.find(|it| [REMOVED_HEAD, REMOVED_MIDDLE, OLD_DISK].contains(&it.rule))?;
     let mut proposal = outside(problem);
     proposal.shown.code = Some(match problem.rule {
         OLD_DISK => OLD_DISK.to_owned(),

@@ -2,17 +2,20 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::engine::CommitReach;
+use crate::engine::{CommitReach, PlanStore, damaged_partitions, list_jobs};
 use crate::format::file_name::DirName;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
+use crate::ops::cluster::missing::MissingRecords;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
 use crate::ops::retention::{HostLogs, Unsure};
 use crate::plan::cleanup::GroupCommits;
-use crate::plan::loss::{Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked};
+use crate::plan::loss::{
+    Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes,
+};
 use crate::plan::retention::{WhatIf, WhatIfScope};
 use crate::plan::{PlanKind, RecoveryPlan, StopState};
 use crate::terms::{Offset, TopicPartition};
@@ -22,6 +25,9 @@ use super::inventory::Inventory;
 
 /// The topic in which share groups keep their positions.
 const SHARE_STATE_TOPIC: &str = "__share_group_state";
+
+/// How many of the last jobs are searched for a cut that looks like lost writes.
+const MAX_JOBS: usize = 16;
 
 /// How much an account may read beyond the plan and the facts that it is given.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -40,10 +46,14 @@ pub(crate) struct DiskReading {
 }
 
 impl DiskReading {
-    pub(crate) fn of(context: &Context, inspection: &Inspection) -> Self {
+    pub(crate) fn of(context: &Context, inspection: &Inspection, plan: &RecoveryPlan) -> Self {
         let facts = startup_facts(context, inspection, Ports::Leave);
+        let lost = (plan.act == PlanKind::Recover && inspection.presence.is_down())
+            .then(|| MissingRecords::of_old_dirs(context, inspection, &facts, plan));
+        let mut inventory = Inventory::replacing(inspection, facts);
+        inventory.missing.extend(lost.into_iter().flatten());
         Self {
-            inventory: Inventory::replacing(inspection, facts),
+            inventory,
             logs: None,
         }
     }
@@ -62,7 +72,14 @@ impl DiskReading {
         };
         let mut account =
             books.account_with(Some(plan), Outlook::AfterPlan, Effort::Full, self.logs);
-        books.name_groups(&mut account, Some(plan));
+        if plan.act == PlanKind::CleanUp {
+            account.merge(books.cuts_after(plan).unwrap_or_default());
+        }
+        if account.deleted_by_plan().next().is_some() {
+            books.name_groups(&mut account, Some(plan));
+        } else {
+            books.name_groups_if_cheap(&mut account, plan);
+        }
         account
     }
 }
@@ -102,6 +119,9 @@ impl Books<'_> {
         if let Some(plan) = plan.filter(|_| !account.unchecked.contains(&Unchecked::Batches)) {
             account.unchecked.extend(limits_of_scan(plan));
         }
+        if plan.and_then(|it| self.jobs_explain_signs(it)) == Some(true) {
+            account.unchecked.remove(&Unchecked::LostWrites);
+        }
         account.merge(self.inventory.missing.iter().cloned());
         let replicated: Vec<_> = self.inventory.replicated.iter().collect();
         if !replicated.is_empty() {
@@ -131,6 +151,52 @@ impl Books<'_> {
             Err(_) => account.unchecked.extend([Unchecked::Retention]),
         }
         account
+    }
+
+    /// Adds the consumer groups for a check or a lossless plan, unless their commits take long to read.
+    pub(crate) fn name_groups_if_cheap(&self, account: &mut LossAccount, plan: &RecoveryPlan) {
+        if !account.entries.is_empty()
+            && CommitReach::is_cheap(self.inspection.disk(), &self.inspection.log_dirs)
+        {
+            self.name_groups(account, Some(plan));
+        } else {
+            account.name_groups(&GroupCommits::skipped(), false, |_| None);
+        }
+    }
+
+    /// Checks whether each sign of lost writes was left by a job that saw none before it ran.
+    fn jobs_explain_signs(&self, plan: &RecoveryPlan) -> Option<bool> {
+        let mut signs: Vec<_> = signs_of_lost_writes(plan).collect();
+        let state_dir = signs.first().and(self.context.settings.state_dir.as_ref());
+        let store = PlanStore::new(&state_dir?.value);
+        let jobs = list_jobs(&state_dir?.value).ok()?.into_iter().rev();
+        let applied = jobs.filter_map(|job| store.find(&job.spec.plan).ok());
+        Some(applied.take(MAX_JOBS).any(|then| {
+            let unchecked = store.loss_of(&then).unchecked;
+            let dirs = then.plan.log_dirs.iter();
+            for dir in dirs.filter(|it| self.inspection.log_dirs.contains(&it.path)) {
+                signs.retain(|it| {
+                    unchecked.contains(&Unchecked::LostWrites) || !dir.explains_sign(it)
+                });
+            }
+            signs.is_empty()
+        }))
+    }
+
+    /// Returns what startup cuts at recorded damage that `cleanup` leaves in place. It scans no segment.
+    fn cuts_after(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
+        let mut spec = self.inspection.structure_spec(self.context);
+        let mut damaged = damaged_partitions(spec.damage_state_dir.as_ref()?);
+        for dropped in cleanup.partitions().filter(|it| it.drops_replica()) {
+            damaged.retain(|it| Some(it) != dropped.topic_partition.as_ref());
+        }
+        spec.selection = Some((!damaged.is_empty()).then_some(damaged)?);
+        let listed = self.inspection.start_plan(spec).ok()?.join().ok()?.plan;
+        let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.inspection.holders());
+        let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
+        let cuts = known.of_cause(Cause::StartupRecovery);
+        let left = cuts.filter(|it| it.first_offset >= starts.get(&*it.partition).copied());
+        Some(left.cloned().collect())
     }
 
     /// Adds the consumer groups that notice the losses. It reads no commit for records that have a proved copy, or for

@@ -208,7 +208,11 @@ impl Draft {
         inspection: &Inspection,
     ) -> Result<Prepared, OpError> {
         let loss = (self.loss).unwrap_or_else(|| {
-            DiskReading::of(context, inspection).account_after(context, inspection, &self.made.plan)
+            DiskReading::of(context, inspection, &self.made.plan).account_after(
+                context,
+                inspection,
+                &self.made.plan,
+            )
         });
         let kept = if self.is_preview {
             PreparedPlan::shown(self.made)

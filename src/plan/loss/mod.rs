@@ -5,6 +5,7 @@
 
 mod accepted;
 mod holders;
+mod lost_writes;
 mod of_admin;
 mod of_finding;
 mod of_plan;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::accepted::{ACCEPTED_LOSSES, AcceptedKind, AcceptedLoss, AcceptedLosses};
 pub(crate) use self::holders::Holders;
+pub(crate) use self::lost_writes::signs_of_lost_writes;
 pub(crate) use self::of_admin::DeletedHead;
 pub(crate) use self::of_finding::has_lost_tail;
 pub(crate) use self::of_plan::Outlook;
@@ -60,6 +62,9 @@ pub(crate) struct LossEntry {
     /// Whether every replica deletes the records, as after a change to the running cluster.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) on_all_replicas: bool,
+    /// Whether the leader has records of the range, which Kafka does not fetch again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) on_leader: bool,
     /// The replicas that free no space, although the others delete the records.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) offline_replicas: Vec<OfflineReplica>,
@@ -280,6 +285,7 @@ impl LossEntry {
             groups_complete: false,
             accepted: false,
             on_all_replicas: false,
+            on_leader: false,
             offline_replicas: Vec::new(),
             open_transaction: None,
         }
@@ -349,6 +355,7 @@ impl LossAccount {
                 .any(|it| {
                     // Records that are past retention are no data loss, so their entry must not hide one.
                     (it.state != RecordState::Expired || new.state == RecordState::Expired)
+                        && (new.cause != Cause::OtherBrokers || it.cause == new.cause)
                         && it.first_offset.is_some()
                         && it.first_offset <= new.first_offset
                         && it.last_offset.is_none_or(|last| {

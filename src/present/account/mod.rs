@@ -312,7 +312,9 @@ fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
     let with = |copies: Copies| -> Vec<&LossEntry> {
         let matching = weighed(account).filter(|it| it.other_copies == copies);
         let is_said = |it: &&LossEntry| {
-            it.on_all_replicas || copies == Copies::None && spreading.contains(&*it.partition)
+            it.on_all_replicas
+                || it.on_leader
+                || copies == Copies::None && spreading.contains(&*it.partition)
         };
         matching.filter(|it| !is_said(it)).collect()
     };
@@ -321,6 +323,7 @@ fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
         with(Copies::Unknown),
         with(Copies::Proved),
     );
+    let on_leader: Vec<_> = weighed(account).filter(|it| it.on_leader).collect();
     let everywhere: Vec<_> = weighed(account).filter(|it| it.on_all_replicas).collect();
     let sentence = |entries: &[&LossEntry], text: fn(String) -> String| {
         (!entries.is_empty()).then(|| text(partitions_of(entries)))
@@ -334,6 +337,9 @@ fn copies_lines(account: &LossAccount) -> Vec<PlanLine> {
         }),
         sentence(&unknown, |of| {
             format!("It is unknown whether another replica of {of} has them.")
+        }),
+        sentence(&on_leader, |of| {
+            format!("The leader of {of} has records of this range, but Kafka does not fetch them.")
         }),
         sentence(&spread, |of| {
             format!(

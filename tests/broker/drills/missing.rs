@@ -61,4 +61,18 @@ drill!(restored_snapshot, Three, Gap, [], |scene| {
     scene
         .faults
         .push("node 2: restored from a snapshot".to_owned());
+
+    // A recovery removes the marker with the broker epoch, or leaves an empty one.
+    for more in [&[][..], &["--hand-over", "clean"]] {
+        krescue(
+            &mut scene.cluster,
+            &[&["recover", "--apply", "--yes-to-all"], more].concat(),
+        );
+        let lines = krescue(&mut scene.cluster, &["preflight"]).lines;
+        assert_eq!(
+            lines.last().unwrap()["verdict"],
+            "do_not_start",
+            "{lines:?}"
+        );
+    }
 });

@@ -7,8 +7,10 @@ use std::time::{Duration, SystemTime};
 
 use serde_json::{Value, json};
 
+use super::controller::Controller;
 use super::leaders::assign;
 use super::scripted::{Scripted, int, list, long, metadata_batch};
+use crate::support::lock::hold_lock_as_broker;
 use crate::support::program::run;
 
 const MARKER: &str = "d1/.kafka_cleanshutdown";
@@ -24,9 +26,12 @@ fn follower() -> Scripted {
 }
 
 fn without_head() -> Scripted {
-    let cluster = follower();
+    without(follower(), 0)
+}
+
+fn without(cluster: Scripted, base: i64) -> Scripted {
     for suffix in ["log", "index", "timeindex"] {
-        fs::remove_file(cluster.tree.t0(0, suffix)).unwrap();
+        fs::remove_file(cluster.tree.path(&format!("d1/t-0/{base:020}.{suffix}"))).unwrap();
     }
     cluster
 }
@@ -225,6 +230,10 @@ fn a_commit_beyond_the_end_of_an_old_disk_needs_an_acceptance() {
     let entry = &preflight(&cluster)["loss_account"]["entries"][0];
     let lost = ["first_offset", "records", "count"].map(|it| &entry[it]);
     assert_eq!(json!(lost), json!([4000, 700, "at_least"]));
+    assert_eq!(
+        cluster.run("recover --json").summary()["loss_account"]["entries"][0]["records"],
+        700
+    );
     follow(&cluster, "accept-loss");
 }
 
@@ -271,8 +280,155 @@ fn a_server_log_that_continues_after_the_last_write_shows_an_old_disk() {
              {at} [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)\n\
              {at} Terminating process due to signal SIGTERM (org.apache.kafka.common.utils.LoggingSignalHandler)\n"
         ));
-        let line = "--config config/server.properties --kafka-version 4.4.0 preflight --json";
-        let summary = run(&tree.path("."), &line.split(' ').collect::<Vec<_>>()).summary();
-        assert_eq!(summary["next_code"] == "old_disk", is_old, "{summary}");
+        let ask = |command: &str| {
+            let line =
+                format!("--config config/server.properties --kafka-version 4.4.0 {command} --json");
+            run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
+        };
+        for earlier in [
+            "status",
+            "recover --apply --yes-to-all",
+            "recover --hand-over clean --apply --yes-to-all",
+        ] {
+            ask(earlier);
+            let summary = ask("preflight").summary();
+            assert_eq!(
+                summary["next_code"] == "old_disk",
+                is_old,
+                "{earlier}: {summary}"
+            );
+        }
+    }
+}
+
+#[test]
+fn commits_are_asked_once_and_after_a_verdict_that_they_cannot_change() {
+    let cluster = sole_replica();
+    cluster.script().commits = vec![("billing", 4001)];
+    fs::remove_file(cluster.tree.t0(1000, "index")).unwrap();
+    let traced = std::process::Command::new("strace")
+        .args("-f -s300 -e trace=write,writev,sendto -o calls".split(' '))
+        .arg(env!("CARGO_BIN_EXE_krescue"))
+        .args(
+            "--state-dir state --config server.properties --kafka-version 4.4.0 preflight"
+                .split(' '),
+        )
+        .current_dir(cluster.tree.path("."))
+        .output();
+    if traced.is_err() {
+        crate::support::skip::skip("strace");
+        return;
+    }
+    let calls = fs::read_to_string(cluster.tree.path("calls")).unwrap();
+    let (before, after) = calls.split_once("START WITH CARE").expect(&calls);
+    let requests = |part: &str| {
+        part.lines()
+            .filter(|it| it.contains("billing") && !it.contains("(1,"))
+            .count()
+    };
+    assert_eq!([before, after].map(requests), [0, 1], "{calls}");
+    assert!(after.contains("[end_below_high_watermark]"), "{calls}");
+}
+
+#[test]
+fn status_asks_the_leader_only_before_it_would_forbid_the_start() {
+    for (epoch_end, verdict) in [
+        (Some(4000), "start_with_care"),
+        (Some(3000), "do_not_start"),
+        (None, "do_not_start"),
+    ] {
+        let cluster = follower();
+        cluster.script().epoch_end = epoch_end;
+        cluster.run("status");
+        assert_eq!(cluster.script().reads, 0);
+        cluster
+            .tree
+            .edit(&cluster.tree.t0(3000, "log"), |log| log[5000] ^= 1);
+        for earlier in ["preflight", "recover", "recover --like-kafka"] {
+            cluster.run(earlier);
+            for line in [
+                "status --json",
+                "preflight --structure --json",
+                "preflight --json",
+            ] {
+                let last = cluster.run(line).lines().pop().unwrap();
+                assert_eq!(last["verdict"], verdict, "{earlier}, {line}: {last}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_gap_forbids_the_start_only_if_the_leader_has_records_in_it() {
+    for (next_on_leader, is_cleaned, is_lost) in [
+        (1000, false, true),
+        (2000, false, false),
+        (1000, true, false),
+    ] {
+        let cluster = without(follower(), 1000);
+        cluster.script().controller = Some(Controller {
+            batch: Some(metadata_batch(next_on_leader, b"v")),
+            ..Controller::default()
+        });
+        if is_cleaned {
+            cluster
+                .tree
+                .write("d1/cleaner-offset-checkpoint", "0\n1\nt 0 3000\n");
+        }
+        let out = cluster.run("preflight").out;
+        assert_eq!(out.contains("DO NOT START"), is_lost, "{out}");
+        if is_lost {
+            assert!(out.contains("The leader of t-0 has"), "{out}");
+            assert_eq!(out.matches("[segment_missing]").count(), 1, "{out}");
+            follow(&cluster, "recover");
+            assert!(!cluster.tree.t0(0, "log").exists());
+        }
+    }
+}
+
+#[test]
+fn a_removed_segment_whose_indexes_remain_is_counted_once() {
+    let cluster = follower();
+    fs::remove_file(cluster.tree.t0(0, "log")).unwrap();
+    let out = cluster.run("preflight").out;
+    assert!(out.contains("replicas lose up to 1,000 records"), "{out}");
+    assert_eq!(out.matches("[segment_missing]").count(), 1, "{out}");
+}
+
+#[test]
+fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment() {
+    let (sole, running) = (without(sole_replica(), 0), without_head());
+    let id = krescue::terms::Uuid::parse(running.script().topic_id)
+        .unwrap()
+        .0;
+    let led_by_3 = [vec![1, 5, 0], int(0), id.to_vec(), vec![1, 1, 4], int(3)].concat();
+    append(
+        &running,
+        "d1/__cluster_metadata-0/00000000000000000000.log",
+        &metadata_batch(5, &led_by_3),
+    );
+    let _lock = hold_lock_as_broker(&running.tree.path("d1"));
+    let out = running.run("status").out;
+    assert!(
+        out.contains("DEGRADED") && out.contains("Stop the"),
+        "{out}"
+    );
+    for cluster in [&sole, &running] {
+        assert_eq!(severity(cluster, "preflight", "segment_missing"), "warning");
+        cluster.tree.write(EPOCHS, "0\n1\n0 1000\n");
+        assert!(severity(cluster, "preflight", "segment_missing").is_null());
+    }
+}
+
+#[test]
+fn a_follower_with_more_of_this_leaders_records_shows_lost_writes() {
+    for (epoch_end, is_short) in [(4000, false), (4500, true)] {
+        let cluster = follower();
+        cluster.script().epoch_end = Some(epoch_end);
+        fs::create_dir(cluster.tree.path("d1/solo-0")).unwrap();
+        let active = File::open(cluster.tree.t0(3000, "log")).unwrap();
+        active.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        let out = cluster.run("preflight --json").out;
+        assert_eq!(out.contains("solo-0 can be lost"), is_short, "{out}");
     }
 }

@@ -3,25 +3,21 @@
 //! A follower never fetches below its own end, so such a replica rejoins the ISR as it is. Once it leads, the others
 //! adopt its log start offset. When Kafka deletes segments, it also moves the first leader epoch, which `rm` does not.
 
-use std::collections::{BTreeMap, HashMap};
-use std::time::Duration;
+use std::collections::BTreeMap;
 
 use tokio::time::timeout;
 
-use super::{Host, MissingRecords, Replica};
+use super::{Host, MissingRecords, Replica, TIMEOUT};
 use crate::client::OffsetSpec;
 use crate::format::file_name::{FileKind, LOG_START_CHECKPOINT, segment_file_name};
-use crate::format::offset_checkpoint::OffsetCheckpoint;
+
 use crate::log::{FindingCode, Severity};
-use crate::ops::offline::repeated_options;
+
 use crate::ops::retention::EffectiveConfig;
 use crate::plan::loss::{Cause, Copies, LossEntry, RecordState};
-use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::leaders::{self, REMOVED_HEAD};
+use crate::plan::preflight::{PartitionFacts, Problem, StartupEffect};
+use crate::present::leaders::REMOVED_HEAD;
 use crate::terms::{Offset, TopicPartition};
-
-/// The time for all requests about retention.
-const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The offsets `first..end`, which a replica lacks before its first segment.
 struct Head<'a> {
@@ -39,27 +35,15 @@ struct Head<'a> {
 }
 
 pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut MissingRecords) {
-    let inspection = host.inspection;
-    let config = EffectiveConfig::new(
-        &inspection.candidate,
-        &inspection.topics,
-        Some(host.id),
-        host.facts.version,
-    );
-    let starts = host.facts.dirs.iter().filter_map(|dir| {
-        let checkpoint = (dir.checkpoints.iter()).find(|it| it.name == LOG_START_CHECKPOINT)?;
-        Some((
-            &dir.path,
-            OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()?,
-        ))
-    });
-    let starts: HashMap<_, _> = starts.collect();
+    let (config, starts) = (host.config(), host.checkpoints(LOG_START_CHECKPOINT));
+    let is_down = host.inspection.presence.is_down();
     let heads = replicas
         .iter()
-        .filter(|it| it.assigned.len() > 1)
+        // Under a running leader, the other replicas have deleted the records already.
+        .filter(|it| is_down || it.assigned.len() > 1 && it.leader != Some(host.id))
         .filter_map(|it| {
             let start = starts
-                .get(&it.dir.path)
+                .get(it.dir.path.as_path())
                 .and_then(|all| all.get(it.partition));
             Head::of(host, it, start.unwrap_or_default(), &config)
         });
@@ -71,9 +55,10 @@ pub(super) fn report(host: &Host<'_>, replicas: &[Replica<'_>], found: &mut Miss
             (_, Some(answer)) => answer.is_some_and(|it| it < head.end),
             (Some(since), None) => head.is_removed && head.written_before >= since,
         };
-        if is_kept {
+        if is_kept && (is_down || head.is_removed && host.image().is_some()) {
+            found.replace_gap(head.replica, head.first);
             found.problems.push(head.problem(host));
-            found.losses.extend(head.losses());
+            found.losses.extend(head.losses().filter(|_| is_down));
         }
     }
 }
@@ -123,7 +108,7 @@ impl<'a> Head<'a> {
             .inspection
             .cluster()
             .and_then(|it| it.leaders.get(replica.partition));
-        let recorded = replica.epochs().first().map(|it| it.start_offset);
+        let recorded = super::epochs(replica.log).first().map(|it| it.start_offset);
         let first = leader
             .map(|it| it.local_start)
             .or(recorded)?
@@ -134,7 +119,7 @@ impl<'a> Head<'a> {
         let is_removed = recorded.is_some_and(|it| it < end);
         let (settings, invalid) = config.of(&replica.partition.topic);
         let is_known =
-            invalid.is_none() && config.has_server_properties() && host.facts.image.is_some();
+            invalid.is_none() && config.has_server_properties() && host.image().is_some();
         let policy = settings.cleanup_policy.value;
         let limit = |value: i64| (is_known && policy.deletes() && value >= 0).then_some(value);
         let is_over_size = limit(settings.retention_bytes.value)
@@ -156,53 +141,50 @@ impl<'a> Head<'a> {
     }
 
     fn problem(&self, host: &Host<'_>) -> Problem {
-        let Replica {
-            dir,
-            partition,
-            assigned,
-            ..
-        } = self.replica;
         let (first, last) = (self.first, self.end.plus(-1));
         let holder = self.leader.map_or_else(String::new, |id| {
             format!(", which the leader, broker {id}, has")
         });
-        let text = format!(
-            "The oldest segments are missing: offsets {first} to {last}{holder}. Kafka does not fetch them again. Once \
-             this broker leads, the other replicas delete them too."
-        );
-        let options = repeated_options(host.context);
-        let next = match host.inspection.cluster().map(|it| it.proof(partition)) {
-            Some(Some(_)) => format!(
-                "Refetch the replica: krescue{options} recover --decide {partition}=set-aside"
-            ),
-            Some(None) if self.leader.is_some() => {
-                "Check again once this broker is out of the ISR, or copy the missing \
-                 segments from another replica."
-                    .to_owned()
-            }
-            _ => format!(
-                "Start {} first, then check with krescue{options} preflight whether the leader has the oldest records.",
-                leaders::brokers(assigned.iter().copied().filter(|id| *id != host.id))
-            ),
+        let (rule, effect, next) = if self.replica.assigned.len() > 1 {
+            let effect = "Kafka does not fetch them again. Once this broker leads, the other replicas delete them too";
+            (REMOVED_HEAD, effect, host.refetch_advice(self.replica))
+        } else {
+            let next = "Restore the segments from a backup if there is one.";
+            (
+                "removed_only_head",
+                "Kafka did not delete them, and there is no other replica",
+                next.to_owned(),
+            )
         };
-        let is_certain = self.is_removed && self.leader.is_some();
+        let text = format!(
+            "The oldest segments are missing: offsets {first} to {last}{holder}. {effect}."
+        );
+        let is_certain =
+            self.is_removed && self.leader.is_some() && host.inspection.presence.is_down();
         let mut problem = Problem::new(FindingCode::SegmentMissing, StartupEffect::Nothing, text)
             .severity(if is_certain {
                 Severity::Loss
             } else {
                 Severity::Warning
             })
-            .dir(&dir.path)
+            .dir(&self.replica.dir.path)
             .partition(&self.replica.log.dir_name)
             .next(next);
-        (problem.rule, problem.finding.offset) = (REMOVED_HEAD, Some(first));
+        (problem.rule, problem.finding.offset) = (rule, Some(first));
         problem
     }
 
-    fn losses(&self) -> [LossEntry; 2] {
+    fn losses(&self) -> impl Iterator<Item = LossEntry> {
         let range = (Some(self.first), Some(self.end));
-        [Cause::AlreadyLost, Cause::OtherBrokers].map(|cause| LossEntry {
-            other_copies: self.leader.map_or(Copies::Unknown, |_| Copies::None),
+        let has_others = self.replica.assigned.len() > 1;
+        let causes =
+            std::iter::once(Cause::AlreadyLost).chain(has_others.then_some(Cause::OtherBrokers));
+        causes.map(move |cause| LossEntry {
+            other_copies: if has_others && self.leader.is_none() {
+                Copies::Unknown
+            } else {
+                Copies::None
+            },
             ..LossEntry::new(
                 &self.replica.log.dir_name,
                 range,
@@ -218,4 +200,13 @@ fn is_being_replaced(replica: &Replica<'_>, base: Offset) -> bool {
     let first = segment_file_name(base, FileKind::Log);
     let mut earlier = replica.log.entries.iter().take_while(|it| it.name < first);
     earlier.any(|it| it.name.ends_with(".log.swap"))
+}
+
+/// Checks whether the leader epochs of a topic's log begin before its first segment.
+pub(super) fn is_suspect(log: &PartitionFacts) -> bool {
+    let base = log.segments().first().map(|it| it.base_offset);
+    !log.parsed.is_cluster_metadata()
+        && super::epochs(log)
+            .first()
+            .is_some_and(|it| Some(it.start_offset) < base)
 }

@@ -1,21 +1,39 @@
-//! Finds the records that a stopped broker lacks although Kafka loads its files without an error.
+//! Finds the records that a broker lacks although Kafka loads its files without an error.
 
 mod commits;
 mod head;
+mod middle;
 mod old_disk;
+mod own_writes;
 
-use crate::format::file_name::DirName;
+use std::collections::HashMap;
+use std::path::Path;
+use std::time::Duration;
+
+use crate::cluster::MetadataImage;
+use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::log::FindingCode;
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::offline::repeated_options;
+use crate::ops::retention::EffectiveConfig;
+use crate::ops::startup::last_stop::problems_and_last_stop;
 use crate::plan::RecoveryPlan;
-use crate::plan::loss::LossEntry;
+use crate::plan::loss::{LossAccount, LossEntry};
 use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupFacts};
+use crate::present::leaders::brokers;
 use crate::present::startup::last_stop::LastStop;
-use crate::terms::{LeaderEpoch, TopicPartition};
+use crate::terms::{LeaderEpoch, Offset, TopicPartition};
 
 /// The rule that reports a log dir which is older than the broker's last run.
 pub(crate) const OLD_DISK: &str = "old_disk";
+/// The rule that reports a gap between two segments which another replica may not have.
+pub(crate) const REMOVED_MIDDLE: &str = "removed_middle";
+
+/// The time for all requests of one kind.
+const TIMEOUT: Duration = Duration::from_secs(4);
 
 /// The part of a report that comes from comparing the disk with the cluster.
 #[derive(Debug, Default)]
@@ -24,9 +42,11 @@ pub(crate) struct MissingRecords {
     pub(crate) losses: Vec<LossEntry>,
     /// Whether [`Self::by_commits`] has yet to run.
     pub(crate) awaits_commits: bool,
+    /// The partition and the file of each warning about a gap that `problems` explains better.
+    replaced: Vec<(String, String)>,
 }
 
-/// A stopped broker.
+/// The broker of this host.
 struct Host<'a> {
     id: i32,
     context: &'a Context,
@@ -41,6 +61,7 @@ struct Replica<'a> {
     partition: &'a TopicPartition,
     assigned: &'a [i32],
     isr: &'a [i32],
+    leader: Option<i32>,
     leader_epoch: Option<LeaderEpoch>,
 }
 
@@ -70,15 +91,55 @@ impl MissingRecords {
         plan: Option<&RecoveryPlan>,
         last_stop: Option<&LastStop>,
     ) -> Self {
+        if !inspection.presence.is_down() {
+            return Self::while_running(context, inspection, facts).unwrap_or_default();
+        }
         Self::search(context, inspection, facts, |host, replicas, found| {
             head::report(host, replicas, found);
+            middle::report(host, replicas, found);
             let old = old_disk::report(host, replicas, last_stop, found);
             if old.is_empty() {
+                let dirs = facts.dirs.iter();
+                found
+                    .problems
+                    .extend(dirs.filter_map(|dir| own_writes::problem(host, dir, replicas, plan?)));
                 found.awaits_commits = inspection.has_cluster_answer();
             } else if let Some(plan) = plan {
                 commits::report(host, replicas, plan, &old, found);
             }
         })
+    }
+
+    /// Finds the followers without their oldest segments. It reads the metadata log only on a suspicion.
+    fn while_running(
+        context: &Context,
+        inspection: &Inspection,
+        facts: &StartupFacts,
+    ) -> Option<Self> {
+        facts
+            .dirs
+            .iter()
+            .flat_map(LogDirFacts::logs)
+            .find(|log| head::is_suspect(log))?;
+        let search = |it: &Inspection| {
+            Self::search(context, it, facts, |host, replicas, found| {
+                head::report(host, replicas, found)
+            })
+        };
+        if inspection.topics.image.is_some() {
+            return Some(search(inspection));
+        }
+        let mut read = Inspection::of_any_state(
+            context,
+            inspection.candidate.clone(),
+            ReadWhileRunning::StructureOnly,
+        )
+        .ok()?;
+        read.read_metadata(context).ok()?;
+        if inspection.has_cluster_answer() {
+            read.ask_cluster(context);
+        }
+        Some(search(&read))
     }
 
     /// Warns of the commits beyond a log end, where no log dir is known to be old.
@@ -93,6 +154,52 @@ impl MissingRecords {
         })
     }
 
+    /// Returns the log ends that old log dirs have lost. No recovery brings them back.
+    pub(crate) fn of_old_dirs(
+        context: &Context,
+        inspection: &Inspection,
+        facts: &StartupFacts,
+        plan: &RecoveryPlan,
+    ) -> Vec<LossEntry> {
+        let found = Self::search(context, inspection, facts, |host, replicas, found| {
+            let last_stop = problems_and_last_stop(context, inspection, facts).1;
+            let old = old_disk::report(host, replicas, last_stop.as_ref(), found);
+            if !old.is_empty() {
+                commits::report(host, replicas, plan, &old, found);
+            }
+        });
+        found.losses
+    }
+
+    /// Adds the results to a report, in place of what the files alone say about the same offsets.
+    pub(crate) fn replace_in(self, problems: &mut Vec<Problem>, loss: &mut LossAccount) {
+        problems.retain(|it| {
+            let place = it.partition.as_ref().zip(it.finding.file.as_ref());
+            it.finding.code != FindingCode::SegmentMissing
+                || !self
+                    .replaced
+                    .iter()
+                    .any(|(name, file)| place == Some((name, file)))
+        });
+        problems.extend(self.problems);
+        let key = |it: &LossEntry| (it.cause, it.state, it.last_offset);
+        loss.entries.retain(|old| {
+            old.last_offset.is_none()
+                || !self
+                    .losses
+                    .iter()
+                    .any(|new| key(new) == key(old) && new.partition == old.partition)
+        });
+        loss.merge(self.losses);
+    }
+
+    fn replace_gap(&mut self, replica: &Replica<'_>, segment: Offset) {
+        self.replaced.push((
+            replica.log.dir_name.clone(),
+            segment_file_name(segment, FileKind::Log),
+        ));
+    }
+
     fn search(
         context: &Context,
         inspection: &Inspection,
@@ -102,7 +209,7 @@ impl MissingRecords {
         let mut found = Self::default();
         let Some(id) = inspection
             .node_id()
-            .filter(|_| inspection.presence.is_down())
+            .filter(|_| inspection.presence.is_down() || inspection.presence.is_running())
         else {
             return found;
         };
@@ -127,16 +234,22 @@ impl<'a> Host<'a> {
         let DirName::Normal(partition) = &log.parsed else {
             return None;
         };
-        let (topic_id, assigned, isr, leader_epoch) =
+        let (topic_id, assigned, isr, leader, leader_epoch) =
             if let Some(cluster) = self.inspection.cluster() {
                 let it = cluster.metadata.partitions.get(partition)?;
                 let id = cluster.metadata.topic_ids.get(&partition.topic).copied();
-                (id, &*it.replicas, &*it.isr, it.leader_epoch)
+                (id, &*it.replicas, &*it.isr, it.leader, it.leader_epoch)
             } else {
-                let image = self.facts.image.as_ref()?;
+                let image = self.image()?;
                 let it = image.partition(partition)?;
                 let id = image.topic(&partition.topic)?.assigned_id();
-                (id, &*it.replicas, &*it.isr, Some(it.leader_epoch))
+                (
+                    id,
+                    &*it.replicas,
+                    &*it.isr,
+                    it.leader,
+                    Some(it.leader_epoch),
+                )
             };
         let ours = log.topic_id();
         let is_same_topic = ours.zip(topic_id).is_none_or(|(ours, id)| ours == id);
@@ -146,8 +259,51 @@ impl<'a> Host<'a> {
             partition,
             assigned,
             isr,
+            leader,
             leader_epoch,
         })
+    }
+
+    fn image(&self) -> Option<&'a MetadataImage> {
+        let topics = &self.inspection.topics;
+        let is_usable = self.inspection.presence.is_running() && topics.damage.is_none();
+        self.facts
+            .image
+            .as_deref()
+            .or(topics.image.as_deref().filter(|_| is_usable))
+    }
+
+    fn config(&self) -> EffectiveConfig {
+        let Inspection {
+            candidate, topics, ..
+        } = self.inspection;
+        EffectiveConfig::new(candidate, topics, Some(self.id), self.facts.version)
+    }
+
+    /// Returns the checkpoint file `name` of each log dir.
+    fn checkpoints(&self, name: &str) -> HashMap<&'a Path, OffsetCheckpoint> {
+        let parsed = self.facts.dirs.iter().filter_map(|dir| {
+            let bytes = dir
+                .checkpoints
+                .iter()
+                .find(|it| it.name == name)?
+                .file
+                .bytes()?;
+            Some((dir.path.as_path(), OffsetCheckpoint::parse(bytes).ok()?))
+        });
+        parsed.collect()
+    }
+
+    /// Returns how a replica gets back the records that Kafka does not fetch again.
+    fn refetch_advice(&self, replica: &Replica<'_>) -> String {
+        let (options, partition) = (repeated_options(self.context), replica.partition);
+        match self.inspection.cluster() {
+_ if self.inspection.presence.is_running() => format!("Stop the broker before it becomes leader, then run krescue{options} preflight."),
+Some(it) if it.proof(partition).is_some() => format!("Refetch the replica: krescue{options} recover --decide {partition}=set-aside"),
+Some(it) if it.leaders.contains_key(partition) => "Check again once this broker is out of the ISR, or copy the missing segments from another replica.".to_owned(),
+_ => format!("Start {} first, then check with krescue{options} preflight whether the leader has the missing records.",
+brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))),
+}
     }
 
     /// Checks whether no other broker is in sync, so that Kafka may continue the log from this replica's end.
@@ -156,9 +312,7 @@ impl<'a> Host<'a> {
     }
 }
 
-impl Replica<'_> {
-    fn epochs(&self) -> Vec<EpochEntry> {
-        let parsed = self.log.epochs.bytes().map(leader_epoch_checkpoint::parse);
-        parsed.and_then(Result::ok).unwrap_or_default()
-    }
+fn epochs(log: &PartitionFacts) -> Vec<EpochEntry> {
+    let parsed = log.epochs.bytes().map(leader_epoch_checkpoint::parse);
+    parsed.and_then(Result::ok).unwrap_or_default()
 }

@@ -116,15 +116,21 @@ fn has_led_since(host: &Host<'_>, held: &[&Replica<'_>], is_marked: bool) -> boo
         .filter(|it| host.is_last_in_sync(it))
         .filter_map(|it| {
             let stored = image.and_then(|image| image.partition(it.partition));
-            let known = (it.epochs().last().map(|last| last.epoch))
-                .max(stored.map(|it| it.leader_epoch))?;
-            Some(it.leader_epoch?.0.saturating_sub(known.0))
+            // An epoch without a leader is the one that the stop began.
+            let led = stored.map(|it| it.leader_epoch.0.saturating_sub(it.leader.is_none().into()));
+            let known = super::epochs(it.log)
+                .last()
+                .map(|last| last.epoch.0)
+                .max(led)?;
+            Some(it.leader_epoch?.0.saturating_sub(known))
         });
     lags.min() >= Some(EPOCHS_TO_NEXT_STOP)
 }
 
 fn unwritten(host: &Host<'_>, dir: &LogDirFacts, stop: &LastStop) -> Option<Age> {
     let (until, marker) = (stop.served_until?, dir.entry(CLEAN_SHUTDOWN_MARKER));
+    // A later marker without an epoch can be from a recovery.
+    let marker = marker.filter(|it| it.len > 0 || it.mtime_ns / 1_000_000 < until.0);
     let checkpoint = dir.entry(HIGH_WATERMARK_CHECKPOINT)?;
     let since = Timestamp(checkpoint.mtime_ns.max(marker.map_or(0, |it| it.mtime_ns)) / 1_000_000);
     let properties = &host.inspection.candidate.broker.properties;

@@ -38,6 +38,8 @@ pub(super) struct Controller {
     /// The leader epochs of brokers 2 and 3, each with its first offset.
     pub(super) epochs: [Vec<(i32, i64)>; 2],
     pub(super) fetch_error: i16,
+    /// The batch that every fetch returns. It is shorter than 127 bytes.
+    pub(super) batch: Option<Vec<u8>>,
     /// The first offset of a transaction that is open on both brokers.
     pub(super) open_transaction: Option<i64>,
     pub(super) producers_error: i16,
@@ -53,6 +55,15 @@ pub(super) fn answer(script: &mut Script, id: i32, key: i16, request: &[u8]) -> 
     let result = |code| of_t(fields![int(0), short(code), [0]]);
     let controller = script.controller.as_ref().unwrap();
     match key {
+        FETCH if let Some(batch) = &controller.batch => {
+            let records = list(batch.iter().map(|it| vec![*it]));
+            [
+                short(0),
+                int(0),
+                of_t(fields![int(0), short(0), [0; 25], int(-1), records]),
+            ]
+            .concat()
+        }
         FETCH => {
             let index = usize::from(id == 3);
             let (epochs, asked) = (&controller.epochs[index], number(tail(21)));

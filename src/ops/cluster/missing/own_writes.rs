@@ -1,0 +1,96 @@
+//! Finds the log dirs that lack records which the broker itself wrote as leader, and which its followers have.
+//!
+//! A killed process loses no write. So the host lost power, or the dir is from a snapshot taken during the last run.
+
+use std::collections::{BTreeMap, HashMap};
+
+use tokio::time::{Instant, timeout_at};
+
+use super::{Host, Replica, TIMEOUT};
+use crate::client::EpochRequest;
+use crate::format::file_name::DirName;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::RecoveryPlan;
+use crate::plan::preflight::{LogDirFacts, Problem, StartupEffect};
+use crate::present::leaders::names;
+
+/// How long after its last metadata record a broker may have written, in ms. A later change is a repair.
+const LAST_WRITE_MS: i64 = 2_000;
+
+/// Returns a warning if `dir` also has partitions that no leader refills.
+pub(super) fn problem(
+    host: &Host<'_>,
+    dir: &LogDirFacts,
+    replicas: &[Replica<'_>],
+    plan: &RecoveryPlan,
+) -> Option<Problem> {
+    let (cluster, image) = (host.inspection.cluster()?, host.facts.image.as_ref()?);
+    let exposed = dir.logs().filter(|log| {
+        !log.parsed.is_cluster_metadata()
+            && matches!(&log.parsed, DirName::Normal(it) if !cluster.leaders.contains_key(it))
+    });
+    let exposed: Vec<_> = exposed.map(|it| it.dir_name.clone()).collect();
+    exposed.first()?;
+    let whole = plan
+        .partitions()
+        .filter(|it| it.verdict.reaches_end() && !it.findings.iter().any(Finding::is_cut));
+    let ends: HashMap<_, _> = whole
+        .filter_map(|it| Some((it.topic_partition.as_ref()?, it.log_end_offset?)))
+        .collect();
+    let led = replicas
+        .iter()
+        .filter(|it| it.dir.path == dir.path && ends.contains_key(it.partition))
+        .filter_map(|it| {
+            let stored = image
+                .partition(it.partition)
+                .filter(|it| it.leader == Some(host.id))?;
+            let written = it.log.segments().last()?.mtime_ns / 1_000_000;
+            let request = EpochRequest {
+                partition: it.partition.clone(),
+                epoch: stored.leader_epoch,
+            };
+            let leader = cluster.leaders.get(it.partition)?.leader;
+            (written <= image.timestamp.0.saturating_add(LAST_WRITE_MS))
+                .then_some((leader, request))
+        });
+    let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (leader, request) in led {
+        requests.entry(leader).or_default().push(request);
+    }
+    requests.first_key_value()?;
+    let (partition, ours, theirs) = cluster.ask_again(host.context, |client| async move {
+        let deadline = Instant::now() + TIMEOUT;
+        for (leader, asked) in requests {
+            let answers = timeout_at(deadline, client.epoch_ends(leader, &asked))
+                .await
+                .ok()?
+                .unwrap_or_default();
+            let short = asked.iter().find_map(|it| {
+                let answer = answers.get(&it.partition)?.as_ref().ok()?;
+                let (ours, theirs) = (*ends.get(&it.partition)?, answer.end?);
+                (answer.epoch == Some(it.epoch) && ours < theirs)
+                    .then(|| (it.partition.clone(), ours, theirs))
+            });
+            if short.is_some() {
+                return short;
+            }
+        }
+        None
+    })??;
+    let text = format!(
+        "This log dir lacks the broker's last writes, as after a power cut or a restore from a snapshot. As leader it \
+         wrote {partition} up to offset {theirs}, but the log ends at {ours}. The newest records of {} can be lost too, \
+         and no leader has them.",
+        names(&exposed)
+    );
+    let mut problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
+    problem.rule = "own_writes";
+    let next =
+        "Restore a newer copy if there is one. Otherwise run krescue groups after the start.";
+    Some(
+        problem
+            .severity(Severity::Warning)
+            .dir(&dir.path)
+            .next(next),
+    )
+}
