@@ -82,13 +82,15 @@ impl PaneId {
     /// Returns the pane `step` places on, around the end.
     #[must_use]
     pub fn beside(self, step: isize) -> Self {
-        let at = Self::ALL.iter().position(|&id| id == self).unwrap_or(0);
-        let next = (at.cast_signed() + step).rem_euclid(Self::ALL.len().cast_signed());
-        Self::ALL
-            .get(next.cast_unsigned())
-            .copied()
-            .unwrap_or_default()
+        neighbor(&Self::ALL, self, step).unwrap_or_default()
     }
+}
+
+/// Returns the item `step` places after `item`, and wraps around.
+pub(super) fn neighbor<T: Copy + PartialEq>(all: &[T], item: T, step: isize) -> Option<T> {
+    let at = all.iter().position(|&it| it == item).unwrap_or(0);
+    let next = (at.cast_signed() + step).checked_rem_euclid(all.len().cast_signed())?;
+    all.get(next.cast_unsigned()).copied()
 }
 
 /// What a key or a command asks for.

@@ -7,11 +7,12 @@ use crate::engine::read::dir_facts::read_whole;
 use crate::engine::read::evidence::{is_compaction_gap, leftovers};
 use crate::engine::read::file_stamp::stamp;
 use crate::engine::read::segment_file::read_epochs;
-use crate::engine::read::startup_risk::BrokerUser;
+use crate::engine::read::startup_risk::first_refused;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::producer_snapshot::{self, SnapshotEntry};
 use crate::log::SegmentContext;
 use crate::plan::copy_proof::CopyProof;
+use crate::plan::preflight::StartupUser;
 use crate::plan::recovery::{LogPart, ScanRequest};
 use crate::plan::{
     DirEntry, FileStamp, PartitionPlan, Quarantine, RecoveryInputs, Step, StepAction, Verdict,
@@ -68,7 +69,7 @@ pub(in crate::engine) struct LogTarget {
     /// The log end offset below the high watermark that an operator has accepted.
     pub(in crate::engine) accepted_end: Option<Offset>,
     /// The user that Kafka runs as; `None` if that is root or unknown.
-    pub(in crate::engine) broker_user: Option<BrokerUser>,
+    pub(in crate::engine) broker_user: Option<StartupUser>,
     /// The first name that this user cannot change.
     pub(in crate::engine) refused: Option<String>,
     /// The bytes of segments that startup would scan, estimated from names and sizes.
@@ -161,9 +162,8 @@ impl LogTarget {
 
     /// Fills in the fields that depend on the directory listing.
     pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<Listed>) {
-        self.refused = self
-            .broker_user
-            .and_then(|user| user.first_refused(dir, &listed));
+        let user = self.broker_user.as_ref();
+        self.refused = user.and_then(|user| first_refused(user, dir, &listed));
         self.entries.reserve_exact(listed.len());
         for entry in listed {
             let is_own = is_temp_file(&entry);
@@ -263,7 +263,7 @@ impl LogTarget {
     }
 }
 
-fn plan_kind(kind: EntryKind) -> crate::plan::EntryKind {
+pub(in crate::engine) fn plan_kind(kind: EntryKind) -> crate::plan::EntryKind {
     match kind {
         EntryKind::File => crate::plan::EntryKind::File,
         EntryKind::Dir => crate::plan::EntryKind::Dir,

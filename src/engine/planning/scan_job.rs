@@ -201,7 +201,7 @@ impl ScanJob<'_> {
                     match self.storage.list(&path) {
                         Ok(listed) => {
                             // The directory's own mode matters only if the broker's user can be denied access.
-                            let user = slot.0.broker_user;
+                            let user = slot.0.broker_user.as_ref();
                             let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
                         }

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::dir_facts::read_whole;
+use super::startup_facts::small;
 use crate::cluster::inspection::{
     BOOTSTRAP_FILE, LogInspection, ReadFailure, ReadableRecords, inspect,
 };
@@ -123,15 +124,8 @@ pub(crate) fn read_current_files(
 
 /// Reads `bootstrap.checkpoint` of the log dir `dir`.
 pub(crate) fn read_bootstrap_file(storage: &dyn Storage, dir: &Path) -> SmallFile {
-    match read_whole(
-        storage,
-        &dir.join(BOOTSTRAP_FILE),
-        limits::BOOTSTRAP_CHECKPOINT.bytes(),
-    ) {
-        Ok(bytes) => SmallFile::Bytes(bytes),
-        Err(error) if error.is_not_found() => SmallFile::Missing,
-        Err(error) => SmallFile::Unreadable(error.message()),
-    }
+    let limit = limits::BOOTSTRAP_CHECKPOINT.bytes();
+    small(storage, &dir.join(BOOTSTRAP_FILE), limit)
 }
 
 /// Returns the name and the size of each regular file in `dir`.
@@ -170,13 +164,7 @@ pub(super) fn reader(
 fn read_window(file: &dyn ReadAt, position: u64, count: usize) -> std::io::Result<Vec<u8>> {
     let left = file.file_len()?.saturating_sub(position);
     let mut bytes = vec![0; usize::try_from(left).unwrap_or(count).min(count)];
-    let mut done = 0;
-    while let Some(rest) = bytes.get_mut(done..).filter(|rest| !rest.is_empty()) {
-        match file.read_at(rest, position + done as u64)? {
-            0 => break,
-            read => done += read,
-        }
-    }
+    let done = file.fill(&mut bytes, position)?;
     bytes.truncate(done);
     Ok(bytes)
 }

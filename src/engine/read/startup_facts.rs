@@ -11,6 +11,7 @@ use crate::disk::{
     EntryKind, FileStat, Listed, LockState, ReadAt, Storage, Volume, VolumeSpace, lock_state,
 };
 use crate::engine::Reading;
+use crate::engine::planning::log_target::plan_kind;
 use crate::engine::segments::{compacted_gaps, indexes_end_early, listed_gaps, offset_gaps};
 use crate::engine::store::parallel::parallel_map;
 use crate::format::file_name::{
@@ -328,7 +329,7 @@ fn read_partition(
     facts
 }
 
-fn access(stat: &FileStat) -> Access {
+pub(super) fn access(stat: &FileStat) -> Access {
     Access {
         uid: stat.uid,
         gid: stat.gid,
@@ -339,11 +340,7 @@ fn access(stat: &FileStat) -> Access {
 fn entry_facts(entry: &Listed) -> EntryFacts {
     EntryFacts {
         name: entry.name.clone(),
-        kind: match entry.stat.kind {
-            EntryKind::File => crate::plan::EntryKind::File,
-            EntryKind::Dir => crate::plan::EntryKind::Dir,
-            EntryKind::Other => crate::plan::EntryKind::Other,
-        },
+        kind: plan_kind(entry.stat.kind),
         access: access(&entry.stat),
         len: entry.stat.len,
         mtime_ns: entry.stat.mtime_ns,
@@ -376,7 +373,7 @@ fn volume(path: &Path) -> Option<VolumeFacts> {
 }
 
 /// Reads a small file whole.
-fn small(storage: &dyn Storage, path: &Path, limit: u64) -> SmallFile {
+pub(super) fn small(storage: &dyn Storage, path: &Path, limit: u64) -> SmallFile {
     match read_whole(storage, path, limit) {
         Ok(bytes) => SmallFile::Bytes(bytes),
         Err(error) if error.is_not_found() => SmallFile::Missing,

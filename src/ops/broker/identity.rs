@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage as _};
 use crate::format::file_name::META_PROPERTIES;
 use crate::format::meta_properties::MetaProperties;
+use crate::plan::preflight::agreed;
 use crate::terms::limits;
 
 /// A broker's identity according to its log dirs. A value is `None` if it is missing or the log dirs disagree.
@@ -26,13 +27,6 @@ impl Identity {
             cluster_id: agreed(metas.into_iter().filter_map(|meta| meta.cluster_id)),
         }
     }
-}
-
-/// Returns the value if all are equal.
-fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Option<T> {
-    let mut values = values.into_iter();
-    let first = values.next()?;
-    values.all(|other| other == first).then_some(first)
 }
 
 /// Parses the `meta.properties` of a log dir. Returns `None` if that fails.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::format::leader_epoch_checkpoint::EpochEntry;
+use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::log::GapSearch;
 use crate::plan::EntryKind;
@@ -387,6 +388,12 @@ impl PartitionFacts {
 }
 
 impl LogDirFacts {
+    /// Checks whether `meta.properties` has version 1, which is for KRaft.
+    pub(crate) fn is_kraft(&self) -> bool {
+        let meta = self.meta.bytes().map(MetaProperties::parse);
+        matches!(meta, Some(Ok(meta)) if meta.version == MetaPropertiesVersion::V1)
+    }
+
     /// Returns whether the dir has a clean shutdown marker.
     pub fn is_clean(&self) -> bool {
         self.entry(crate::format::file_name::CLEAN_SHUTDOWN_MARKER)

@@ -210,7 +210,8 @@ fn write_meta(facts: &StartupFacts, dir: &LogDirFacts) -> Option<Fix> {
     }))
 }
 
-fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Option<T> {
+/// Returns the value if all are equal.
+pub(crate) fn agreed<T: PartialEq>(values: impl IntoIterator<Item = T>) -> Option<T> {
     let mut values = values.into_iter();
     let first = values.next()?;
     values.all(|other| other == first).then_some(first)

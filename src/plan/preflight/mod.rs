@@ -41,6 +41,7 @@ pub use facts::{
 pub use failed_disk::{check_failed, failed_verdict};
 pub use fixes::{FixInputs, plan_fixes};
 pub(crate) use fixes::{dir_plan, stamp};
+pub(crate) use identity::agreed;
 pub use leader_epochs::needs_log_epochs;
 pub(crate) use metadata_log::{
     Diagnosis, LogContents, LogRemedy, METADATA_LOG_DIR, MetadataLogFacts, MetadataStartup,

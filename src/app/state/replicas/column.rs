@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 
 use super::history::Track;
+use crate::app::action::neighbor;
 use crate::observe::cluster::{InSyncIn, ReplicaRow};
 
 /// A column of the list of replicas, from left to right.
@@ -89,9 +90,7 @@ impl ReplicaColumn {
 
     /// Returns the column `step` places to the right, and wraps around.
     pub(super) fn beside(self, step: isize) -> Self {
-        let at = Self::ALL.iter().position(|&it| it == self).unwrap_or(0);
-        let next = (at.cast_signed() + step).rem_euclid(Self::ALL.len().cast_signed());
-        Self::ALL.get(next.cast_unsigned()).copied().unwrap_or(self)
+        neighbor(&Self::ALL, self, step).unwrap_or(self)
     }
 
     /// Compares two replicas in the column's default direction. The caller orders ties by name.

@@ -1,5 +1,7 @@
 //! The columns by which the partition table can be sorted.
 
+use crate::app::action::neighbor;
+
 /// A column of the partition table, from left to right.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum LogColumn {
@@ -68,13 +70,7 @@ impl LogColumn {
     /// Returns the column `step` places to the right, wrapping around.
     #[must_use]
     pub fn beside(self, step: isize) -> Self {
-        let at = Self::ALL.iter().position(|&c| c == self).unwrap_or(0);
-        let len = Self::ALL.len().cast_signed();
-        let next = (at.cast_signed() + step).rem_euclid(len);
-        Self::ALL
-            .get(next.cast_unsigned())
-            .copied()
-            .unwrap_or(Self::Partition)
+        neighbor(&Self::ALL, self, step).unwrap_or(Self::Partition)
     }
 }
 

@@ -6,7 +6,6 @@ pub(crate) use self::missing_partitions::lost_partitions;
 use std::path::{Path, PathBuf};
 
 use crate::format::file_name::META_PROPERTIES;
-use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::observe::log_dirs_in_use;
 use crate::ops::broker::candidate::real_path;
@@ -253,10 +252,7 @@ fn kraft_files_in_zookeeper_mode(inspection: &Inspection, facts: &StartupFacts) 
     if !broker.uses_zookeeper() || migration.is_some_and(|on| on.eq_ignore_ascii_case("true")) {
         return Vec::new();
     }
-    let dirs = facts.dirs.iter().filter(|dir| {
-        let meta = dir.meta.bytes().map(MetaProperties::parse);
-        matches!(meta, Some(Ok(meta)) if meta.version == MetaPropertiesVersion::V1)
-    });
+    let dirs = facts.dirs.iter().filter(|dir| dir.is_kraft());
     let text = "meta.properties has version=1, which is for KRaft, but the configuration is for ZooKeeper mode. \
                 The broker will not start.";
     let next = "If the broker was migrated to KRaft, start it with its KRaft configuration. \

@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use crate::disk::read_mounts;
 use crate::engine::{Reading, StartupReadProgress, StartupReader};
 use crate::format::file_name::{DirName, META_PROPERTIES};
-use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::log::{FindingCode, Severity};
 use crate::observe::{
     Heap, heap_of, is_broker, max_map_count, mount_error, named_mounts, open_files_of, seconds_of,
@@ -87,10 +86,7 @@ pub(crate) fn startup_facts_of_dirs(
         dirs.iter().find(holds).map(|dir| dir.path.clone())
     });
     // Without a configuration, `meta.properties` shows the mode: it has version 0 in ZooKeeper mode.
-    let is_v1 = |dir: &LogDirFacts| {
-        let meta = dir.meta.bytes().map(MetaProperties::parse);
-        matches!(meta, Some(Ok(meta)) if meta.version == MetaPropertiesVersion::V1)
-    };
+    let has_kraft_dir = || dirs.iter().any(LogDirFacts::is_kraft);
     let has_roles = !broker
         .process_roles
         .as_deref()
@@ -100,7 +96,7 @@ pub(crate) fn startup_facts_of_dirs(
     let is_kraft = !uses_zookeeper
         && (inspection.version.version >= KafkaVersion::new(4, 0, 0)
             || metadata_dir.is_some() && broker.path.is_none()
-            || dirs.iter().any(is_v1));
+            || has_kraft_dir());
     let root = Path::new("/");
     let unit = inspection.candidate.unit.as_deref();
     let heap = match (unit, inspection.candidate.pid) {

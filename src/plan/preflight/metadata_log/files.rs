@@ -7,7 +7,6 @@ use crate::format::file_name::{
     CLEAN_SHUTDOWN_MARKER, LEADER_EPOCH_CHECKPOINT, LOCK, PARTITION_METADATA, PartitionFile,
     QUORUM_STATE, RECOVERY_POINT_CHECKPOINT,
 };
-use crate::format::meta_properties::{MetaProperties, MetaPropertiesVersion};
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::quorum_state::{QuorumState, QuorumStateError};
 use crate::format::{java, leader_epoch_checkpoint};
@@ -70,18 +69,13 @@ fn not_checked<'a>(node: &Node<'a>) -> Option<Prediction<'a>> {
         (LogContents::BrokerRunning, _) => (Cause::InUse, true),
         (LogContents::BrokerStateUnknown, _) => (Cause::InUse, false),
         (LogContents::Absent, _)
-            if node.home.is_none() && node.facts.dirs.iter().any(is_kraft_dir) =>
+            if node.home.is_none() && node.facts.dirs.iter().any(LogDirFacts::is_kraft) =>
         {
             (Cause::NotFound, true)
         }
         _ => return None,
     };
     Some(Prediction::new(cause, Outcome::NotChecked { is_expected }))
-}
-
-fn is_kraft_dir(dir: &LogDirFacts) -> bool {
-    let meta = dir.meta.bytes().map(MetaProperties::parse);
-    matches!(meta, Some(Ok(meta)) if meta.version == MetaPropertiesVersion::V1)
 }
 
 fn unreadable(message: &str) -> Prediction<'_> {
