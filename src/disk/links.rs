@@ -271,6 +271,20 @@ impl Place {
     }
 }
 
+/// Opens a file for reading with one call, if no link can lend it root's rights. `None` leaves the path to a [`Place`].
+pub(super) fn open_without_links(path: &Path) -> Option<io::Result<File>> {
+    if !*KERNEL_GUARDS_HARD_LINKS {
+        return None;
+    }
+    let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+    match rustix::fs::openat2(CWD, path, flags, Mode::empty(), ResolveFlags::NO_SYMLINKS) {
+        Ok(file) => Some(Ok(file.into())),
+        // A second attempt would only wait for a failing disk again.
+        Err(error @ (rustix::io::Errno::NOENT | rustix::io::Errno::IO)) => Some(Err(error.into())),
+        Err(_) => None,
+    }
+}
+
 /// Whether the kernel lets a user link only the files that the user can read and write anyway.
 static KERNEL_GUARDS_HARD_LINKS: LazyLock<bool> = LazyLock::new(|| {
     std::fs::read("/proc/sys/fs/protected_hardlinks").is_ok_and(|it| it.starts_with(b"1"))

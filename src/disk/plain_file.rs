@@ -41,7 +41,8 @@ impl PlainFile {
     }
 
     fn open_here(path: &Path) -> io::Result<Self> {
-        let file = super::files::open(path)?;
+        let file =
+            super::links::open_without_links(path).unwrap_or_else(|| super::files::open(path))?;
         super::activity::FILES_OPENED.add(1);
         let stat = file_stat(&retry_on_intr(|| rustix::fs::fstat(&file))?);
         if stat.kind == EntryKind::Dir {

@@ -1,8 +1,10 @@
 //! The text of the host map.
 
+use crate::app::action::PaneId;
 use crate::app::state::segments::Outlook;
 use crate::app::state::{HostRow, RetentionFacts, State, Subject};
 use crate::plan::retention::{RetentionReason, RetentionVerdict};
+use crate::present::facts::Presence;
 use crate::present::retention::fate::{Fate, Tally};
 use crate::present::retention::{limits_label, reason};
 use crate::present::text;
@@ -59,9 +61,22 @@ pub(crate) fn no_facts(state: &State) -> String {
         )
     } else if state.world.broker.is_none() {
         "No broker is open yet.".to_owned()
+    } else if waits_for_pane(state) {
+        "Press 3 to read the timestamps of all segments.".to_owned()
     } else {
         "Waiting for the list of partitions…".to_owned()
     }
+}
+
+/// Checks whether the map is read only on request. It costs a seek for each segment, which would delay the verdict and the
+/// repair of a large stopped broker.
+pub(crate) fn waits_for_pane(state: &State) -> bool {
+    const MAX_UNASKED_SEGMENTS: u64 = 2_000;
+    let segments = state.world.logs.rows().filter_map(|it| it.segments);
+    state.world.retention.is_none()
+        && state.view.pane != PaneId::Segments
+        && state.world.presence() == Some(&Presence::Down)
+        && segments.sum::<u64>() > MAX_UNASKED_SEGMENTS
 }
 
 /// Returns what makes the map incomplete or outdated, one message each.

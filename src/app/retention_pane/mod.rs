@@ -4,4 +4,4 @@ pub(crate) mod advice;
 pub(crate) mod form;
 mod host;
 
-pub(crate) use host::{blocker, explain_row, headline, no_facts, warnings};
+pub(crate) use host::{blocker, explain_row, headline, no_facts, waits_for_pane, warnings};

@@ -128,8 +128,7 @@ fn start(
     };
     let exit = policy.exit(&report, depth);
     if run.json {
-        let mut advice = Advice::of(report.next_step(), Some(&report.loss))
-            .with_last_stop(report.last_stop.as_ref());
+        let mut advice = Advice::of_report(&report);
         advice.set_verdict(&report.assessment);
         JsonReport::new(run.out).end(&Summary {
             exit,
@@ -196,6 +195,18 @@ impl CheckObserver for Printer<'_, '_> {
         Ok(self.run.out.flush()?)
     }
 
+    fn on_late(&mut self, problems: &[Problem]) -> Result<(), OpError> {
+        if self.run.json {
+            return write_json(self.run, None, problems);
+        }
+        Ok(write_findings(
+            self.run.out,
+            problems,
+            Occasion::Startup,
+            layout(),
+        )?)
+    }
+
     fn wants_step(&self) -> bool {
         self.wants_step
     }
@@ -245,6 +256,9 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
         return write_json(run, None, &listed);
     }
     write_answer(run.out, style, &headline)?;
+    if let Some(health) = report.notable_health() {
+        write_answer(run.out, Style::Warning, &health.headline())?;
+    }
     write_last_stop(run.out, report.last_stop.as_ref())?;
     Ok(write_findings(
         run.out,

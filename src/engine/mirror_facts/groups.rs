@@ -12,6 +12,7 @@ use crate::terms::TopicPartition;
 
 /// [`CommitReach::Recent`] reads the whole topic up to this size, and half as much of a larger one.
 const MAX_RECENT_BYTES: u64 = 64 << 20;
+const MAX_CHEAP_BYTES: u64 = 4 << 20;
 
 /// How much of `__consumer_offsets` is read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -24,22 +25,36 @@ pub(crate) enum CommitReach {
 impl CommitReach {
     /// Returns how many bytes to read at the end of each partition, or `None` for all.
     pub(crate) fn tail_bytes(self, storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<u64> {
-        let (mut partitions, mut bytes) = (0, 0_u64);
-        for dir in log_dirs.iter().filter(|_| self == Self::Recent) {
-            for sub in LogDirListing::read(storage, dir)
-                .ok()?
-                .sub_dirs()
-                .filter(has_groups)
-            {
-                let segments = segments_in(storage, &dir.join(sub.name)).unwrap_or_default();
-                bytes = segments
-                    .iter()
-                    .fold(bytes, |sum, (.., len)| sum.saturating_add(*len));
-                partitions += 1;
-            }
+        if self == Self::All {
+            return None;
         }
+        let (partitions, bytes) = topic_size(storage, log_dirs)?;
         (bytes > MAX_RECENT_BYTES).then(|| MAX_RECENT_BYTES / 2 / partitions)
     }
+
+    /// Checks whether the commits are so few that even a check or a lossless plan may name the groups.
+    pub(crate) fn is_cheap(storage: &dyn Storage, log_dirs: &[PathBuf]) -> bool {
+        topic_size(storage, log_dirs).is_some_and(|(_, bytes)| bytes <= MAX_CHEAP_BYTES)
+    }
+}
+
+/// Returns the number and the bytes of the local partitions of `__consumer_offsets`.
+fn topic_size(storage: &dyn Storage, log_dirs: &[PathBuf]) -> Option<(u64, u64)> {
+    let (mut partitions, mut bytes) = (0, 0_u64);
+    for dir in log_dirs {
+        for sub in LogDirListing::read(storage, dir)
+            .ok()?
+            .sub_dirs()
+            .filter(has_groups)
+        {
+            let segments = segments_in(storage, &dir.join(sub.name)).unwrap_or_default();
+            bytes = segments
+                .iter()
+                .fold(bytes, |sum, (.., len)| sum.saturating_add(*len));
+            partitions += 1;
+        }
+    }
+    Some((partitions, bytes))
 }
 
 fn has_groups(sub: &SubDir) -> bool {

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::log_target::LogTarget;
 use super::salvage::{Assessment, SalvageInputs, SalvageResult};
-use crate::engine::read::segment_file::ValidBatches;
+use crate::engine::read::valid_batches::ValidBatches;
 use crate::log::{RebuiltIndex, Replayed, SegmentLimits, SegmentScan};
 use crate::plan::recovery::{ReplayRequest, ScanRequest};
 use crate::plan::salvage::Part;
@@ -71,7 +71,8 @@ pub(super) struct PartitionCache {
     files: u64,
     pub(super) scans: Memo<ScanKey, SegmentScan>,
     pub(super) replays: Memo<ReplayRequest, Replayed>,
-    pub(super) batches: Memo<(), ValidBatches>,
+    /// The key says whether the segment is damaged.
+    pub(super) batches: Memo<bool, ValidBatches>,
     pub(super) assessments: Memo<SalvageInputs, Assessment>,
     pub(super) salvages: Memo<SalvageInputs, SalvageResult>,
 }

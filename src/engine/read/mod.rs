@@ -16,3 +16,4 @@ pub(in crate::engine) mod replica_ends;
 pub(in crate::engine) mod segment_file;
 pub(in crate::engine) mod startup_facts;
 pub(in crate::engine) mod startup_risk;
+pub(in crate::engine) mod valid_batches;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::dir_facts::read_whole;
 use super::evidence::read_witnesses;
+use super::valid_batches::ValidBatches;
 use crate::disk::{DiskAction, DiskError, ReadAt, Storage, WINDOW};
 use crate::format::file_name::{FileKind, LEADER_EPOCH_CHECKPOINT, segment_file_name};
 use crate::format::leader_epoch_checkpoint::{self, EpochEntry};
@@ -20,12 +21,6 @@ use crate::terms::{Offset, limits};
 const PAGE: u64 = 4096;
 /// More unreadable bytes in one segment mean that the device has failed, and not some of its sectors.
 const MAX_UNREADABLE: u64 = 16 << 20;
-
-/// How many valid batches of a segment are remembered. That is 1 GiB of batches of 10 KiB, in 7 MiB of memory.
-const MAX_REMEMBERED: usize = 100_000;
-
-/// The positions and headers of valid batches, in ascending order.
-pub(in crate::engine) type ValidBatches = Vec<(u64, BatchHeader)>;
 
 /// An open `.log` file. Call [`Self::check`] before you use what a walk found.
 pub(in crate::engine) struct SegmentFile {
@@ -94,9 +89,14 @@ impl SegmentFile {
 
     #[cold]
     fn load(&mut self, wanted: Range<u64>) -> io::Result<()> {
-        // Equal offsets within a page make the copy from the page cache faster.
-        let start = wanted.start - wanted.start % PAGE;
-        let end = wanted.end.max(start + WINDOW as u64).min(self.len);
+        let (start, end) = if self.remembered(wanted.start).is_some() {
+            // A later walk needs only the markers among the batches that it knows.
+            (wanted.start, wanted.end)
+        } else {
+            // Equal offsets within a page make the copy from the page cache faster.
+            let start = wanted.start - wanted.start % PAGE;
+            (start, wanted.end.max(start + WINDOW as u64).min(self.len))
+        };
         if self.buffer.len() < index(end - start) {
             self.buffer.resize(index(end - start), 0);
         }
@@ -108,13 +108,13 @@ impl SegmentFile {
             self.buffer.copy_within(kept, 0);
         }
         self.held = start..kept_until;
-        let mut step = end - start;
+        let mut step = (end - start + start % PAGE).max(PAGE);
         while self.held.end < end {
             let at = self.held.end;
             let bad = self.next_unreadable(at);
             let is_bad = bad.as_ref().is_some_and(|it| it.start <= at);
             let limit = bad.map_or(end, |it| if is_bad { it.end } else { it.start });
-            let until = limit.min(end).min(at + step - at % PAGE.min(step));
+            let until = limit.min(end).min(at + step - at % PAGE);
             let space = self.buffer.get_mut(index(at - start)..index(until - start));
             let space = space.unwrap_or_default();
             if is_bad {
@@ -178,24 +178,17 @@ impl SegmentSource for SegmentFile {
     }
 
     fn remember(&mut self, position: u64, header: &BatchHeader) {
-        if self
-            .valid
-            .as_ref()
-            .is_some_and(|it| it.len() < MAX_REMEMBERED)
+        if self.valid.is_some()
             && self.is_readable(position..position + header.size())
             && let Some(valid) = &mut self.valid
-            && valid.last().is_none_or(|(last, _)| *last < position)
         {
-            valid.push((position, *header));
+            valid.push(position, header);
         }
     }
 
     #[inline]
-    fn remembered(&self, position: u64) -> Option<BatchHeader> {
-        let valid = self.valid.as_ref()?;
-        valid.last().filter(|(last, _)| position <= *last)?;
-        let at = valid.binary_search_by_key(&position, |it| it.0).ok()?;
-        valid.get(at).map(|it| it.1)
+    fn remembered(&mut self, position: u64) -> Option<BatchHeader> {
+        self.valid.as_mut()?.get(position)
     }
 
     fn is_readable(&self, range: Range<u64>) -> bool {

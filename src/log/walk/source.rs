@@ -20,7 +20,7 @@ pub(crate) trait SegmentSource {
     fn remember(&mut self, _position: u64, _header: &BatchHeader) {}
 
     /// Returns the header of a valid batch that was remembered.
-    fn remembered(&self, _position: u64) -> Option<BatchHeader> {
+    fn remembered(&mut self, _position: u64) -> Option<BatchHeader> {
         None
     }
 

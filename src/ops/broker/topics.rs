@@ -10,7 +10,7 @@ use super::topic_file::{absent_topics, check_lines};
 use super::zookeeper::ZooKeeperReading;
 use super::{Candidate, Identity};
 use crate::cluster::{FoldFinding, FoldedDir, MetadataImage, NodeMetadata, VotersSource, features};
-use crate::disk::RealStorage;
+use crate::disk::Snapshot;
 use crate::engine::{
     InspectedDir, TieredTopics, TopicConfigs, inspect_metadata_dir, read_node_files,
 };
@@ -215,13 +215,16 @@ fn collect(
     };
     let dir = metadata_dir(candidate, log_dirs);
     topics.is_zookeeper = dir.is_none() && is_zookeeper(candidate, log_dirs);
+    // The first snapshot is also the bootstrap metadata.
+    let disk = Snapshot::default();
+    disk.begin();
     let folded = dir
         .as_ref()
         .filter(|_| may_read)
-        .and_then(|dir| read_image(dir, &mut topics));
+        .and_then(|dir| read_image(&disk, dir, &mut topics));
     topics.node = dir
         .as_ref()
-        .map(|dir| node_metadata(candidate, dir, log_dirs, folded.as_ref()));
+        .map(|dir| node_metadata(&disk, candidate, dir, log_dirs, folded.as_ref()));
     let image = folded.map(|folded| folded.image).zip(dir);
     if let Some((image, dir)) = image {
         topics.metadata_version = image.feature("metadata.version");
@@ -294,12 +297,13 @@ fn is_zookeeper(candidate: &Candidate, log_dirs: &[PathBuf]) -> bool {
 
 /// Combines the metadata log in `dir`, the files next to it and the configuration.
 fn node_metadata(
+    disk: &Snapshot,
     candidate: &Candidate,
     dir: &Path,
     log_dirs: &[PathBuf],
     folded: Option<&FoldedDir>,
 ) -> NodeMetadata {
-    let files = read_node_files(&RealStorage, dir, log_dirs);
+    let files = read_node_files(disk, dir, log_dirs);
     let by_records = folded.and_then(|folded| folded.voters.as_ref());
     let by_records = by_records.map(|voters| {
         let ids = voters.iter().map(|voter| voter.id).collect();
@@ -341,8 +345,8 @@ fn metadata_dir(candidate: &Candidate, log_dirs: &[PathBuf]) -> Option<PathBuf> 
 }
 
 /// Replays the metadata log, and adds its problems to `topics`.
-fn read_image(dir: &Path, topics: &mut TopicSettings) -> Option<FoldedDir> {
-    let (inspected, folded) = inspect_metadata_dir(&RealStorage, dir);
+fn read_image(disk: &Snapshot, dir: &Path, topics: &mut TopicSettings) -> Option<FoldedDir> {
+    let (inspected, folded) = inspect_metadata_dir(disk, dir);
     topics.inspected = Some(inspected);
     let findings = &mut topics.findings;
     let finding = |text: String| {

@@ -195,7 +195,10 @@ impl CleanupInspection {
             };
             self.read_ages_beyond(&self.select(request, &lossless)?);
             self.selection = self.select(request, choices)?;
-        } else if moves_a_log_start(&self.selection.plan) {
+        } else if moves_a_log_start(&self.selection.plan)
+            && (matches!(request.ask, CleanupAsk::Shorten(ref it) if !it.limits.is_empty())
+                || CommitReach::is_cheap(inspection.disk(), &inspection.log_dirs))
+        {
             self.read_groups(context, inspection, CommitReach::Recent);
         }
         let counts = self.selection.plan.segments();

@@ -1,8 +1,8 @@
 //! Queries the running cluster about the other replicas of this host's partitions, as evidence for offline plans.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use tokio::task::JoinSet;
@@ -16,7 +16,7 @@ use crate::disk::Storage;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Identity;
 use crate::ops::{Context, OpError, clock};
-use crate::plan::cleanup::LeaderCopy;
+use crate::plan::cleanup::{GroupCommits, LeaderCopy};
 use crate::plan::copy_proof::CopyProof;
 use crate::plan::{EvidenceSource, ReplicaEvidence};
 use crate::settings::read_client_properties;
@@ -37,6 +37,8 @@ pub(crate) struct ClusterEvidence {
     pub(crate) leaders: BTreeMap<TopicPartition, LeaderCopy>,
     /// How the replicas that this host does not serve compare with their leaders.
     pub(crate) comparisons: Comparisons,
+    /// The partitions whose commits were asked first, and the answer.
+    pub(crate) commits: OnceLock<(BTreeSet<TopicPartition>, Option<GroupCommits>)>,
     /// The time of the answer.
     at: Timestamp,
 }
@@ -325,6 +327,7 @@ async fn query_log_ends(
         comparisons: compare_with_leaders(client, &metadata, &ends, by).await,
         metadata,
         bootstrap: client.config().bootstrap.clone(),
+        commits: OnceLock::new(),
         ends,
         at,
     }

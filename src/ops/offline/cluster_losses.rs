@@ -72,12 +72,21 @@ pub(crate) fn commits(
     inspection: &Inspection,
     partitions: &[TopicPartition],
 ) -> Option<GroupCommits> {
-    let asked = inspection
-        .cluster()?
-        .ask_again(context, |client| async move {
+    let cluster = inspection.cluster()?;
+    let ask = || {
+        let asked = cluster.ask_again(context, |client| async move {
             timeout(TIMEOUT, group_commits(&client, partitions)).await
         });
-    asked?.ok()?.ok()
+        asked?.ok()?.ok()
+    };
+    let (asked, known) = cluster
+        .commits
+        .get_or_init(|| (partitions.iter().cloned().collect(), ask()));
+    if partitions.iter().all(|it| asked.contains(it)) {
+        known.clone()
+    } else {
+        ask()
+    }
 }
 
 /// Returns the log with which a replica begins to fetch, or `None` if its files do not show its leader epochs.

@@ -1,7 +1,7 @@
 //! Reports the state of a broker from names, sizes, checkpoints and locks.
 //!
-//! The status uses no network and binds no port. The only batches that it reads are the last headers of each partition, on
-//! request and only while the broker is stopped.
+//! The status binds no port, and asks other brokers only about a loss or a full disk. It reads batch headers only of a
+//! stopped broker: before a suspected gap, and on request at each log end.
 
 mod log_ends;
 pub(crate) mod merge;
@@ -27,6 +27,7 @@ use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
+use crate::present::health::Label;
 use crate::present::host_report::HostReport;
 use crate::present::start_verdict::Assessment;
 use crate::present::startup::summary::status_boot;
@@ -106,6 +107,10 @@ pub(crate) fn inspect(
     let status = Status {
         situation: alarm(inspection, &checked).unwrap_or_else(|| state.clone()),
         verdict: assessment.map(|it| it.verdict),
+        label: host
+            .health
+            .as_ref()
+            .map_or(Label::Start(host.assessment.verdict), |it| it.label),
         verdict_text: assessment.map(Assessment::headline),
         damaged: host.problems.iter().filter_map(KnownDamage::of).collect(),
         logs: total(partitions().count() as u64),
@@ -269,6 +274,8 @@ fn not_checked(
             "ZooKeeper and the other replicas were not checked. krescue preflight checks them."
                 .to_owned(),
         );
+    } else if inspection.presence.is_running() {
+        lines.push("The other replicas are unknown: the cluster was not asked.".to_owned());
     } else if facts.image.is_none() {
         lines.push("The other replicas are unknown: the metadata log was not read.".to_owned());
     }

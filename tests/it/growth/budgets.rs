@@ -27,6 +27,10 @@ struct Host {
 
 impl Host {
     fn new() -> Option<Self> {
+        Self::with_segments(12)
+    }
+
+    fn with_segments(segments: i32) -> Option<Self> {
         let traced = Command::new("strace").arg("true").output();
         if !traced.is_ok_and(|it| it.status.success()) {
             skip("strace");
@@ -35,7 +39,7 @@ impl Host {
         let (folder, shape) = (
             fast_tempdir(),
             Shape {
-                segments: 12,
+                segments,
                 ..Shape::of("topics", 8)
             },
         );
@@ -148,14 +152,44 @@ fn a_command_lists_each_partition_and_reads_the_metadata_log_once() {
 #[test]
 fn a_launch_lists_each_partition_and_reads_the_metadata_log_once() {
     let Some(host) = Host::new() else { return };
+    // Kafka 4.4 keeps the bootstrap metadata as the first snapshot.
+    let first = "00000000000000000000-0000000000.checkpoint";
+    for dir in ["primary/data1", "primary/data2"] {
+        let bootstrap = host.folder.path().join(dir).join("bootstrap.checkpoint");
+        fs::rename(bootstrap, host.node.dir("__cluster_metadata-0").join(first)).unwrap();
+    }
+    let reads = launch(&host, |_| {});
+    host.assert_read_once("the dashboard", &reads);
+    assert_eq!(sum(&reads.opens, "", first), 1);
+}
+
+#[cfg(feature = "tui")]
+fn launch(host: &Host, then: fn(&mut crate::support::terminal::Terminal)) -> Reads {
     let mut command = portable_pty::CommandBuilder::new("strace");
     command.args(Reads::tracer(Path::new(BINARY), host.folder.path()).get_args());
     command.cwd(host.folder.path());
     let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
     terminal.wait_for("verdict", super::reads::shows_verdict);
+    then(&mut terminal);
     terminal.type_keys("q");
     assert!(terminal.end());
-    host.assert_read_once("the dashboard", &Reads::collect(host.folder.path()));
+    Reads::collect(host.folder.path())
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn a_large_broker_has_all_its_time_indexes_opened_only_for_the_segments_pane() {
+    let Some(host) = Host::with_segments(260) else {
+        return;
+    };
+    // The first segment is kept, and the active one is scanned.
+    assert_eq!(sum(&launch(&host, |_| {}).opens, "/t7-0/", ".timeindex"), 2);
+    let reads = launch(&host, |terminal| {
+        terminal.type_keys("3");
+        terminal.wait_for("the map", |it| it.contains("IN 24 H"));
+    });
+    assert!(sum(&reads.opens, "/t7-0/", ".timeindex") >= 259);
+    host.assert_read_once("the pane", &reads);
 }
 
 #[test]
@@ -241,7 +275,13 @@ fn commits_are_read_once_and_only_for_a_plan_that_loses_records() {
     );
     host.node.add_records("t1-0", &[2 * MIB]);
     host.node.damage("t1-0");
-    assert_eq!(["preflight", "salvage t1-0"].map(passes), [0, 1]);
+    assert_eq!(
+        ["preflight", "recover", "salvage t1-0"].map(passes),
+        [0, 0, 1]
+    );
+    host.node.configure("log.retention.ms=700000000000");
+    host.set_time("t6-0", 0, 1_000);
+    assert_eq!(passes(PAST_RETENTION), 0);
 }
 
 #[test]

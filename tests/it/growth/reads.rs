@@ -9,7 +9,7 @@ use super::cases::GLOBAL;
 
 /// Each thread has a file of its own, so that no line is split.
 const STRACE: &str =
-    "-ff --seccomp-bpf -y -s0 -e trace=open,openat,read,pread64,getdents64 -o calls/thread";
+    "-ff --seccomp-bpf -y -s0 -e trace=open,openat,openat2,read,pread64,getdents64 -o calls/thread";
 
 /// The counts for each path in the log dirs.
 #[derive(Debug, Default)]
@@ -82,7 +82,8 @@ impl Reads {
         let (counts, with_path, count) = match call.split_once('(')?.0 {
             // A listing ends with a call that returns no entry.
             "getdents64" => (&mut self.listings, call, u64::from(result == "0")),
-            "open" | "openat" => (&mut self.opens, result, 1),
+            _ if call.contains("O_PATH") => return None,
+            "open" | "openat" | "openat2" => (&mut self.opens, result, 1),
             _ => (&mut self.bytes, call, result.parse().ok()?),
         };
         let path = with_path.split_once("/primary/data")?.1.split_once('>')?.0;

@@ -209,3 +209,44 @@ fn the_total_of_a_scan_does_not_grow_and_its_count_does_not_restart() {
     );
     assert!(seen.last().is_some_and(|it| it.0 == it.1 && it.0 > SIZE));
 }
+
+#[test]
+fn damage_among_very_many_batches_costs_no_more() {
+    let tree = large();
+    let mut batch = BatchSpec {
+        records: 1,
+        value_len: 1,
+        ..BatchSpec::new(3000)
+    }
+    .encode();
+    let mut log = Vec::new();
+    for offset in (3000_i64..).take(usize::try_from(2 * SIZE).unwrap() / batch.len()) {
+        batch[..8].copy_from_slice(&offset.to_be_bytes());
+        log.extend(&batch);
+    }
+    assert!(log.len() / batch.len() > 200_000);
+    log[100 * batch.len() - 2] ^= 1;
+    for (suffix, bytes) in [("log", log), ("index", vec![]), ("timeindex", vec![])] {
+        fs::write(tree.t0(3000, suffix), bytes).unwrap();
+    }
+    let (count, ran) = passes(&tree, &["preflight"]);
+    assert!(ran.out.contains("t-0=salvage"), "{}", ran.out);
+    assert!(count <= 2 * 3, "{count}");
+}
+
+#[test]
+fn a_donor_costs_no_further_pass() {
+    let (tree, donor) = (large(), large());
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 1000\n");
+    tree.edit(&tree.t0(1000, "log"), |log| log[409_600..413_696].fill(0));
+    let from = donor.path("d1").display().to_string();
+    let cluster = crate::live::scripted::Scripted::start();
+    for donor in [["--from", &from], ["--bootstrap", &cluster.address()]] {
+        let (count, ran) = passes(&tree, &[&["recover"][..], &donor].concat());
+        assert!(
+            (3..=3 * 3).contains(&count),
+            "{donor:?}: {count}\n{}",
+            ran.out
+        );
+    }
+}

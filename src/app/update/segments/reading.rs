@@ -7,6 +7,7 @@ use crate::app::Effects;
 use crate::app::action::PaneId;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
+use crate::app::retention_pane::waits_for_pane;
 use crate::app::state::segments::LastRead;
 use crate::app::state::{RetentionFacts, State, Subject};
 use crate::present::facts::Presence;
@@ -51,7 +52,7 @@ pub(in crate::app::update) fn read(state: &mut State, effects: &mut Effects) {
 pub(in crate::app::update) fn on_listed(state: &mut State, effects: &mut Effects) {
     let ended = state.view.segments.last_read.ended;
     let is_fresh = ended.is_some_and(|at| state.now.0.saturating_sub(at.0) < FRESH_MS);
-    if !is_fresh || host_has_changed(state) {
+    if (!is_fresh || host_has_changed(state)) && !waits_for_pane(state) {
         read(state, effects);
     }
 }

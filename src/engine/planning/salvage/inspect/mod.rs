@@ -192,7 +192,7 @@ impl<'a> Inspection<'a> {
             self.log.is_gapless = self.is_dense;
             self.log.previous_epoch = self.before.map(|it| it.partition_leader_epoch);
             let context = segment_context(self.reader.storage, source.dir, segments, &self.log);
-            self.read_segment(source, &context, later.first().copied())?;
+            self.read_segment(source, &context, later.first().copied(), suspect.is_none())?;
             segments = later;
         }
         // A snapshot after the end describes batches that are gone, so it proves nothing about the gaps.
@@ -215,10 +215,12 @@ impl<'a> Inspection<'a> {
         source: Source<'_>,
         context: &SegmentContext,
         next: Option<(Offset, u64)>,
+        reads_all: bool,
     ) -> Result<(), Failure> {
         let (base_offset, len) = (context.base_offset, context.len);
         let name = segment_file_name(base_offset, FileKind::Log);
-        let known = self.cache.batches.get(base_offset, &());
+        let cached = |is_damaged| self.cache.batches.get(base_offset, &is_damaged);
+        let known = cached(true).or_else(|| cached(false).filter(|_| !reads_all));
         let is_known = known.is_some();
         let file = SegmentFile::open(self.reader.storage, &source.dir.join(&name), len)?;
         let mut segment = Current {
@@ -266,13 +268,16 @@ impl<'a> Inspection<'a> {
         source.counter.fetch_add(len - counted, Ordering::Relaxed);
         self.reader.pace.acquire(len - counted);
         segment.damaged.unreadable = segment.file.unreadable().to_vec();
-        if !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty() {
+        let is_damaged =
+            !segment.damaged.replacements.is_empty() || !segment.damaged.unreadable.is_empty();
+        if is_damaged {
             self.segments.push(segment.damaged);
-            if !is_known {
-                let valid = segment.file.into_valid();
-                let bytes = size_of_val(valid.as_slice());
-                self.cache.batches.insert(base_offset, (), &valid, bytes);
-            }
+        }
+        if !is_known && (is_damaged || !reads_all) {
+            let valid = segment.file.into_valid();
+            self.cache
+                .batches
+                .insert(base_offset, is_damaged, &valid, valid.heap_bytes());
         }
         self.check_cancelled()
     }
