@@ -8,11 +8,10 @@ use crate::ops::broker::{Inspection, Presence};
 use crate::ops::check::Checked;
 use crate::ops::leaders::startup::election_for;
 use crate::ops::next_step::Step;
-use crate::ops::offline::gate::{self, Refusal};
+use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::Request;
-use crate::ops::{Context, ErrorCode, OpError};
+use crate::ops::{ErrorCode, OpError};
 use crate::present::next_step::{NextStep, StepKind};
-use crate::present::offline::has_steps;
 use crate::present::text::sentence;
 
 /// A step that the screen names, with the arguments that identify it.
@@ -32,17 +31,9 @@ impl Offered {
 }
 
 /// Returns the way to open the next step of a check, if it has one yet.
-pub(super) fn advice(
-    context: &Context,
-    inspection: &Inspection,
-    checked: &Checked,
-) -> Option<Advice> {
+pub(super) fn advice(inspection: &Inspection, checked: &Checked) -> Option<Advice> {
     let (report, step) = (&checked.report, checked.step.as_ref());
     let next = report.next.as_ref()?;
-    let scan = checked
-        .plan
-        .as_ref()
-        .filter(|_| inspection.presence.is_down());
     let is_locked = |path: &Path| matches!(&inspection.presence, Presence::Running { locked, .. } if locked.iter().any(|it| it == path));
     Some(Advice {
         step: next.kind.clone(),
@@ -55,9 +46,6 @@ pub(super) fn advice(
         },
         repairs: checked.repairs.clone(),
         is_recovery: step.is_some_and(|it| matches!(it.request, Request::Recover(_))),
-        can_recover: scan.is_some_and(|plan| {
-            has_steps(plan) && gate::check_plan(context, inspection, plan, false).is_ok()
-        }),
         full_dir: report.full_dir().map(|path| FullDir {
             is_served: is_locked(path),
             path: path.to_owned(),

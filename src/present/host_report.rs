@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::health::{Health, Label};
 use super::next_step::NextStep;
 use super::start_verdict::{Assessment, Impact, StartVerdict};
 use super::startup::last_stop::LastStop;
@@ -36,6 +37,8 @@ pub(crate) struct HostReport {
     /// Every problem, followed by the checks that were skipped.
     pub(crate) problems: Vec<Problem>,
     pub(crate) assessment: Assessment,
+    /// The verdict while the log dirs are in use.
+    pub(crate) health: Option<Health>,
     /// What is lost if the broker starts now.
     pub(crate) loss: LossAccount,
     pub(crate) last_stop: Option<LastStop>,
@@ -51,6 +54,11 @@ impl HostReport {
             |it: &Problem| Impact::of(it) <= Impact::DataLoss && !has_lost_tail(&it.finding);
         (self.stage > Stage::Rules || self.problems.iter().any(forbids))
             .then_some(self.assessment.verdict)
+    }
+
+    /// Returns the health, if it says more than that the broker is running.
+    pub(crate) fn notable_health(&self) -> Option<&Health> {
+        self.health.as_ref().filter(|it| it.label != Label::Running)
     }
 
     /// Returns the next step, which is to do nothing if none was chosen.

@@ -15,6 +15,7 @@ pub(crate) mod explain;
 pub mod facts;
 pub(crate) mod findings;
 pub(crate) mod groups;
+pub(crate) mod health;
 pub(crate) mod host_report;
 pub(crate) mod leaders;
 pub(crate) mod loss;

@@ -23,8 +23,6 @@ pub struct Advice {
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// Whether the step is a recovery, which takes its decisions from `repairs`.
     pub(crate) is_recovery: bool,
-    /// Whether a recovery would spare Kafka some work and pass the gate, even if it is not the step.
-    pub(crate) can_recover: bool,
     pub(crate) full_dir: Option<FullDir>,
     /// Whether the step is to decide about files that are not Kafka's.
     pub(crate) asks_about_files: bool,

@@ -60,7 +60,9 @@ pub(super) fn with_last_job(world: &World, disk: HostVerdict) -> HostVerdict {
     let Some(job) = killed.or_else(|| interrupted(world, world.ended.as_ref()?)) else {
         return disk;
     };
-    if disk.is(Label::DO_NOT_START) {
+    // Once the check has judged what the job left, its report keeps its label and its step.
+    let is_reported = !world.logs.is_judged_by_rows() && !disk.is(Label::Checking);
+    if disk.is(Label::DO_NOT_START) || is_reported {
         return disk.after(&job.text);
     }
     let label = if job.needs_check && !world.logs.is_checked() {

@@ -3,7 +3,6 @@
 //! It is computed in every frame, so it reads only sums that are kept when the facts change.
 
 mod jobs;
-mod lifecycle;
 mod next;
 mod running;
 mod starting;
@@ -11,13 +10,15 @@ mod stopped;
 mod wording;
 
 use self::next::{Next, press};
-pub(crate) use self::running::ClusterHealth;
 pub(crate) use self::stopped::start_reason;
 pub(crate) use self::wording::{gist, place, sentence};
+use super::state::lifecycle::Phase;
 use super::state::{State, Subject};
 use crate::plan::StopState;
 use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
+pub(crate) use crate::present::health::Label;
+pub(crate) use crate::present::health::cluster::ClusterHealth;
 use crate::present::start_verdict::StartVerdict;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::text::{age, plural};
@@ -26,72 +27,6 @@ use crate::present::urgency::Urgency;
 /// The age in ms from which the verdict gives the age of the scan, and of the cluster's answer.
 const OLD_SCAN_MS: i64 = 600_000;
 const OLD_SAMPLE_MS: i64 = 60_000;
-
-/// The verdicts that the dashboard gives.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Label {
-    Checking,
-    /// The verdict of `preflight` on a stopped broker.
-    Start(StartVerdict),
-    Starting,
-    /// A recorded startup has succeeded, and the recording says nothing about the replicas.
-    Started,
-    Stopping,
-    CrashLoop,
-    StartupFailed,
-    CatchingUp,
-    DiskFilling,
-    DiskFull,
-    Degraded,
-    Healthy,
-    /// The facts that any other verdict needs are not available.
-    Unknown,
-    /// The host has no broker, and only MirrorMaker 2 is shown.
-    NoBroker,
-}
-
-impl Label {
-    const DO_NOT_START: Self = Self::Start(StartVerdict::DoNotStart);
-    const START_WITH_CARE: Self = Self::Start(StartVerdict::StartWithCare);
-
-    pub(crate) fn text(self) -> &'static str {
-        match self {
-            Self::Checking => "CHECKING",
-            Self::Start(verdict) => verdict.label(),
-            Self::Starting => "STARTING",
-            Self::Started => "STARTED",
-            Self::Stopping => "STOPPING",
-            Self::CrashLoop => "CRASH LOOP",
-            Self::StartupFailed => "STARTUP FAILED",
-            Self::CatchingUp => "CATCHING UP",
-            Self::DiskFilling => "DISK FILLING",
-            Self::DiskFull => "DISK FULL",
-            Self::Degraded => "DEGRADED",
-            Self::Healthy => "HEALTHY",
-            Self::Unknown => "UNKNOWN",
-            Self::NoBroker => "NO BROKER",
-        }
-    }
-
-    fn urgency(self) -> Urgency {
-        match self {
-            Self::Healthy
-            | Self::Started
-            | Self::NoBroker
-            | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
-            Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
-            Self::Start(StartVerdict::StartWithCare)
-            | Self::CatchingUp
-            | Self::DiskFilling
-            | Self::Degraded
-            | Self::Unknown => Urgency::Work,
-            Self::Start(StartVerdict::DoNotStart)
-            | Self::CrashLoop
-            | Self::StartupFailed
-            | Self::DiskFull => Urgency::Danger,
-        }
-    }
-}
 
 /// How far the automatic check of a stopped broker is.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -131,9 +66,11 @@ impl HostVerdict {
 
     fn of_facts(state: &State) -> Self {
         let world = state.shown();
-        let in_progress = jobs::in_progress(world).or_else(|| lifecycle::verdict(state));
-        if let Some(verdict) = in_progress.or_else(|| starting::in_progress(state)) {
+        if let Some(verdict) = jobs::in_progress(world) {
             return verdict;
+        }
+        if running::phase(state).is_some() || world.booting().is_some() {
+            return running::verdict(state);
         }
         if let Some(cause) = &world.list_error {
             return unlisted(state, cause);
@@ -236,6 +173,7 @@ fn without_broker(state: &State) -> HostVerdict {
 /// Returns the broker's state for the header, such as `STOPPED (crashed)`.
 pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
     let world = state.shown();
+    let phase = running::phase(state);
     let (text, urgency) = match world.presence()? {
         Presence::Down => {
             let stops = || world.logs.dirs.iter().map(|dir| dir.stop);
@@ -258,8 +196,9 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
                 ("STOPPED", Urgency::Work)
             }
         }
-        _ if let Some(state) = lifecycle::broker_state(state) => state,
-        _ if world.booting().is_some() => ("STARTING", Urgency::Busy),
+        _ if matches!(phase, Some(Phase::Stopping(_))) => ("STOPPING", Urgency::Busy),
+        _ if matches!(phase, Some(Phase::OtherKrescue(_))) => ("STOPPED", Urgency::Work),
+        _ if phase.is_some() || world.booting().is_some() => ("STARTING", Urgency::Busy),
         Presence::Unknown { .. } => ("STATE UNKNOWN", Urgency::Work),
         Presence::Running { .. } => running::broker_state(world),
     };

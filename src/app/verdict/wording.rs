@@ -5,17 +5,12 @@ use std::path::Path;
 use crate::app::state::{Work, World};
 use crate::engine::Phase;
 use crate::plan::preflight::Problem;
-use crate::present::text::{duration, percent};
+pub(super) use crate::present::text::first_sentence;
+use crate::present::text::{percent, progress};
 
 /// Gives `text` a capital and a final period. A name such as `krescue` or `orders-1` keeps its spelling.
 pub(crate) fn sentence(text: &str) -> String {
     crate::present::text::sentence(text.trim_end())
-}
-
-/// Returns the first sentence of `text`.
-pub(super) fn first_sentence(text: &str) -> &str {
-    let end = text.find(". ").map(|period| period + 1);
-    end.and_then(|end| text.get(..end)).unwrap_or(text)
 }
 
 /// Returns the main statement of a finding for a log line: its first sentence, without the details after a colon.
@@ -41,16 +36,6 @@ pub(crate) fn place(problem: &Problem) -> Option<String> {
 pub(super) fn dir_label(world: &World, path: &Path) -> String {
     let known = world.logs.dirs.iter().find(|dir| dir.path == path);
     known.map_or_else(|| path.display().to_string(), |dir| dir.label.clone())
-}
-
-/// Formats progress as ` (42%, about 4 min left)`, with the parts that are known.
-pub(super) fn progress(percent: Option<u64>, seconds_left: Option<u64>) -> String {
-    match (percent, seconds_left.map(duration)) {
-        (Some(percent), Some(left)) => format!(" ({percent}%, about {left} left)"),
-        (Some(percent), None) => format!(" ({percent}%)"),
-        (None, Some(left)) => format!(" (about {left} left)"),
-        (None, None) => String::new(),
-    }
 }
 
 /// Formats the progress of a scan or a job.

@@ -10,9 +10,11 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
 use crate::present::account;
 use crate::present::findings::{Layout, Occasion, Row, printable, sections};
+use crate::present::host_report::HostReport;
 use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{Impact, StartVerdict};
 use crate::present::startup::last_stop::LastStop;
+use crate::present::urgency::Urgency;
 
 /// A longer subject gets a line of its own.
 const MAX_SUBJECT_WIDTH: usize = 26;
@@ -47,6 +49,17 @@ fn impact_style(impact: Impact) -> Style {
         Impact::Damage | Impact::Warning | Impact::Unchecked => Style::Warning,
         Impact::Note => Style::Good,
     }
+}
+
+/// Returns the verdict of a report with its color, unless it only says that the broker is running.
+pub(super) fn headline(report: &HostReport) -> Option<(Style, String)> {
+    let start = &report.assessment;
+    let style = match report.health.as_ref().map(|it| it.urgency) {
+        None => return Some((verdict_style(start.verdict), start.headline())),
+        Some(Urgency::Danger) => Style::Danger,
+        Some(_) => Style::Warning,
+    };
+    Some((style, report.notable_health()?.headline()))
 }
 
 /// Prints a command's answer.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Write;
 
 use super::findings::{
-    layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
+    headline, layout, worst_style, write_answer, write_findings, write_next_step, write_provenance,
 };
 use super::plan_run::PlanRun;
 use super::preflight::CheckProgress;
@@ -13,19 +13,23 @@ use crate::cli::output::{self, Style};
 use crate::cli::planning::follow;
 use crate::cli::report::{Advice, JsonReport, Line, ProgressReport, Report, Summary, VerifiedLine};
 use crate::cli::signals::StopSignal;
-use crate::engine::{Reading, VerifiedLog};
+use crate::engine::{DraftPlan, PlanHandle, Reading, VerifiedLog};
 use crate::format::file_name::DirName;
 use crate::log::FindingCode;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
-use crate::ops::check::{Depth, HostFacts, check};
+use crate::ops::check::{CheckObserver, Depth, HostFacts, check};
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::gate::check_stopped;
+use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::Ports;
 use crate::ops::verify::{Verification, VerifyResult};
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::preflight::Problem;
 use crate::present::findings::{Occasion, code_name};
+use crate::present::host_report::HostReport;
 use crate::present::next_step::{NextStep, StepKind};
+use crate::present::start_verdict::StartVerdict;
 use crate::terms::shell;
 
 pub(in crate::cli) fn verify(
@@ -53,9 +57,24 @@ pub(in crate::cli) fn verify(
         JsonReport::new(run.out).run(&line)?;
     }
     let result = read(&mut run, &inspection, args)?;
+    // Some intact partitions say nothing about the broker, and a plan has its own answer.
+    let is_partial = result.is_stopped || !args.partition.is_empty() && result.exit() == Exit::Ok;
+    let report = if is_partial || wants_plan && !result.wrong_indexes().is_empty() {
+        None
+    } else {
+        inspection.take_snapshot();
+        if inspection.presence.is_down() {
+            inspection.ask_cluster(context);
+        }
+        let facts = HostFacts::read(context, &inspection, Ports::Try);
+        Some(check(&facts, Depth::Batches, &mut Verified(&result))?.report)
+    };
     if args.json {
         write_json(run.out, &result)?;
     } else {
+        if let Some((style, text)) = report.as_ref().and_then(headline) {
+            write_answer(run.out, style, &text)?;
+        }
         write_text(run.out, &result)?;
         write_provenance(run.out, &line)?;
     }
@@ -71,18 +90,39 @@ pub(in crate::cli) fn verify(
         }
         run.note("No index needs to be rebuilt.")?;
     }
-    let next = next_step(context, &mut inspection, args, &result)?;
+    let next = next_step(context, &inspection, args, &result, report.as_ref());
     let exit = result.exit();
     if args.json {
+        let mut advice = Advice::of(&next, None);
+        if let Some(mut report) = report {
+            report.next = Some(next);
+            advice = Advice::of_report(&report);
+            advice.set_verdict(&report.assessment);
+        }
         JsonReport::new(run.out).end(&Summary {
             exit,
-            advice: Advice::of(&next, None),
+            advice,
             ..Summary::empty()
         })?;
     } else {
         write_next_step(run.out, &next)?;
     }
     Ok(exit)
+}
+
+/// Gives the check what a verification has found.
+struct Verified<'a>(&'a VerifyResult);
+
+impl Observer for Verified<'_> {
+    fn follow(&mut self, handle: PlanHandle) -> Result<DraftPlan, OpError> {
+        follow(handle, |_| Ok(()))
+    }
+}
+
+impl CheckObserver for Verified<'_> {
+    fn verified(&mut self) -> Vec<Problem> {
+        self.0.problems()
+    }
 }
 
 /// Verifies the partitions while showing the progress. SIGINT and SIGTERM stop it.
@@ -128,10 +168,11 @@ fn write_text(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError>
 
 fn next_step(
     context: &Context,
-    inspection: &mut Inspection,
+    inspection: &Inspection,
     args: &VerifyArgs,
     result: &VerifyResult,
-) -> Result<NextStep, OpError> {
+    report: Option<&HostReport>,
+) -> NextStep {
     let wrong = result.wrong_indexes();
     let rebuild = Request::RebuildIndexes(args.partition.clone(), wrong.clone());
     if result.is_stopped {
@@ -141,39 +182,32 @@ fn next_step(
             "Continue the verification: krescue {} --resume",
             shell::join(words)
         );
-        return Ok(NextStep::outside(None, text));
-    } else if result.exit() == Exit::Ok {
-        return Ok(NextStep::NOTHING);
+        return NextStep::outside(None, text);
+    }
+    let is_blocked = report.and_then(HostReport::verdict) == Some(StartVerdict::DoNotStart);
+    if result.exit() == Exit::Ok && !is_blocked {
+        return NextStep::NOTHING;
+    }
+    // A salvage rewrites the indexes of its segments, so the damage comes first.
+    let report = report.filter(|_| wrong.is_empty() || result.unrepairable() > 0);
+    let of_broker = report.map_or(NextStep::NOTHING, |it| it.next_step().clone());
+    if of_broker.arguments().is_some() {
+        return of_broker;
     }
     let mut progress = CheckProgress { wants_step: true };
-    // A salvage rewrites the indexes of its segments, so the damage comes first.
-    let of_broker =
-        if inspection.presence.is_down() && (wrong.is_empty() || result.unrepairable() > 0) {
-            inspection.ask_cluster(context);
-            let facts = HostFacts::read(context, inspection, Ports::Try);
-            check(&facts, Depth::Batches, &mut progress)?
-                .report
-                .next_step()
-                .clone()
-        } else {
-            NextStep::NOTHING
-        };
-    if of_broker.arguments().is_some() {
-        return Ok(of_broker);
-    }
     let mut advisor = Advisor::new(context, inspection, None, &mut progress);
     // The check before a start does not read what Kafka trusts.
     if matches!(of_broker.kind, StepKind::Start(_))
         && let Some(salvage) = advisor.first_salvage(result.damaged())
         && (salvage.step.is_some() || wrong.is_empty())
     {
-        return Ok(salvage.shown);
+        return salvage.shown;
     } else if wrong.is_empty() {
-        return Ok(of_broker);
+        return of_broker;
     }
     let code = Some(code_name(FindingCode::IndexCorrupt));
     let proposal = advisor.propose(rebuild, "rebuild the invalid indexes", code);
-    Ok(proposal.map_or(of_broker, |it| it.shown))
+    proposal.map_or(of_broker, |it| it.shown)
 }
 
 fn write_json(out: &mut dyn Write, result: &VerifyResult) -> Result<(), OpError> {

@@ -15,6 +15,8 @@ use crate::observe::cluster::BrokerVolume;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
+use crate::present::health::Health;
+use crate::present::host_report::HostReport;
 use crate::present::next_step::{NextFields, NextStep};
 use crate::present::start_verdict::{Assessment, StartVerdict};
 use crate::present::startup::last_stop::LastStop;
@@ -353,7 +355,7 @@ pub(crate) struct SummaryLine<'a> {
 /// The part of a summary that says where the broker stands and what to do next.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub(crate) struct Advice {
-    /// Whether the broker can be started; only `preflight` sets it.
+    /// Whether the broker can be started; `preflight` and `verify` set it.
     #[serde(skip_serializing_if = "Option::is_none")]
     verdict: Option<StartVerdict>,
     /// The verdict as a sentence; `preflight --stop` and `--failed` set it too.
@@ -363,6 +365,10 @@ pub(crate) struct Advice {
     loss_account: Option<LossAccount>,
     #[serde(skip_serializing_if = "Option::is_none")]
     last_stop: Option<Box<LastStop>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    health: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    health_text: Option<String>,
     #[serde(flatten)]
     next: NextFields,
 }
@@ -376,9 +382,13 @@ impl Advice {
         }
     }
 
-    pub(crate) fn with_last_stop(self, last_stop: Option<&LastStop>) -> Self {
-        let last_stop = last_stop.cloned().map(Box::new);
-        Self { last_stop, ..self }
+    pub(crate) fn of_report(report: &HostReport) -> Self {
+        Self {
+            last_stop: report.last_stop.clone().map(Box::new),
+            health: report.health.as_ref().map(|it| it.label.name()),
+            health_text: report.health.as_ref().map(Health::headline),
+            ..Self::of(report.next_step(), Some(&report.loss))
+        }
     }
 
     pub(crate) fn set_verdict(&mut self, assessment: &Assessment) {

@@ -1,4 +1,4 @@
-//! Reports a segment split that an interrupted job left half done.
+//! Reports what an interrupted job left half done.
 //!
 //! Every other recovery can be left to Kafka after any step. On a half-split segment, Kafka may reach another result.
 
@@ -7,10 +7,13 @@ use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::offline::resume_command;
+use crate::plan::PlanKind;
 use crate::plan::preflight::{Problem, StartupEffect};
-use crate::present::start_verdict::HALF_SPLIT;
+use crate::present::start_verdict::{HALF_SPLIT, UNFINISHED_JOB};
 
-/// Returns a problem for each half-split partition. There is none once the job cannot be resumed, because the scan of the
+/// Returns a problem for each half-split partition, or else one for the job.
+///
+/// There is none once the job cannot be resumed, because the scan of the
 /// partition then predicts the startup.
 pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<Vec<Problem>> {
     let state_dir = &context.settings.state_dir.as_ref()?.value;
@@ -23,10 +26,21 @@ pub(crate) fn half_splits(context: &Context, inspection: &Inspection) -> Option<
         findings.any(|it| it.code == FindingCode::OffsetOverflow)
     });
     let splits: Vec<&str> = splits.map(|log| log.dir_name.as_str()).collect();
-    splits.first()?;
+    // The check itself finds what a recovery or a cleanup has left to do.
+    let is_replanned = stored.plan.undoes.is_none()
+        && matches!(stored.plan.act, PlanKind::Recover | PlanKind::CleanUp);
+    if is_replanned && splits.is_empty() {
+        return None;
+    }
     let resume = resume_command(context, &stored.plan, &stored.hash);
     let mut half = stored.half_applied(state_dir)?;
     half.retain(|(_, name)| splits.contains(name));
+    if half.is_empty() && !is_replanned {
+        let text = "The last job did not finish.";
+        let mut problem = Problem::new(FindingCode::NotLookedAt, StartupEffect::Nothing, text);
+        problem.rule = UNFINISHED_JOB;
+        return Some(vec![problem.next(format!("Finish the job: {resume}"))]);
+    }
     let problems = half.into_iter().map(|(dir, name)| {
         let text = "An interrupted job left a segment half split. Kafka may then index its aborted transactions differently.";
         let problem = Problem::new(FindingCode::OffsetOverflow, StartupEffect::FailsLater, text)

@@ -88,7 +88,7 @@ fn sizes(dir: &Path) -> Vec<(String, u64)> {
     sizes
 }
 
-fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> CatchUp {
+pub(crate) fn of_image(image: &MetadataImage, broker: i32, incarnation: Option<&str>) -> CatchUp {
     let registered = image.broker(broker).filter(|broker| {
         incarnation.is_none_or(|wanted| broker.incarnation_id.to_string() == wanted)
     });

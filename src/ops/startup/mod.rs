@@ -6,12 +6,11 @@
 #[cfg(feature = "tui")]
 pub(crate) mod background;
 mod broker;
-mod catch_up;
+pub(crate) mod catch_up;
 mod causes;
 mod first_pass;
 pub(crate) mod follow;
 pub(crate) mod last_stop;
-#[cfg(feature = "tui")]
 pub(crate) mod lifecycle;
 mod logs;
 pub(crate) mod probe;

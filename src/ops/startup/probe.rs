@@ -64,15 +64,20 @@ pub(crate) fn probe_startup(inspection: &Inspection, plan: &RecoveryPlan) -> Sta
         return StartupProbe::Unknown;
     };
     let begin = Instant::now();
-    let mut last = None;
+    let mut last: Option<BootReport> = None;
     let mut interval = PollInterval::default();
     while begin.elapsed() < SAMPLE_TIME {
         let timeout = interval.keep(&watch, POLL_INTERVAL);
-        let Ok(report) = watch.poll(clock::now(), timeout) else {
+        let Ok(mut report) = watch.poll(clock::now(), timeout) else {
             return StartupProbe::Unknown;
         };
         if report.as_ref().is_some_and(|report| report.end.is_some()) {
             return StartupProbe::NotStarting;
+        }
+        if let (Some(new), Some(old)) = (&mut report, &mut last) {
+            // The watch reports these only once.
+            new.history = new.history.take().or(old.history.take());
+            new.troubles.splice(0..0, old.troubles.drain(..));
         }
         last = report.or(last);
     }

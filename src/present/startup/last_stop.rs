@@ -250,7 +250,7 @@ fn code(end: &RunEnd) -> FindingCode {
 
 fn next(run: &LastRun, source: &str) -> String {
     let RunEnd::Error(cause) = &run.end else {
-        return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it)."
+        return "Find what ends the broker: a timeout of its unit or pod, or the kernel's OOM killer (dmesg shows it). An offline recovery shortens the startup."
             .to_owned();
     };
     // The usual remedy for these kinds is a repair that the preflight rules have not found.

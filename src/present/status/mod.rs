@@ -27,6 +27,9 @@ pub(crate) struct Status {
     /// `None` while the broker is running.
     pub(crate) verdict: Option<StartVerdict>,
     pub(crate) verdict_text: Option<String>,
+    /// The verdict in any state of the broker, for the metrics.
+    #[serde(skip)]
+    pub(crate) label: super::health::Label,
     /// The damage that earlier scans found and that is still on disk.
     pub(crate) damaged: Vec<KnownDamage>,
     pub(crate) logs: Option<u64>,

@@ -38,6 +38,11 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
         "Whether a broker is running on the log dirs.",
         running,
     );
+    gauges.add_labeled(
+        "verdict",
+        "The verdict on the broker, as a label.",
+        [(label("verdict", &status.label.name()), Some(1))],
+    );
     let counts = &status.preflight;
     let by_severity = [
         ("fatal", counts.fatal),

@@ -409,7 +409,19 @@ fn a_full_log_dir_that_is_served_is_left_to_retention() {
     if !inside() {
         return;
     }
-    let (_tree, _lock, mut terminal) = running_with_full_volume("d2");
+    let (tree, _lock, mut terminal) = running_with_full_volume("d2");
+    for command in ["status", "preflight"] {
+        let words = [
+            "--log-dirs",
+            "d1,d2",
+            "--kafka-version",
+            "4.4.0",
+            command,
+            "--json",
+        ];
+        let line = run(&tree.path("."), &words).lines().pop().unwrap();
+        assert_eq!(line["health"], "disk_full", "{line}");
+    }
     assert!(
         terminal
             .see("Next: press W to lower retention")

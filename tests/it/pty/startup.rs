@@ -44,3 +44,51 @@ fn a_crash_loop_is_shown_while_the_broker_is_down() {
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }
+
+/// Checks that the banner, `status`, its metrics and `preflight` give `label` for a broker that has logged `lines`.
+fn assert_one_verdict(lines: &[&str], label: &str, name: &str) {
+    let temp = tempfile::tempdir().unwrap();
+    broker(temp.path(), "");
+    let log = std::fs::File::create(temp.path().join("server.log")).unwrap();
+    let config = temp.path().join("server.properties");
+    let _broker = FakeBroker::writing(&config, log.try_clone().unwrap());
+    for line in lines {
+        say(&log, line);
+    }
+    let mut terminal = dashboard_of(temp.path(), &[]);
+    terminal.wait_for(label, |it| {
+        it.lines().nth(1).is_some_and(|it| it.contains(label))
+    });
+    let metrics = temp.path().join("krescue.prom");
+    for command in [
+        &["status", "--prometheus", metrics.to_str().unwrap()][..],
+        &["preflight"],
+        &["verify"],
+    ] {
+        let words = [
+            &["--config", config.to_str().unwrap()],
+            command,
+            &["--json"],
+        ]
+        .concat();
+        let line = run(temp.path(), &words).lines().pop().unwrap();
+        assert_eq!(line["health"], name, "{line}");
+    }
+    let metrics = std::fs::read_to_string(metrics).unwrap();
+    assert!(
+        metrics.contains(&format!("verdict=\"{name}\"}} 1")),
+        "{metrics}"
+    );
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn the_banner_and_the_commands_agree_on_a_startup() {
+    assert_one_verdict(&BEGUN, "STARTING", "starting");
+}
+
+#[test]
+fn the_banner_and_the_commands_agree_on_a_crash_loop() {
+    assert_one_verdict(&BEGUN.repeat(3), "CRASH LOOP", "crash_loop");
+}

@@ -63,8 +63,7 @@ pub(in crate::cli) fn status(
             kind: "status",
             run: &run,
             status: &report.status,
-            advice: Advice::of(next, Some(&report.host.loss))
-                .with_last_stop(report.host.last_stop.as_ref()),
+            advice: Advice::of_report(&report.host),
         };
         write_json_line(out, &line)?;
     } else {

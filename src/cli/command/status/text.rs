@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use crate::cli::command::findings::{
-    layout, verdict_style, write_account, write_answer, write_findings, write_last_stop,
+    headline, layout, write_account, write_answer, write_findings, write_last_stop,
     write_provenance,
 };
 use crate::cli::output::{self, Align, Style, Table};
@@ -22,8 +22,8 @@ pub(super) fn write_status(
     run: &RunLine,
 ) -> io::Result<()> {
     let status = &report.status;
-    if let Some((verdict, text)) = status.verdict.zip(status.verdict_text.as_ref()) {
-        write_answer(out, verdict_style(verdict), text)?;
+    if let Some((style, text)) = headline(&report.host) {
+        write_answer(out, style, &text)?;
         write_answer(out, Style::Plain, &report.state_text)?;
     } else {
         write_answer(out, Style::Heading, &report.state_text)?;

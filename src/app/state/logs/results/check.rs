@@ -18,7 +18,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::host_report::{HostReport, Stage};
 use crate::present::start_verdict::{
-    Assessment, PartitionFindings, damage_text, partition_problems, problem_of,
+    Assessment, PartitionFindings, known_damage, partition_problems, problem_of,
 };
 use crate::present::startup::last_stop::LastStop;
 use crate::terms::{Timestamp, permission_denied};
@@ -321,10 +321,6 @@ impl Logs {
     fn derived(&self) -> &Derived {
         self.results.check.cache.0.get_or_init(|| {
             let problems = self.problems();
-            let mut damaged = problems
-                .iter()
-                .filter_map(|it| it.partition.as_deref().zip(it.finding.damage));
-            let first = damaged.next();
             let assessment = match &self.results.check.source {
                 Source::Rows => Assessment::of(&problems),
                 Source::Report(Some(report)) if report.verdict().is_some() => {
@@ -334,7 +330,7 @@ impl Logs {
             };
             Derived {
                 reason: start_reason(self, &assessment),
-                damage: first.map(|(name, damage)| damage_text(name, damage, damaged.count())),
+                damage: known_damage(&problems).or_else(|| known_damage(&self.report()?.problems)),
                 refetched: self
                     .report()
                     .map(|it| it.loss.refetched_partitions())
@@ -402,7 +398,8 @@ fn not_covered() -> Problem {
 
 /// An error that only krescue's own permissions caused says nothing about Kafka's startup.
 fn mark_unknown_if_denied(problem: &mut Problem) {
-    if permission_denied(&problem.finding.text).is_some() {
+    let error = problem.finding.error_text();
+    if error.and_then(permission_denied).is_some() {
         problem.at_boot = StartupEffect::Nothing;
         problem.finding.code = FindingCode::Unreadable;
         problem.finding.severity = Severity::Warning;

@@ -1,0 +1,86 @@
+//! Gathers what this host shows about the health of its broker. It uses no network.
+
+use std::path::Path;
+
+use super::HostFacts;
+use crate::engine::LiveStore;
+use crate::observe::{CatchUp, ProcessIdentity};
+use crate::ops::broker::Inspection;
+use crate::ops::cleanup::OFFLINE_RULE;
+use crate::ops::clock;
+use crate::ops::startup::catch_up::{CatchUpWatch, of_image};
+use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
+use crate::ops::startup::probe::StartupProbe;
+use crate::plan::preflight::LogDirFacts;
+use crate::plan::volumes::DirState;
+use crate::present::health::{Activity, DirHealth, Health, HealthFacts};
+use crate::present::host_report::HostReport;
+use crate::present::start_verdict::known_damage;
+use crate::present::startup::crash_loop::forecast_report;
+use crate::present::text::age;
+use crate::terms::Timestamp;
+
+pub(super) fn health(host: &HostFacts<'_>, report: &HostReport, probe: &StartupProbe) -> Health {
+    let (inspection, presence) = (host.inspection, &host.inspection.presence);
+    let state_dir = host.context.settings.state_dir.iter();
+    let cluster_id = inspection.identity.cluster_id.as_deref();
+    let settings = state_dir
+        .flat_map(|dir| LiveStore::new(&dir.value).active_changes())
+        .filter(|it| !it.plan.only_keeps_more())
+        .filter(|it| it.plan.restore_request().is_none() || !it.plan.is_for_another(cluster_id))
+        .map(|it| {
+            (
+                age(Timestamp(it.since), clock::now()),
+                it.plan.description(),
+            )
+        });
+    let mut facts = HealthFacts {
+        dirs: host.startup.dirs.iter().map(|it| dir(it, report)).collect(),
+        emergency_settings: settings.collect(),
+        damage: known_damage(&report.problems),
+        ..HealthFacts::default()
+    };
+    let process = |pid| ProcessIdentity::of(Path::new("/proc"), pid);
+    let shutdown = presence.pid().and_then(process).map(ShutdownWatch::new);
+    if let Some(pid) = locking_krescue(presence) {
+        facts.activity = Activity::OtherKrescue(pid);
+    } else if shutdown.is_some_and(|mut it| it.poll()) {
+        facts.activity = Activity::Stopping;
+    } else if let StartupProbe::Starting(startup) = probe {
+        let forecast = forecast_report(startup, &startup.history.clone().unwrap_or_default(), None);
+        facts.activity = Activity::Starting(startup, forecast.into(), jiff::tz::TimeZone::system());
+        facts.startup_losses = startup.troubles.iter().filter(|it| it.is_loss()).count() as u64;
+    } else if probe.is_starting() == Some(false) && report.full_dir().is_none() {
+        // A node that is only a controller never registers.
+        facts.catch_up = catch_up(inspection).filter(|it| it.fenced.is_some());
+    }
+    Health::of(&facts)
+}
+
+fn catch_up(inspection: &Inspection) -> Option<CatchUp> {
+    match &inspection.topics.image {
+        Some(image) => Some(of_image(image, inspection.node_id()?, None)),
+        None => CatchUpWatch::find(inspection)?.poll(None),
+    }
+}
+
+fn dir(dir: &LogDirFacts, report: &HostReport) -> DirHealth {
+    let mut offline = report.problems.iter().filter(|it| it.rule == OFFLINE_RULE);
+    let is_offline = offline.any(|it| it.dir.as_ref() == Some(&dir.path));
+    let is_full = report.full_dir() == Some(dir.path.as_path());
+    DirHealth {
+        name: dir.path.display().to_string(),
+        state: if is_offline {
+            DirState::Offline
+        } else {
+            DirState::Online
+        },
+        full_at: dir
+            .volume
+            .as_ref()
+            .filter(|_| is_full)
+            .map(|it| it.available),
+        full_in: None,
+        relief: None,
+    }
+}

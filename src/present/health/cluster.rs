@@ -1,0 +1,91 @@
+//! Sums up the cluster's answer for the verdict on a running broker.
+
+use crate::present::replicas::facts::{ClusterFacts, ClusterTotals};
+use crate::present::text::plural;
+
+/// How the cluster sees this host's broker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Membership {
+    /// The broker's id is unknown, or the cluster has no such broker and no replica on it.
+    #[default]
+    Unknown,
+    Active,
+    /// The cluster lists the broker, but the broker does not answer.
+    Silent,
+    /// The broker holds replicas, and the cluster does not list it as alive.
+    Fenced,
+}
+
+/// The sums of one sample of the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ClusterHealth {
+    pub(crate) sums: ClusterTotals,
+    pub(crate) membership: Membership,
+    brokers_up: u64,
+    pub(crate) under_replicated: u64,
+    /// The replicas of this host's broker that are not in the ISR.
+    pub(crate) behind_here: u64,
+    /// The lowest id of another broker that holds replicas and is not alive.
+    pub(crate) dead_peer: Option<i32>,
+}
+
+impl ClusterHealth {
+    pub(crate) fn of(facts: &ClusterFacts) -> Self {
+        let here = || {
+            facts
+                .rows
+                .iter()
+                .filter(|row| Some(row.broker) == facts.node_id)
+        };
+        let listed = facts
+            .brokers
+            .iter()
+            .find(|(id, _)| Some(*id) == facts.node_id);
+        let partitions = facts.rows.chunk_by(|a, b| a.partition == b.partition);
+        let incomplete = partitions.filter(|rows| rows.iter().any(|row| !row.is_in_sync()));
+        let is_alive = |id: &i32| facts.brokers.iter().any(|(alive, _)| alive == id);
+        let holders = facts.rows.iter().map(|row| row.broker);
+        Self {
+            dead_peer: holders
+                .filter(|id| Some(*id) != facts.node_id && !is_alive(id))
+                .min(),
+            sums: facts.sums(),
+            membership: match listed {
+                Some((_, None)) => Membership::Active,
+                Some((_, Some(_))) => Membership::Silent,
+                None if here().next().is_some() => Membership::Fenced,
+                None => Membership::Unknown,
+            },
+            brokers_up: facts
+                .brokers
+                .iter()
+                .filter(|(_, failure)| failure.is_none())
+                .count() as u64,
+            under_replicated: incomplete.count() as u64,
+            behind_here: here().filter(|row| !row.is_in_sync()).count() as u64,
+        }
+    }
+
+    /// Checks whether a broker came or went, or under-replication began or ended.
+    pub(crate) fn differs_from(&self, other: &Self) -> bool {
+        self.brokers_up != other.brokers_up
+            || (self.under_replicated == 0) != (other.under_replicated == 0)
+    }
+
+    /// Checks whether partitions have gained or lost their leader.
+    pub(crate) fn has_other_leaders(&self, other: &Self) -> bool {
+        self.sums.without_leader != other.sums.without_leader
+    }
+
+    pub(crate) fn summary(&self) -> String {
+        let brokers = plural(self.brokers_up, "broker is", "brokers are");
+        match self.under_replicated {
+            0 => format!("{brokers} up, no partition is under-replicated"),
+            count => format!("{brokers} up, {} under-replicated", partitions_are(count)),
+        }
+    }
+}
+
+pub(super) fn partitions_are(count: u64) -> String {
+    plural(count, "partition is", "partitions are")
+}

@@ -1,0 +1,202 @@
+//! The verdict on a broker whose log dirs are in use. The check and the dashboard gather the facts, and `rules` decides.
+
+pub(crate) mod cluster;
+mod rules;
+
+use jiff::tz::TimeZone;
+
+use self::cluster::ClusterHealth;
+use super::start_verdict::StartVerdict;
+use super::startup::crash_loop::Forecast;
+use super::text::capitalized;
+use super::urgency::Urgency;
+use crate::observe::{BootReport, CatchUp};
+use crate::plan::volumes::DirState;
+
+/// The verdicts on a host.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Label {
+    Checking,
+    /// The verdict of `preflight` on a stopped broker.
+    Start(StartVerdict),
+    Starting,
+    /// A recorded startup has succeeded, and the recording says nothing about the replicas.
+    Started,
+    Stopping,
+    CrashLoop,
+    StartupFailed,
+    CatchingUp,
+    DiskFilling,
+    DiskFull,
+    Degraded,
+    Healthy,
+    /// This host shows no problem, and the cluster was not asked.
+    Running,
+    /// The facts that any other verdict needs are not available.
+    Unknown,
+    /// The host has no broker, and only MirrorMaker 2 is shown.
+    NoBroker,
+}
+
+impl Label {
+    pub(crate) const DO_NOT_START: Self = Self::Start(StartVerdict::DoNotStart);
+    pub(crate) const START_WITH_CARE: Self = Self::Start(StartVerdict::StartWithCare);
+
+    pub(crate) fn text(self) -> &'static str {
+        match self {
+            Self::Checking => "CHECKING",
+            Self::Start(verdict) => verdict.label(),
+            Self::Starting => "STARTING",
+            Self::Started => "STARTED",
+            Self::Stopping => "STOPPING",
+            Self::CrashLoop => "CRASH LOOP",
+            Self::StartupFailed => "STARTUP FAILED",
+            Self::CatchingUp => "CATCHING UP",
+            Self::DiskFilling => "DISK FILLING",
+            Self::DiskFull => "DISK FULL",
+            Self::Degraded => "DEGRADED",
+            Self::Healthy => "HEALTHY",
+            Self::Running => "RUNNING",
+            Self::Unknown => "UNKNOWN",
+            Self::NoBroker => "NO BROKER",
+        }
+    }
+
+    /// Returns the name in JSON and in the metrics, which is a contract.
+    pub(crate) fn name(self) -> String {
+        self.text().to_lowercase().replace(' ', "_")
+    }
+
+    pub(crate) fn urgency(self) -> Urgency {
+        match self {
+            Self::Healthy
+            | Self::Running
+            | Self::Started
+            | Self::NoBroker
+            | Self::Start(StartVerdict::SafeToStart) => Urgency::Fine,
+            Self::Checking | Self::Starting | Self::Stopping => Urgency::Busy,
+            Self::Start(StartVerdict::StartWithCare)
+            | Self::CatchingUp
+            | Self::DiskFilling
+            | Self::Degraded
+            | Self::Unknown => Urgency::Work,
+            Self::Start(StartVerdict::DoNotStart)
+            | Self::CrashLoop
+            | Self::StartupFailed
+            | Self::DiskFull => Urgency::Danger,
+        }
+    }
+}
+
+/// What the process that holds the log dirs is doing.
+#[derive(Debug, Default)]
+pub(crate) enum Activity<'a> {
+    /// The JVM has shown nothing of its startup yet.
+    Launching,
+    Starting(&'a BootReport, Box<Forecast>, TimeZone),
+    #[default]
+    Serving,
+    Stopping,
+    /// A job of the krescue with this process id changes the log dirs.
+    OtherKrescue(u32),
+}
+
+/// What the cluster says about the replicas.
+#[derive(Debug, Default, Clone, Copy)]
+pub(crate) enum ClusterAnswer<'a> {
+    #[default]
+    NotAsked,
+    Awaited,
+    Unreachable,
+    Current(&'a ClusterHealth),
+}
+
+/// A log dir and the space of its volume.
+#[derive(Debug)]
+pub(crate) struct DirHealth {
+    pub(crate) name: String,
+    pub(crate) state: DirState,
+    /// The free bytes, if they are too few.
+    pub(crate) full_at: Option<u64>,
+    /// The seconds until it is full, if its growth was measured.
+    pub(crate) full_in: Option<u64>,
+    /// A way to make room that loses no record.
+    pub(crate) relief: Option<HealthStep>,
+}
+
+/// What the verdict rests on. A fact that was not measured keeps its default, and raises no alarm.
+#[derive(Debug, Default)]
+pub(crate) struct HealthFacts<'a> {
+    pub(crate) activity: Activity<'a>,
+    /// How many data losses Kafka reported in this startup.
+    pub(crate) startup_losses: u64,
+    pub(crate) dirs: Vec<DirHealth>,
+    pub(crate) cluster: ClusterAnswer<'a>,
+    /// Whether only a cluster is known, and no broker on this host.
+    pub(crate) is_remote: bool,
+    pub(crate) has_hidden_topics: bool,
+    /// The seconds until this broker's replicas are in sync.
+    pub(crate) in_sync_in: Option<u64>,
+    /// What the local metadata log shows. It stands in for the cluster's answer.
+    pub(crate) catch_up: Option<CatchUp>,
+    /// The age and the description of each emergency setting that is in effect.
+    pub(crate) emergency_settings: Vec<(String, String)>,
+    /// Describes the damage that is known to be on disk.
+    pub(crate) damage: Option<String>,
+}
+
+/// What to do about a verdict. The dashboard offers a key for it, and the commands print [`Self::text`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum HealthStep {
+    Nothing,
+    /// Something that needs no key and no command.
+    Plain(String),
+    /// Why to look at the replicas, and what to do then.
+    Replicas(String, String),
+    FollowStartup,
+    /// The words that come before the offline recovery.
+    RecoverOffline(String),
+    Balance,
+    OtherFiles,
+    LowerRetention,
+    FreeSpace,
+    RepairDisk(DirState),
+    RestoreSetting,
+    SeeLosses,
+    SeeDamage,
+}
+
+impl HealthStep {
+    /// Words the step for a command. `krescue` is the program with the options that name this broker.
+    pub(crate) fn text(&self, krescue: &str) -> Option<String> {
+        let (what, command) = match self {
+            // The list of problems or of unfinished work has the step.
+            Self::Nothing | Self::RestoreSetting | Self::SeeDamage => return None,
+            Self::Plain(text) | Self::Replicas(_, text) => return Some(capitalized(text)),
+            Self::FollowStartup | Self::SeeLosses => ("Follow the startup", "watch"),
+            Self::RecoverOffline(first) => {
+                let first = capitalized(first);
+                return Some(format!("{first} recover it offline: {krescue} recover"));
+            }
+            Self::LowerRetention => ("Enlarge the volume, or lower retention", "retention"),
+            Self::RepairDisk(_) => ("Repair or replace the disk. See the cause", "volumes"),
+            Self::Balance | Self::OtherFiles | Self::FreeSpace => ("See what fills it", "volumes"),
+        };
+        Some(format!("{what}: {krescue} {command}"))
+    }
+}
+
+/// A verdict, its reason in full sentences, and its step.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Health {
+    pub(crate) label: Label,
+    pub(crate) urgency: Urgency,
+    pub(crate) reason: String,
+    pub(crate) step: HealthStep,
+}
+
+impl Health {
+    pub(crate) fn headline(&self) -> String {
+        format!("{}: {}", self.label.text(), self.reason)
+    }
+}
