@@ -103,6 +103,10 @@
     )
 )]
 
+// The dashboard's tests share a file with the integration tests, which use this name.
+#[cfg(all(test, feature = "tui"))]
+extern crate self as krescue;
+
 pub mod app;
 pub mod cli;
 pub mod client;

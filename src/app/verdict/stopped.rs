@@ -91,11 +91,7 @@ fn of_disk(state: &State) -> HostVerdict {
 /// Describes another problem that forbids the start, besides the one that the verdict is about.
 fn second_problem(logs: &Logs) -> Option<String> {
     let first = logs.assessment().cause.as_ref()?;
-    let mut problems = match logs.report() {
-        Some(report) => report.problems.iter(),
-        None => logs.rule_results()?.problems.iter(),
-    };
-    let second = problems.find(|it| {
+    let second = logs.report()?.problems.iter().find(|it| {
         Impact::of(it) == Impact::Fatal
             && it.rule != LOG_RULE
             && it.finding.code != first.finding.code
@@ -215,10 +211,6 @@ fn next_step(state: &State) -> Next {
         _ if !logs.is_judged_by_rows() && logs.advice().is_none() => {
             "wait. krescue is trying the possible steps.".into()
         }
-        // Another program's event loop may report a scan and no step.
-        _ if let Some(name) = undecided(logs).filter(|_| logs.is_judged_by_rows()) => {
-            press('R', &format!("to choose how to repair {name}."))
-        }
         StartVerdict::SafeToStart => start_command(state).into(),
         StartVerdict::StartWithCare => {
             let start = start_command(state);
@@ -227,12 +219,4 @@ fn next_step(state: &State) -> Next {
         }
         StartVerdict::DoNotStart => fix_and_check(),
     })
-}
-
-/// Returns the partition that the verdict is about, if it needs a decision.
-fn undecided(logs: &Logs) -> Option<&str> {
-    let cause = logs.assessment().cause.as_ref()?;
-    let name = cause.partition.as_deref()?;
-    let row = logs.row(logs.id(logs.dir_at(cause.dir.as_deref()?)?, name)?)?;
-    row.open_ask().map(|_| name)
 }

@@ -6,6 +6,7 @@ mod messages;
 mod requests;
 mod signals;
 #[cfg(test)]
+#[path = "../../../tests/dashboard/mod.rs"]
 mod tests;
 
 use std::io;

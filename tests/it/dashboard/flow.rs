@@ -1,13 +1,13 @@
 //! The way from a key to an applied plan, and the guards on it.
 
 use crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
-use krescue::app::state::{Choice, Overlay, WorkKind};
-use krescue::app::{Effect, Event, PlanRequest, Scope};
+use krescue::app::state::{Overlay, WorkKind};
+use krescue::app::{Effect, Event, PlanRequest};
 use krescue::engine::{DirProgress, JobEvent, JobOutcome, Progress};
 use krescue::log::{Finding, FindingCode, Severity};
-use krescue::plan::{HandOver, OnLoss, RecoveryPlan, TruncationTarget, Verdict};
+use krescue::plan::{OnLoss, RecoveryPlan, Verdict};
 use krescue::present::facts::Presence;
-use krescue::terms::{LeaderEpoch, Offset};
+use krescue::terms::Offset;
 
 use super::fixtures::*;
 use super::session::{Session, look, setup};
@@ -101,37 +101,6 @@ fn a_trim_below_the_high_watermark_is_named_in_the_plan() {
 }
 
 #[test]
-fn typed_ahead_keys_confirm_nothing() {
-    let mut session = armed_with(plan_of_indexes());
-    session.type_keys(":plan\nayyyy");
-    assert!(prompt(&session));
-    assert_eq!(requests(&mut session), []);
-    session.later(499);
-    session.type_keys("y");
-    assert_eq!(requests(&mut session), []);
-    session.later(1);
-    session.type_keys("y");
-    assert_eq!(requests(&mut session), [apply()]);
-}
-
-#[test]
-fn no_is_the_default() {
-    for key in [
-        KeyCode::Enter,
-        KeyCode::Esc,
-        KeyCode::Char('n'),
-        KeyCode::Char('a'),
-    ] {
-        let mut session = armed_with(plan_of_indexes());
-        session.type_keys(":plan\na");
-        session.later(600);
-        session.press(key);
-        assert!(!prompt(&session));
-        assert_eq!(requests(&mut session), [], "{key:?}");
-    }
-}
-
-#[test]
 fn a_risky_plan_needs_its_phrase_or_that_of_the_command_line() {
     for (plan, wrong, right) in [
         (plan_of_cuts(), "y\n", "5\n"),
@@ -187,17 +156,6 @@ fn a_plan_that_changed_during_the_confirmation_is_not_applied() {
 }
 
 #[test]
-fn a_plan_is_applied_only_once() {
-    let mut session = armed_with(plan_of_indexes());
-    session.type_keys(":plan\na");
-    session.later(600);
-    session.type_keys("y");
-    assert_eq!(requests(&mut session), [apply()]);
-    session.type_keys(":arm\n:plan\na");
-    assert!(!prompt(&session));
-}
-
-#[test]
 fn a_read_only_session_never_asks() {
     let mut setup = setup();
     setup.forbidden = Some("--read-only".to_owned());
@@ -227,42 +185,6 @@ fn a_running_broker_refuses_a_recovery_and_allows_a_scan() {
         requests(&mut session),
         [Effect::Plan(PlanRequest::default())]
     );
-}
-
-#[test]
-fn the_menu_decides_on_the_open_partition() {
-    let mut session = with_plan(plan());
-    session.type_keys(":payments-1\nxK");
-    let [Effect::ReadBytes { .. }, Effect::Plan(request)] = &requests(&mut session)[..] else {
-        panic!("not a plan");
-    };
-    assert_eq!(request.on_loss, OnLoss::LikeKafka);
-    let alone = vec![(dirs()[0].clone(), "payments-1".to_owned())];
-    assert_eq!(request.scope, Scope::Logs(alone));
-    let mut session = with_plan(plan());
-    session.type_keys(":payments-1\n:leave\n");
-    assert_eq!(session.state.selected_log().unwrap().choice, Choice::Leave);
-    assert!(session.screen(120, 32).contains("DO NOT START"));
-}
-
-#[test]
-fn each_repair_has_its_letter_and_its_command() {
-    for (letter, command, way) in [
-        ('s', "salvage", OnLoss::Salvage),
-        ('u', "cut-here", OnLoss::CutHere),
-        ('e', "keep", OnLoss::Leave),
-        ('K', "kafkas-way", OnLoss::LikeKafka),
-    ] {
-        for keys in [format!("x{letter}"), format!(":{command}\n")] {
-            let mut session = with_plan(plan());
-            session.type_keys(&format!(":payments-1\n{keys}"));
-            let acts = requests(&mut session);
-            let Some(Effect::Plan(request)) = acts.last() else {
-                panic!("{keys}: {acts:?}");
-            };
-            assert_eq!(request.on_loss, way, "{keys}");
-        }
-    }
 }
 
 #[test]
@@ -338,136 +260,6 @@ fn a_plan_is_undone_from_the_list_or_by_its_hash() {
         session.state.view.top(),
         Some(Overlay::Help { .. })
     ));
-}
-
-#[test]
-fn a_decision_that_is_not_applied_does_not_lift_the_verdict() {
-    let mut session = with_plan(plan_like_kafka());
-    let screen = session.screen(120, 32);
-    let verdict = screen.lines().nth(1).unwrap();
-    assert!(verdict.contains("DO NOT START"), "{screen}");
-    assert!(verdict.contains("payments-1"), "{screen}");
-}
-
-#[test]
-fn the_menu_opens_the_truncation_form_which_takes_every_kind_of_target() {
-    for (words, target) in [
-        ("to-offset 3,950", TruncationTarget::Offset(Offset(3_950))),
-        ("to-epoch 4", TruncationTarget::Epoch(LeaderEpoch(4))),
-        ("to-high-watermark", TruncationTarget::HighWatermark),
-        ("to-last-stable", TruncationTarget::LastStable),
-    ] {
-        let mut session = with_plan(plan());
-        session.type_keys(&format!(":audit-0\nxt{words}\n"));
-        let acts = requests(&mut session);
-        let Some(Effect::Plan(request)) = acts.last() else {
-            panic!("{words}: {acts:?}");
-        };
-        assert_eq!(request.truncation, Some(target));
-        assert!(matches!(&request.scope, Scope::Logs(logs) if logs[0].1 == "audit-0"));
-    }
-    let mut session = with_plan(plan());
-    session.type_keys(":truncate audit-0 to-offset x\n");
-    assert!(session.screen(80, 24).contains("x is not a whole number"));
-    assert!(
-        !session
-            .take_acts()
-            .iter()
-            .any(|act| matches!(act, Effect::Plan(_)))
-    );
-}
-
-#[test]
-fn a_hand_over_is_chosen_in_the_plan() {
-    let mut session = with_plan(plan_of_cuts());
-    session.type_keys(":plan\nA");
-    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
-        panic!("not a plan");
-    };
-    assert_eq!(request.hand_over, HandOver::Clean);
-}
-
-#[test]
-fn write_mode_ends_after_ten_idle_minutes() {
-    let mut session = armed_with(plan_of_indexes());
-    session.later(9 * 60_000);
-    session.type_keys("j");
-    session.later(9 * 60_000);
-    assert!(session.state.session.is_armed());
-    session.later(60_000);
-    assert!(!session.state.session.is_armed());
-}
-
-#[test]
-fn quitting_asks_while_something_runs() {
-    let mut session = with_plan(plan_of_cuts());
-    session.type_keys("q");
-    assert_eq!(requests(&mut session), [Effect::Quit]);
-    session.event(Event::WorkStarted {
-        kind: WorkKind::Apply {
-            job: "J".to_owned(),
-            plan: HASH.to_owned(),
-        },
-        at: NOW,
-    });
-    session.type_keys("q");
-    assert_eq!(requests(&mut session), []);
-    session.press(KeyCode::Esc);
-    session.type_keys("qt");
-    assert_eq!(
-        requests(&mut session),
-        [Effect::StopJob {
-            job: "J".to_owned()
-        }]
-    );
-    session.event(Event::Work(JobEvent::Ended {
-        outcome: JobOutcome::Stopped,
-    }));
-    assert_eq!(requests(&mut session), [Effect::Quit]);
-}
-
-#[test]
-fn escape_never_ends_the_program() {
-    let mut session = with_plan(plan());
-    for _ in 0..10 {
-        session.press(KeyCode::Esc);
-    }
-    assert_eq!(requests(&mut session), []);
-}
-
-#[test]
-fn letters_typed_into_a_line_are_not_commands() {
-    let mut session = with_plan(plan());
-    session.type_keys("/qxq");
-    assert_eq!(requests(&mut session), []);
-    assert_eq!(session.state.view.table.filter.text(), "qxq");
-    session.press(KeyCode::Esc);
-    session.type_keys(":qq");
-    assert_eq!(requests(&mut session), []);
-}
-
-#[test]
-fn the_marked_partitions_are_recovered_together() {
-    let mut session = with_plan(plan());
-    session.type_keys("2/audit\n /click\n ");
-    session.press(KeyCode::Esc);
-    session.type_keys("gxa");
-    let [Effect::Plan(request)] = &requests(&mut session)[..] else {
-        panic!("not a plan");
-    };
-    let Scope::Logs(logs) = &request.scope else {
-        panic!("not of some logs");
-    };
-    assert_eq!(logs.len(), 2);
-}
-
-#[test]
-fn a_frozen_screen_thaws_before_a_plan_is_shown() {
-    let mut session = with_plan(plan());
-    session.type_keys("p");
-    assert!(session.state.frozen.is_some());
-    session.type_keys(":plan\n");
-    assert!(session.state.frozen.is_none());
 }
 
 #[test]

@@ -1,4 +1,6 @@
-//! The dashboard without a terminal: keys in, effects and screens out.
+//! The public state and screen, fed with released events and recordings: keys in, effects and screens out.
+//!
+//! These events carry no report. The tests in `tests/dashboard` run the real check.
 
 mod booting;
 mod cluster_volumes;
@@ -8,7 +10,6 @@ mod forms;
 mod keys;
 mod live;
 mod mirror;
-mod overview;
 mod recovery;
 mod replaying;
 mod replicas;
@@ -18,3 +19,5 @@ mod session;
 mod verdict;
 mod version_rule;
 mod volumes;
+
+use crate::support::screen_text;

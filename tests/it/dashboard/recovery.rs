@@ -45,14 +45,6 @@ fn selected(session: &mut Session) -> String {
 }
 
 #[test]
-fn the_smallest_overview_names_the_worst_partition_and_its_loss() {
-    let screen = with_plan(plan()).screen(80, 24);
-    let line = line_with(&screen, "payments-1").to_lowercase();
-    assert!(line.contains("would lose 642 records"), "{screen}");
-    assert!(screen.contains(" 642 records at risk ┐"), "{screen}");
-}
-
-#[test]
 fn the_smallest_pane_shows_the_loss_and_counts_no_option_itself() {
     let screen = scanned().screen(80, 24);
     line_with(&screen, "Kafka would delete 642 valid records (96.0 KiB)");
@@ -62,28 +54,6 @@ fn the_smallest_pane_shows_the_loss_and_counts_no_option_itself() {
     );
     let counts = "5 OK, 1 to trim, 1 needs a decision, 1 cannot load, 1 unreadable";
     line_with(&screen, counts);
-}
-
-#[test]
-fn healthy_partitions_are_folded_and_stay_reachable() {
-    let has_row = |session: &mut Session| {
-        let screen = session.screen(200, 50);
-        let is_row = |line: &str| line.contains("audit-0") && line.contains("data1");
-        screen.lines().filter(|it| it.starts_with('│')).any(is_row)
-    };
-    let mut session = scanned();
-    assert!(!has_row(&mut session));
-    line_with(&session.screen(120, 32), "▸ 5 partitions");
-    for keys in ["G\n", "z", "/audit\n", ">", "o"] {
-        let mut session = scanned();
-        session.type_keys(keys);
-        assert!(has_row(&mut session), "{keys:?}");
-    }
-    session.type_keys(":audit-0\n");
-    session.press(KeyCode::Esc);
-    assert_eq!(selected(&mut session), "audit-0");
-    session.type_keys(" gzz");
-    assert!(has_row(&mut session), "a marked partition is never folded");
 }
 
 #[test]

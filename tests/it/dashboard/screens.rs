@@ -7,11 +7,9 @@ use krescue::engine::{JobEvent, JobOutcome, LogState, Phase};
 use krescue::plan::{StopState, Verdict};
 use krescue::present::facts::BrokerFacts;
 use krescue::terms::Timestamp;
-use krescue::tui::Charset;
-use ratatui::style::{Color, Style};
 
 use super::fixtures::*;
-use super::session::{SIZES, Session, look, setup};
+use super::session::{SIZES, Session};
 
 /// Compares the screen with the one kept, at each size.
 pub(super) fn keep(name: &str, session: &mut Session) {
@@ -61,11 +59,6 @@ fn the_facts_of_the_broker_include_the_quorum() {
     session.type_keys("2b");
     keep("recovery-quorum", &mut session);
     assert!(session.screen(200, 50).contains("leader 2 in epoch 14"));
-}
-
-#[test]
-fn overview_with_a_plan() {
-    keep("overview-plan", &mut with_plan(plan()));
 }
 
 #[test]
@@ -134,13 +127,6 @@ fn recovery_while_a_scan_runs() {
 }
 
 #[test]
-fn recovery_with_a_plan_and_an_ask() {
-    let mut session = with_plan(plan());
-    session.type_keys("2");
-    keep("recovery-ask", &mut session);
-}
-
-#[test]
 fn recovery_while_a_job_runs() {
     let mut session = with_plan(plan_of_cuts());
     session.event(Event::WorkStarted {
@@ -206,67 +192,11 @@ fn a_job_that_failed_is_told_of() {
     keep_at("overview-failed", &mut session, (120, 32));
 }
 
-#[test]
-fn an_open_log() {
-    let mut session = with_plan(plan());
-    session.type_keys(":payments-1\n");
-    let log = session.state.view.detail.as_ref().unwrap().log;
-    session.event(Event::Bytes { log, view: bytes() });
-    keep("detail-ask", &mut session);
-}
-
-#[test]
-fn an_open_log_that_is_cut() {
-    let mut session = with_plan(plan());
-    session.type_keys(":notifications-0\n");
-    keep("detail-torn", &mut session);
-}
-
-#[test]
-fn the_plan() {
-    let mut session = with_plan(plan());
-    session.type_keys(":plan\n");
-    keep("plan", &mut session);
-}
-
-#[test]
-fn the_plan_of_a_looking_session_is_not_carried_out() {
-    let mut session = with_plan(plan_of_cuts());
-    session.type_keys(":plan\na");
-    keep_at("plan-looking", &mut session, (80, 24));
-}
-
 fn asked(plan: krescue::plan::RecoveryPlan) -> Session {
     let mut session = with_plan(plan);
     session.type_keys(":arm\n:plan\na");
     session.later(10_000);
     session
-}
-
-#[test]
-fn the_question_of_class_a() {
-    keep("confirm-a", &mut asked(plan_of_indexes()));
-}
-
-#[test]
-fn the_question_of_class_b() {
-    let mut session = asked(plan_of_cuts());
-    session.type_keys("nine\n");
-    keep("confirm-b", &mut session);
-}
-
-#[test]
-fn the_question_of_class_c() {
-    let mut session = asked(plan_like_kafka());
-    session.type_keys("kafka-07 96");
-    keep("confirm-c", &mut session);
-}
-
-#[test]
-fn the_acts() {
-    let mut session = with_plan(plan());
-    session.type_keys("2x");
-    keep("acts", &mut session);
 }
 
 #[test]
@@ -284,34 +214,6 @@ fn the_plan_that_takes_one_back() {
     let mut session = asked(plan_of_undo());
     session.press(KeyCode::Esc);
     keep("plan-undo", &mut session);
-}
-
-#[test]
-fn the_help() {
-    let mut session = with_plan(plan());
-    session.type_keys("2?");
-    keep("help", &mut session);
-    session.type_keys("sort");
-    keep_at("help-searched", &mut session, (80, 24));
-}
-
-#[test]
-fn the_command_line() {
-    let mut session = with_plan(plan());
-    session.type_keys("2:re");
-    session.press(KeyCode::Tab);
-    keep("command", &mut session);
-    session.type_keys("x\n");
-    keep_at("command-wrong", &mut session, (80, 24));
-}
-
-#[test]
-fn the_filter() {
-    let mut session = with_plan(plan());
-    session.type_keys("/click");
-    keep_at("filter-typed", &mut session, (80, 24));
-    session.type_keys("\n ");
-    keep("filter", &mut session);
 }
 
 #[test]
@@ -340,35 +242,6 @@ fn the_chooser() {
 }
 
 #[test]
-fn the_command_lines() {
-    let mut session = with_plan(plan());
-    session.type_keys(":payments-1\ny");
-    keep("lines", &mut session);
-}
-
-#[test]
-fn an_armed_session_has_another_frame() {
-    let mut session = with_plan(plan());
-    session.type_keys("2:arm\n");
-    session.later(9_000);
-    keep_at("armed", &mut session, (80, 24));
-    let buffer = session.buffer(80, 24);
-    for y in [0, 23] {
-        let cell = buffer.cell((40, y)).unwrap();
-        assert_eq!((cell.fg, cell.bg), (Color::White, Color::Red), "line {y}");
-    }
-    assert!(session.screen(80, 24).contains("WRITE ENABLED"));
-}
-
-#[test]
-fn a_frozen_screen_says_so() {
-    let mut session = with_plan(plan());
-    session.type_keys("2p");
-    session.later(60_000);
-    keep_at("frozen", &mut session, (80, 24));
-}
-
-#[test]
 fn a_live_broker() {
     let mut session = Session::new();
     let mut broker = broker();
@@ -379,79 +252,4 @@ fn a_live_broker() {
     keep_at("overview-live", &mut session, (80, 24));
     session.type_keys("x");
     keep_at("acts-live", &mut session, (80, 24));
-}
-
-#[test]
-fn the_log_pane() {
-    let mut session = with_plan(plan());
-    session.type_keys("7");
-    keep("log-pane", &mut session);
-}
-
-#[test]
-fn screens_in_ascii_say_the_same() {
-    let mut session = Session::with(setup(), look(Charset::Ascii, false));
-    session.event(Event::Opened(Box::new(broker())));
-    session.event(Event::Listed(listing(StopState::Unclean)));
-    session.event(planned(plan()));
-    session.type_keys("2");
-    keep_at("recovery-ascii", &mut session, (80, 24));
-    assert!(session.screen(200, 50).is_ascii());
-    session.type_keys(":plan\n");
-    assert!(session.screen(120, 32).is_ascii());
-}
-
-#[test]
-fn no_colour_means_no_colour() {
-    let mut session = Session::with(setup(), look(Charset::Unicode, false));
-    session.event(Event::Opened(Box::new(broker())));
-    session.event(Event::Listed(listing(StopState::Unclean)));
-    session.event(planned(plan()));
-    session.type_keys(":arm\n2");
-    for keys in ["", ":plan\n", "a"] {
-        session.type_keys(keys);
-        let buffer = session.buffer(120, 32);
-        let plain = Style::new().fg(Color::Reset).bg(Color::Reset);
-        for cell in buffer.content {
-            assert_eq!((Some(cell.fg), Some(cell.bg)), (plain.fg, plain.bg));
-        }
-    }
-}
-
-#[test]
-fn a_small_screen_says_what_must_not_be_done() {
-    let mut session = with_plan(plan());
-    keep_at("too-small", &mut session, (39, 9));
-    keep_at("narrow", &mut session, (40, 10));
-    session.type_keys("2");
-    keep_at("recovery-narrow", &mut session, (60, 16));
-}
-
-#[test]
-fn every_screen_fits_every_size() {
-    let openers = [
-        "",
-        "2",
-        "7",
-        "2x",
-        "2?",
-        "2:re",
-        "/a",
-        ":plan\n",
-        ":arm\n:plan\na",
-        "y",
-        ":payments-1\n",
-    ];
-    for keys in openers {
-        let mut session = with_plan(plan());
-        session.later(10_000);
-        session.type_keys(keys);
-        for width in [
-            0, 1, 2, 3, 10, 39, 40, 41, 59, 79, 80, 103, 118, 120, 200, 500,
-        ] {
-            for height in [0, 1, 2, 3, 9, 10, 11, 23, 24, 26, 31, 50, 120] {
-                session.screen(width, height);
-            }
-        }
-    }
 }

@@ -11,7 +11,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::fixtures::NOW;
-use crate::support::terminal::shows_whole;
+use super::screen_text::shows_whole;
 
 /// The sizes at which each screen is kept.
 pub(super) const SIZES: [(u16, u16); 3] = [(80, 24), (120, 32), (200, 50)];

@@ -164,7 +164,7 @@ fn a_loss_is_the_verdict_before_the_scan_ends() {
 }
 
 #[test]
-fn a_loss_names_the_partition_to_repair() {
+fn a_loss_without_a_report_names_the_partition_and_leads_to_the_details() {
     assert_label(&checked(plan()), "DO NOT START");
     let mut only_loss = plan();
     for dir in &mut only_loss.log_dirs {
@@ -175,7 +175,7 @@ fn a_loss_names_the_partition_to_repair() {
     }
     let mut session = checked(only_loss);
     session.assert_readable(LOSS);
-    session.assert_readable("press R to choose how to repair payments-1.");
+    session.assert_readable("press 2 for details.");
 }
 
 #[test]

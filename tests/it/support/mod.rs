@@ -18,6 +18,8 @@ pub(crate) mod ports;
 pub(crate) mod power_cut;
 pub(crate) mod program;
 pub(crate) mod random;
+#[cfg(feature = "tui")]
+pub(crate) mod screen_text;
 pub(crate) mod shipped;
 pub(crate) mod skip;
 pub(crate) mod storage;

@@ -8,6 +8,8 @@ use std::time::{Duration, Instant};
 
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
+pub(crate) use super::screen_text::shows_whole;
+
 /// The timeout of every wait. It allows for a busy machine.
 pub(crate) const TIMEOUT: Duration = Duration::from_mins(1);
 
@@ -227,33 +229,6 @@ pub(crate) fn confirmation_phrase(terminal: &mut Terminal) -> Option<String> {
     let screen = terminal.wait_for("confirmation", |it| asks(it) && !it.contains("(wait)"));
     let line = screen.split_once(ASKS_PHRASE)?.1;
     Some(line.split(['│', '┃']).next()?.trim().to_owned())
-}
-
-/// Checks whether `screen` shows all of `text`, on one line or wrapped over consecutive lines of one frame.
-pub(crate) fn shows_whole(screen: &str, text: &str) -> bool {
-    fn squeeze(text: &str) -> String {
-        text.split_whitespace().collect()
-    }
-    fn continues(rows: &[Vec<String>], rest: &str) -> bool {
-        let Some((row, below)) = rows.split_first() else {
-            return false;
-        };
-        row.iter().filter(|part| !part.is_empty()).any(|part| {
-            let next = rest.strip_prefix(part.as_str());
-            part.starts_with(rest) || next.is_some_and(|rest| continues(below, rest))
-        })
-    }
-    let text = squeeze(text);
-    let parts = |line: &str| line.split(['│', '┃']).map(squeeze).collect();
-    let rows: Vec<Vec<String>> = screen.lines().map(parts).collect();
-    rows.iter().enumerate().any(|(y, row)| {
-        row.iter().any(|part| {
-            let mut rests = part
-                .char_indices()
-                .filter_map(|(at, _)| text.strip_prefix(&part[at..]));
-            part.contains(&text) || rests.any(|rest| continues(&rows[y + 1..], rest))
-        })
-    })
 }
 
 #[test]

@@ -1,12 +1,10 @@
 //! The overview, the header and the footer.
 
 use crossterm::event::KeyCode;
-use krescue::app::{Event, Level, PaneId};
-use krescue::plan::StopState;
-use krescue::tui::Charset;
 
-use super::fixtures::{broker, listing, plan, planned, with_plan};
-use super::session::{SIZES, Session, look, setup};
+use super::fixtures::crashed;
+use super::session::SIZES;
+use crate::app::{Event, Level, PaneId};
 
 const PANES: [(PaneId, &str); 4] = [
     (PaneId::Recovery, "2 Recovery"),
@@ -17,7 +15,7 @@ const PANES: [(PaneId, &str); 4] = [
 
 #[test]
 fn four_framed_panes_are_shown_at_every_size() {
-    let mut session = with_plan(plan());
+    let mut session = crashed();
     for (width, height) in SIZES {
         let screen = session.screen(width, height);
         for (_, title) in PANES {
@@ -28,7 +26,7 @@ fn four_framed_panes_are_shown_at_every_size() {
 
 #[test]
 fn tab_moves_the_focus_and_enter_opens_the_pane() {
-    let mut session = with_plan(plan());
+    let mut session = crashed();
     for (pane, _) in PANES.into_iter().chain(PANES) {
         session.press(KeyCode::Enter);
         assert_eq!(session.state.view.pane, pane);
@@ -40,7 +38,7 @@ fn tab_moves_the_focus_and_enter_opens_the_pane() {
 
 #[test]
 fn tab_in_an_open_pane_opens_the_next_one() {
-    let mut session = with_plan(plan());
+    let mut session = crashed();
     session.type_keys("5");
     session.press(KeyCode::Tab);
     assert_eq!(session.state.view.pane, PaneId::Mirror);
@@ -49,7 +47,7 @@ fn tab_in_an_open_pane_opens_the_next_one() {
 #[test]
 fn the_filter_belongs_to_the_focused_pane() {
     for (tabs, (pane, _)) in PANES.into_iter().enumerate() {
-        let mut session = with_plan(plan());
+        let mut session = crashed();
         for _ in 0..tabs {
             session.press(KeyCode::Tab);
         }
@@ -60,7 +58,7 @@ fn the_filter_belongs_to_the_focused_pane() {
 
 #[test]
 fn a_long_notice_is_shown_whole_and_the_keys_stay() {
-    let mut session = with_plan(plan());
+    let mut session = crashed();
     let text = format!(
         "Cannot write /srv/{}/state: the disk is full.",
         "日本語".repeat(20)
@@ -76,20 +74,17 @@ fn a_long_notice_is_shown_whole_and_the_keys_stay() {
 
 #[test]
 fn a_long_host_name_hides_neither_the_state_nor_the_mode() {
-    let mut setup = setup();
-    setup.host = format!("kafka-07.{}.example.org", "subdomain.".repeat(12));
-    let mut session = Session::with(setup, look(Charset::Unicode, true));
-    session.event(Event::Opened(Box::new(broker())));
-    session.event(Event::Listed(listing(StopState::Unclean)));
-    session.event(planned(plan()));
-    for text in ["broker 3 on kafka-07", "STOPPED (crashed)", "READ-ONLY"] {
+    let mut session = crashed();
+    session.state.setup.host = format!("kafka-07.{}.example.org", "subdomain.".repeat(12));
+
+    for text in ["broker 1 on kafka-07", "STOPPED (crashed)", "READ-ONLY"] {
         session.assert_readable(text);
     }
 }
 
 #[test]
 fn the_smallest_screen_still_shows_the_verdict() {
-    let mut session = with_plan(plan());
+    let mut session = crashed();
     for (width, height) in [(14, 1), (39, 9), (40, 10), (200, 3)] {
         let screen = session.screen(width, height);
         assert!(screen.contains("DO NOT START"), "{screen}");

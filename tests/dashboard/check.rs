@@ -1,0 +1,189 @@
+//! The banner at each stage of the check.
+
+use super::event_loop::{EventLoop, folder};
+use super::namespace::inside;
+use crate::app::operation::Operation;
+use crate::app::{Effect, Event};
+use crate::dashboard::input::Input;
+use crate::dashboard::inspect::Message;
+use crate::engine::JobEvent;
+use crate::log::{Finding, FindingCode, Severity};
+use crate::plan::PlanKind;
+use crate::present::host_report::Stage;
+use crate::settings::{Flags, Settings};
+
+#[test]
+fn the_verdict_comes_with_the_scan_and_the_step_after_it() {
+    let mut session = EventLoop::open(|_| {});
+    session.run_to(Stage::Scanned);
+    assert_eq!(session.banner().next.key, None);
+    session.run_to(Stage::Complete);
+    assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
+    assert!(
+        session.banner().reason.contains("205 valid"),
+        "{:?}",
+        session.banner()
+    );
+    assert_eq!(session.banner().next.key, Some('R'));
+}
+
+#[test]
+fn a_fatal_rule_forbids_the_start_before_the_scan() {
+    let mut session =
+        EventLoop::open(|it| std::fs::create_dir(it.join("data1/lost+found")).unwrap());
+    session.run_to(Stage::Rules);
+    assert_eq!(session.labels, ["CHECKING", "DO NOT START"]);
+    assert!(session.dashboard.is_check_scanning());
+}
+
+#[test]
+fn a_row_never_overrules_a_report() {
+    let mut session = EventLoop::open(|_| {});
+    for stage in [Stage::Rules, Stage::Complete] {
+        session.run_to(stage);
+        let before = session.banner();
+        session.dashboard.update(Event::Work(JobEvent::Finding {
+            log_dir: session.folder.path().join("data1"),
+            dir_name: Some("payments-1".to_owned()),
+            finding: Finding::new(FindingCode::CrcMismatch, Severity::Fatal, "Broken."),
+        }));
+        assert_eq!(session.banner(), before);
+    }
+}
+
+#[test]
+fn the_check_the_panes_and_a_plan_list_each_partition_once() {
+    use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
+    let watch = inotify::init(CreateFlags::NONBLOCK).unwrap();
+    let mut listings = std::collections::BTreeMap::new();
+    let mut session = EventLoop::open(|folder| {
+        let entries = std::fs::read_dir(folder.join("data1"))
+            .unwrap()
+            .map(|it| it.unwrap().path());
+        for dir in entries.filter(|it| it.is_dir() && !it.ends_with("__cluster_metadata-0")) {
+            let id = inotify::add_watch(&watch, &dir, WatchFlags::OPEN | WatchFlags::ACCESS);
+            listings.insert(id.unwrap(), (dir, 0));
+        }
+    });
+    session.run_to(Stage::Complete);
+    session.run_until(|world| {
+        world.retention.is_some()
+            && world
+                .volumes
+                .as_ref()
+                .is_some_and(|it| it.report.is_whole())
+    });
+    session.act(Operation::Recover(crate::app::operation::Target::All));
+    session.run_until(|world| world.plan.is_some());
+    let mut buffer = [std::mem::MaybeUninit::uninit(); 4096];
+    let mut reader = inotify::Reader::new(&watch, &mut buffer);
+    // A listing is an open of the directory that a read follows.
+    let mut opened = std::collections::BTreeSet::new();
+    while let Ok(event) = reader.next() {
+        if event.file_name().is_some() {
+            continue;
+        }
+        if event.events().contains(ReadFlags::OPEN) {
+            opened.insert(event.wd());
+        } else if opened.remove(&event.wd()) {
+            listings.get_mut(&event.wd()).unwrap().1 += 1;
+        }
+    }
+    assert!(
+        listings.len() > 5 && listings.values().all(|it| it.1 == 1),
+        "{listings:#?}"
+    );
+}
+
+#[test]
+fn a_stopped_check_gives_no_all_clear() {
+    let mut session = EventLoop::open(|_| {});
+    session.run_to(Stage::Rules);
+    session.dashboard.stop_check();
+    let banner = session.banner();
+    assert_eq!(
+        (banner.label, banner.next.key),
+        ("START WITH CARE", Some('r'))
+    );
+}
+
+#[test]
+fn a_new_check_withdraws_the_report_and_reads_the_disk() {
+    let mut session = EventLoop::open(|_| {});
+    session.run_to(Stage::Complete);
+    std::fs::create_dir(session.folder.path().join("data1/lost+found")).unwrap();
+    session.act(Operation::Preflight);
+    session.run_to(Stage::Rules);
+    assert_eq!(session.labels, ["CHECKING", "DO NOT START"].repeat(2));
+    assert!(session.banner().reason.contains("lost+found"));
+}
+
+#[test]
+fn the_banner_waits_for_the_gate_and_its_refusal_starts_a_check() {
+    let mut session = EventLoop::open(|_| {});
+    session.run_to(Stage::Complete);
+    session.act(Operation::Scan);
+    session.run_until(|world| world.plan.is_some());
+    let dashboard = &mut session.dashboard;
+    let flags = Flags {
+        switches: vec!["--read-only"],
+        ..Flags::default()
+    };
+    let read_only = Settings::read(
+        &session.folder.path().join("none"),
+        std::env::vars_os().take(0),
+        &flags,
+    );
+    let Settings {
+        policy, read_only, ..
+    } = read_only.unwrap();
+    let settings = &mut std::sync::Arc::make_mut(&mut dashboard.context).settings;
+    (settings.policy, settings.read_only) = (policy, read_only);
+    let plan = dashboard.state.world.plan.as_ref().unwrap().hash.clone();
+    dashboard.run_effect(Effect::Apply { plan }.into());
+    assert_eq!(session.banner().next.key, None);
+    session.dashboard.finish_gate();
+    assert!(session.dashboard.job.is_none());
+    session.run_to(Stage::Rules);
+    session.run_to(Stage::Complete);
+    assert_eq!(session.banner().next.key, Some('R'));
+}
+
+#[test]
+fn the_step_that_frees_a_full_disk_is_offered_before_the_scan_ends() {
+    if !inside() {
+        return;
+    }
+    let folder = folder();
+    let full = crate::demo::write_full_disk(folder.path()).unwrap();
+    let mut session = EventLoop::over(folder, full.tree);
+    // The volume is unmounted before its folder is removed.
+    let volume = full.volume;
+    assert_eq!(volume.limit(), None);
+    // A cleanup accepts only the real time.
+    std::sync::Arc::make_mut(&mut session.dashboard.context).now_given = false;
+    session.run_until(|world| world.logs.advice().is_some());
+    let banner = session.banner();
+    assert_eq!(
+        (banner.label, banner.next.key),
+        ("DO NOT START", Some('R')),
+        "{banner:?}"
+    );
+    assert!(banner.reason.contains("Still checking"), "{banner:?}");
+
+    let key = crossterm::event::KeyCode::Char('R');
+    session.dashboard.on_input(&Input::Key(key.into()));
+    // Without its further messages, the scan never ends.
+    session.run_filtered(
+        |state| state.view.dialogs.request.is_none(),
+        |_, message| !matches!(message, Message::Check(..)),
+    );
+    let world = &session.dashboard.state.world;
+    assert_eq!(world.logs.report().unwrap().stage, Stage::Rules);
+    assert_eq!(world.plan.as_ref().unwrap().plan.act, PlanKind::CleanUp);
+    let top = session.dashboard.state.view.top();
+    assert!(
+        matches!(top, Some(crate::app::state::Overlay::Plan(_))),
+        "{top:?}"
+    );
+}

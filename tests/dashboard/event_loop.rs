@@ -1,0 +1,135 @@
+//! Runs the event loop one message at a time.
+
+use std::path::Path;
+
+use tempfile::TempDir;
+use tokio::sync::mpsc::UnboundedReceiver;
+
+use super::fixtures::NOW;
+use crate::app::operation::Operation;
+use crate::app::state::World;
+use crate::app::verdict::HostVerdict;
+use crate::app::{Action, Event, State};
+use crate::dashboard::inspect::Message;
+use crate::dashboard::run::{Dashboard, Opening, Show};
+use crate::demo::DemoTree;
+use crate::ops::broker::find_candidates;
+use crate::ops::{Context, DataOrigin};
+use crate::present::host_report::Stage;
+use crate::settings::{Flags, Settings};
+use crate::tui::theme::Theme;
+use crate::tui::{Appearance, Charset};
+
+/// Returns a new folder whose path is as long as `/var/lib/kafka`, so that lines always wrap alike.
+pub(super) fn folder() -> TempDir {
+    tempfile::Builder::new()
+        .prefix("kr")
+        .rand_bytes(7)
+        .tempdir_in("/tmp")
+        .unwrap()
+}
+
+pub(super) struct EventLoop {
+    pub(super) dashboard: Dashboard,
+    messages: UnboundedReceiver<Message>,
+    /// Each label that the banner has shown, without repetitions.
+    pub(super) labels: Vec<&'static str>,
+    pub(super) folder: TempDir,
+}
+
+impl EventLoop {
+    /// Opens the log dirs of a crashed sole broker, after `change`. Without its configuration, no socket is opened.
+    pub(super) fn open(change: impl FnOnce(&Path)) -> Self {
+        let folder = folder();
+        let tree = crate::demo::write_crashed(folder.path()).unwrap();
+        change(folder.path());
+        Self::over(folder, tree)
+    }
+
+    pub(super) fn over(folder: TempDir, tree: DemoTree) -> Self {
+        std::fs::remove_file(tree.config).unwrap();
+        let flags = Flags {
+            log_dirs: Some(tree.log_dirs),
+            kafka_version: Some(tree.kafka_version),
+            state_dir: Some(folder.path().join("state")),
+            ..Flags::default()
+        };
+        let context = Context {
+            settings: Settings::read(
+                &folder.path().join("none"),
+                std::env::vars_os().take(0),
+                &flags,
+            )
+            .unwrap(),
+            now: tree.now,
+            now_given: true,
+            whose: DataOrigin::Demo,
+            host: "kafka-07".to_owned(),
+            mirror: crate::ops::mirror::MirrorSources::default(),
+            bootstrap: None,
+            command_config: None,
+        };
+        let (mut dashboard, messages) = Dashboard::new(&mut Opening {
+            candidates: find_candidates(&context).unwrap().candidates,
+            context,
+            notes: Vec::new(),
+            look: Appearance {
+                theme: Theme::built_in(false),
+                charset: Charset::Ascii,
+                log_times: false,
+            },
+            remote: false,
+            show: Show::Host,
+        });
+        dashboard.state.view.pane = crate::app::PaneId::Recovery;
+        dashboard.state.now = NOW;
+        dashboard.state.setup.zone = jiff::tz::TimeZone::UTC;
+        dashboard.start(Show::Host);
+        Self {
+            dashboard,
+            messages,
+            labels: Vec::new(),
+            folder,
+        }
+    }
+
+    pub(super) fn banner(&self) -> HostVerdict {
+        HostVerdict::of(&self.dashboard.state)
+    }
+
+    pub(super) fn run_until(&mut self, is_done: impl Fn(&World) -> bool) {
+        self.run_filtered(|state| is_done(&state.world), |_, _| true);
+    }
+
+    /// Handles the messages that `filter` accepts, which may also change them.
+    pub(super) fn run_filtered(
+        &mut self,
+        is_done: impl Fn(&State) -> bool,
+        filter: fn(&mut State, &mut Message) -> bool,
+    ) {
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .build()
+            .unwrap();
+        while !is_done(&self.dashboard.state) {
+            let limit = std::time::Duration::from_mins(2);
+            let message =
+                runtime.block_on(async { tokio::time::timeout(limit, self.messages.recv()).await });
+            let mut message = message.unwrap().unwrap();
+            if filter(&mut self.dashboard.state, &mut message) {
+                self.dashboard.on_message(message);
+            }
+            self.labels.push(self.banner().label);
+            self.labels.dedup();
+        }
+    }
+
+    pub(super) fn run_to(&mut self, stage: Stage) {
+        self.run_until(|world| world.logs.report().is_some_and(|it| it.stage == stage));
+    }
+
+    pub(super) fn act(&mut self, operation: Operation) {
+        let (action, at) = (Action::Do(operation), self.dashboard.state.now);
+        self.dashboard.update(Event::Action { action, at });
+    }
+}

@@ -1,0 +1,21 @@
+//! The dashboard over a broker's files: the real event loop, check and planners, without a terminal.
+//!
+//! A report is private to the library, so these tests are compiled with its unit tests.
+
+mod check;
+mod event_loop;
+mod fixtures;
+mod flow;
+mod forms;
+#[expect(dead_code, reason = "the integration tests use the rest")]
+#[path = "../it/support/namespace.rs"]
+mod namespace;
+mod overview;
+mod recovery;
+#[path = "../it/support/screen_text.rs"]
+mod screen_text;
+mod screens;
+#[path = "../it/dashboard/session.rs"]
+mod session;
+#[path = "../it/support/skip.rs"]
+mod skip;

@@ -1,0 +1,54 @@
+//! The Recovery pane after the check.
+
+use crossterm::event::KeyCode;
+
+use super::fixtures::crashed;
+use super::session::Session;
+
+/// Returns the first line of the pane that contains `text`. The header above the pane is skipped.
+fn line_with<'a>(screen: &'a str, text: &str) -> &'a str {
+    let mut lines = screen.lines().filter(|line| line.starts_with('│'));
+    let line = lines.find(|line| line.contains(text));
+    line.unwrap_or_else(|| panic!("no line has {text}:\n{screen}"))
+}
+
+fn scanned() -> Session {
+    let mut session = crashed();
+    session.type_keys("2");
+    session
+}
+
+fn selected(session: &mut Session) -> String {
+    session.state.refresh();
+    session.state.selected_log().unwrap().dir_name.clone()
+}
+
+#[test]
+fn the_smallest_overview_names_the_worst_partition_and_its_loss() {
+    let screen = crashed().screen(80, 24);
+    let line = line_with(&screen, "payments-1").to_lowercase();
+    assert!(line.contains("would lose 205 records"), "{screen}");
+    assert!(screen.contains(" 205 records at risk ┐"), "{screen}");
+}
+
+#[test]
+fn healthy_partitions_are_folded_and_stay_reachable() {
+    let has_row = |session: &mut Session| {
+        let screen = session.screen(200, 50);
+        let is_row = |line: &str| line.contains("audit-0") && line.contains(" data");
+        screen.lines().filter(|it| it.starts_with('│')).any(is_row)
+    };
+    let mut session = scanned();
+    assert!(!has_row(&mut session));
+    line_with(&session.screen(120, 32), "▸ 16 partitions");
+    for keys in ["Gk\n", "z", "/audit\n", ">", "o"] {
+        let mut session = scanned();
+        session.type_keys(keys);
+        assert!(has_row(&mut session), "{keys:?}");
+    }
+    session.type_keys(":audit-0\n");
+    session.press(KeyCode::Esc);
+    assert_eq!(selected(&mut session), "audit-0");
+    session.type_keys(" gzz");
+    assert!(has_row(&mut session), "a marked partition is never folded");
+}
