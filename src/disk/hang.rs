@@ -44,7 +44,6 @@ pub(super) enum Care {
 
 /// A call that has not returned.
 struct Stuck {
-    action: DiskAction,
     path: PathBuf,
     log_dir: PathBuf,
     /// The helper thread holds this until the call returns.
@@ -52,12 +51,12 @@ struct Stuck {
 }
 
 /// The cause in the error of a call that was abandoned, or not made.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, PartialEq, thiserror::Error)]
 enum Hang {
     #[error("{DISK_HANGS} (no answer within {0} s)")]
     Timeout(u32),
-    #[error("{DISK_HANGS} (an attempt to {0} {path} has not returned)", path = .1.display())]
-    Earlier(DiskAction, PathBuf),
+    #[error("{DISK_HANGS} (an earlier call has not returned)")]
+    Earlier,
 }
 
 type Reporter = Arc<dyn Fn(String) + Send + Sync>;
@@ -206,15 +205,15 @@ pub(crate) fn is_answering_dir(path: &Path) -> bool {
     unless_hung(path, Path::is_dir) == Some(true)
 }
 
-/// Counts the stuck calls in the log dir of `path`. Fails with the one that makes a call on `path` pointless.
-fn stuck_beside(path: &Path) -> Result<usize, (DiskAction, PathBuf)> {
+/// Counts the stuck calls in the log dir of `path`. Fails if one makes a call on `path` pointless.
+fn stuck_beside(path: &Path) -> Result<usize, Hang> {
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
     stuck.retain(|it| it.running.strong_count() > 0);
     HAS_STUCK.store(!stuck.is_empty(), Ordering::Relaxed);
     let mut beside = stuck.iter().filter(|it| path.starts_with(&it.log_dir));
     let count = beside.clone().count();
     match beside.find(|it| count >= MAX_STUCK || path.starts_with(&it.path)) {
-        Some(it) => Err((it.action, it.path.clone())),
+        Some(_) => Err(Hang::Earlier),
         None => Ok(count),
     }
 }
@@ -226,8 +225,7 @@ pub(super) fn on_helper<T: Send + 'static>(
     call: impl FnOnce(&Path) -> T + Send + 'static,
 ) -> io::Result<T> {
     let hangs = |cause: Hang| io::Error::new(io::ErrorKind::TimedOut, cause);
-    let earlier = |(action, path)| hangs(Hang::Earlier(action, path));
-    let ticks = match stuck_beside(path).map_err(earlier)? {
+    let ticks = match stuck_beside(path).map_err(hangs)? {
         0 if IS_IDLE.get() => IDLE_TIMEOUT_TICKS,
         0 => TIMEOUT_TICKS,
         _ => SHORT_TIMEOUT_TICKS,
@@ -256,7 +254,6 @@ pub(super) fn on_helper<T: Send + 'static>(
     let mut stuck = STUCK.lock().unwrap_or_else(PoisonError::into_inner);
     let is_first = stuck.iter().all(|it| it.log_dir != log_dir);
     stuck.push(Stuck {
-        action,
         path: path.to_owned(),
         log_dir: log_dir.clone(),
         running: handle,
@@ -309,7 +306,7 @@ impl DiskError {
 
     /// Checks whether the call was not even made, because an earlier one hangs.
     pub(crate) fn was_skipped(&self) -> bool {
-        matches!(self.hang(), Some(Hang::Earlier(..)))
+        matches!(self.hang(), Some(Hang::Earlier))
     }
 }
 

@@ -95,6 +95,7 @@ pub(crate) use segments::{Frontier, read_retention_with_times, read_segment_time
 pub use segments::{PartitionPredicate, RetentionReading, RetentionSpec, read_retention};
 pub(crate) use store::backup_dirs::{backup_dirs, remember_backup_dir};
 pub(crate) use store::cluster_store::{ClusterStore, CommitReset};
+pub(crate) use store::damage_store::damaged_partitions;
 pub use store::live_store::{ActiveChange, LiveStore, audit_live};
 pub(crate) use store::live_store::{audit_admin, audit_change};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};

@@ -239,6 +239,19 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// Returns the text, if a finding with this code can report a failed file operation.
+    pub(crate) fn error_text(&self) -> Option<&str> {
+        use FindingCode::{IndexCorrupt, LogDir, MetaProperties, NotLookedAt, Unreadable};
+        let codes = [
+            Unreadable,
+            LogDir,
+            MetaProperties,
+            NotLookedAt,
+            IndexCorrupt,
+        ];
+        codes.contains(&self.code).then_some(&self.text)
+    }
+
     /// Creates a finding without a location, a loss or a next step.
     pub fn new(code: FindingCode, severity: Severity, text: impl Into<String>) -> Self {
         Self {

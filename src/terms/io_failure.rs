@@ -4,10 +4,11 @@
 //! carry it at a fixed place in their text, which only this module reads:
 //!
 //! ```text
-//! [LEAD-IN]cannot ACTION PATH: DESCRIPTION (os error ERRNO)[. SENTENCES WITHOUT A PATH]
+//! [LEAD-IN]cannot ACTION PATH: DESCRIPTION (os error ERRNO)[. SENTENCES WITHOUT A PATH OR A COLON]
 //! ```
 //!
-//! No text starts with a user's name for something, and the errno follows the path, so a file name cannot supply it.
+//! Only the part after the last colon is read, which no path reaches. A finding that can start with a file's name is
+//! ruled out by its code.
 
 use nix::libc::{EACCES, EBADMSG, EIO, EUCLEAN};
 
@@ -46,20 +47,12 @@ impl IoFailure {
         ];
         let error = lead_ins.iter().find_map(|it| text.strip_prefix(it));
         let error = error.unwrap_or(text).strip_prefix("cannot ")?;
-        let mut ends = error.rmatch_indices(')');
-        ends.find_map(|(at, _)| {
-            let (error, rest) = (error.get(..at)?, error.get(at + 1..)?);
-            if !rest.is_empty() && (!rest.starts_with(['.', ',']) || rest.contains('/')) {
-                return None;
-            }
-            let errno = error.rsplit_once(" (os error ");
-            let failure = match errno.and_then(|(_, number)| number.parse().ok()) {
-                Some(errno) => Self::Errno(errno),
-                None if error.contains(&format!(": {DISK_HANGS} (")) => Self::Hang,
-                None => return None,
-            };
-            Some((failure, text.strip_suffix(rest)?))
-        })
+        let (cause, rest) = error.rsplit_once(": ")?.1.split_once(')')?;
+        let failure = match cause.split_once(" (").filter(|_| !rest.contains('/'))? {
+            (DISK_HANGS, _) => Self::Hang,
+            (_, errno) => Self::Errno(errno.strip_prefix("os error ")?.parse().ok()?),
+        };
+        Some((failure, text.strip_suffix(rest)?))
     }
 }
 
@@ -93,38 +86,19 @@ mod tests {
 
     #[test]
     fn the_failure_is_that_of_the_call_whatever_the_path() {
-        let errno = |it| {
-            (
-                std::io::Error::from_raw_os_error(it).to_string(),
-                IoFailure::Errno(it),
-            )
-        };
+        let os = |errno| std::io::Error::from_raw_os_error(errno).to_string();
+        let errnos = [2, 5, 13, 130].map(|it| (os(it), Some(IoFailure::Errno(it))));
+        let hang = (format!("{DISK_HANGS} (no answer)"), Some(IoFailure::Hang));
+        let other = ("not a regular file".to_owned(), None);
         for name in NAMES {
-            let hang = format!("{DISK_HANGS} (an attempt to list /{name} has not returned)");
-            for (cause, failure) in [
-                errno(2),
-                errno(5),
-                errno(13),
-                errno(130),
-                (hang, IoFailure::Hang),
-            ] {
+            for (cause, failure) in errnos.iter().chain([&hang, &other]) {
                 for (before, after) in [("", ""), (lead_in::INDEX, ". Kafka will exit.")] {
                     let error = format!("{before}cannot list /d/{name}: {cause}");
                     let text = format!("{error}{after}");
-                    assert_eq!(IoFailure::decode(&text), Some((failure, error.as_str())));
+                    assert_eq!(IoFailure::decode(&text), failure.zip(Some(&*error)));
                 }
             }
-        }
-    }
-
-    #[test]
-    fn a_name_alone_is_no_failure() {
-        for name in NAMES {
-            for text in [
-                format!("Kafka cannot parse the name {name}"),
-                format!("/d/{name}. Kafka will exit."),
-                format!("cannot open /{name}/meta.properties: not a regular file"),
-            ] {
+            for text in [format!("/d/{name}. It exits."), format!("{name}/t-0")] {
                 assert_eq!(IoFailure::decode(&text), None, "{text}");
             }
         }

@@ -138,13 +138,14 @@ fn a_name_at_the_start_of_a_finding_gets_no_capital() {
 }
 
 #[test]
-fn a_folder_that_is_named_like_an_error_changes_no_verdict() {
+fn a_folder_or_file_that_is_named_like_an_error_changes_no_verdict() {
     if !crate::support::namespace::needs_root() {
         return;
     }
     let check = |name: &str| {
         let tree = Tree::t4();
         fs::create_dir(tree.path(&format!("d1/{name}"))).unwrap();
+        tree.write(&format!("d1/t-0/{name}.log"), "");
         // A denied read is excused only if the broker has another user.
         let mut chown = Command::new("chown");
         chown.args(["-R", "65534:65534"]).arg(tree.path("d1"));
@@ -164,6 +165,7 @@ fn a_folder_that_is_named_like_an_error_changes_no_verdict() {
         "x (os error 13)",
         "x (os error 5)",
         "cannot list x: Permission denied (os error 13). x",
+        "cannot read x: Input error (os error 5)",
         "cannot read x: the disk hangs (no answer within 7 s)",
     ] {
         assert_eq!(check(name), plain, "{name}");

@@ -1,7 +1,7 @@
 //! `preflight` on volumes that are unmounted, full or read-only, and inside a container's namespace.
 
 use std::fs;
-use std::os::unix::fs::{MetadataExt as _, chown};
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::os::unix::process::CommandExt as _;
 
 use crate::support::apply::copy_tree;
@@ -98,6 +98,73 @@ fn full_and_read_only_volumes_are_reported() {
     remount_tmpfs(&tree.path("mount"), "ro");
     let ran = preflight(&tree, "mount/d1", "4.4.0").exits(3);
     assert_eq!(ran.finding("read_only_volume")["severity"], "fatal");
+}
+
+#[test]
+fn two_log_dirs_on_one_full_volume_are_one_problem_with_a_cleanup() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4_unflushed();
+    mount_tmpfs(&tree.path("mount"), "size=2m");
+    copy_tree(&tree.path("d1"), &tree.path("mount/d1"));
+    tree.add_log_dir("mount/d2", 2);
+    tree.add_partition("mount/d2", "u-0", 2);
+    let leftover = tree.path("mount/d2/u-0/00000000000000000000.log.deleted");
+    fs::write(leftover, vec![1; 2 << 20]).unwrap_err();
+    let words = [
+        "--log-dirs=mount/d1,mount/d2",
+        "--kafka-version=3.9.1",
+        "preflight",
+    ];
+    let ran = run(&tree.path("."), &[&words[..], &["--json"]].concat()).exits(3);
+    let findings = ran.kind("finding");
+    let of_space = findings
+        .iter()
+        .filter(|it| it["severity"] == "fatal" && it["code"] != "metadata_log");
+    assert_eq!(
+        of_space.map(|it| &it["code"]).collect::<Vec<_>>(),
+        ["no_space"]
+    );
+    assert_eq!(ran.summary()["next_command"][4], "cleanup");
+}
+
+#[test]
+fn an_empty_log_dir_of_an_unknown_mode_prevents_startup() {
+    let tree = Tree::t4();
+    fs::create_dir(tree.path("empty")).unwrap();
+    let ran = preflight(&tree, "empty", "3.9.1").exits(3);
+    assert_eq!(ran.finding("log_dir")["severity"], "fatal");
+}
+
+#[test]
+fn a_plan_and_the_check_each_report_an_unwritable_file_once() {
+    if !needs_root() {
+        return;
+    }
+    let log = "t-0/00000000000000003000.log";
+    for (name, uid, gid, mode, reports) in [
+        (log, 61000, 61001, 0o644, 0),
+        (log, 0, 61001, 0o664, 0),
+        (log, 0, 0, 0o666, 0),
+        (log, 0, 0, 0o644, 1),
+        (log, 61000, 61001, 0o444, 1),
+        ("t-0/.", 0, 0, 0o755, 1),
+    ] {
+        let tree = Tree::t4();
+        let mut all = std::process::Command::new("chown");
+        all.args(["-R", "61000:61001"]).arg(tree.path("d1"));
+        assert!(all.status().unwrap().success());
+        let path = tree.path("d1").join(name);
+        chown(&path, Some(uid), Some(gid)).unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
+        for command in ["recover", "preflight"] {
+            let mut found =
+                run(&tree.path("."), &["--log-dirs=d1", command, "--json"]).kind("finding");
+            found.retain(|it| it["file"] == name || it["code"] == "wrong_owner");
+            assert_eq!(found.len(), reports, "{command} {name} {mode:o}: {found:?}");
+        }
+    }
 }
 
 /// Kafka can destroy whatever a recovery leaves for it to scan, so each plan warns of that first.

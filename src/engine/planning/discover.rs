@@ -8,7 +8,7 @@ use super::plan_spec::PlanSpec;
 use crate::disk::SubDir;
 use crate::engine::AcknowledgedCut;
 use crate::engine::read::dir_facts::DirFacts;
-use crate::engine::read::startup_risk::BrokerUser;
+use crate::engine::read::startup_risk::broker_user;
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity, UsageKind};
 use crate::plan::{PartitionPlan, RecoveryInputs, Verdict};
@@ -137,7 +137,7 @@ fn target(spec: &PlanSpec, dir_index: usize, facts: &DirFacts, sub_dir: &SubDir)
         not_utf8: Vec::new(),
         segments: Vec::new(),
         temp_files: Vec::new(),
-        broker_user: BrokerUser::of(facts),
+        broker_user: broker_user(facts),
         refused: None,
         scan_estimate: 0,
     }

@@ -3,7 +3,7 @@
 //! Startup does not read segments below the recovery point, and neither do `status`, `preflight` and `recover`. These
 //! records let them report such damage anyway. A record counts only while the damaged bytes are still on disk.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::{self};
 use std::path::{Path, PathBuf};
 
@@ -11,8 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use super::plan_store::create_dirs;
 use crate::disk::{DiskAction, DiskError, files};
+use crate::format::file_name::DirName;
 use crate::log::{DamagedPlace, Finding};
 use crate::plan::{FileStamp, sha256};
+use crate::terms::TopicPartition;
 
 /// One damaged place or file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,6 +108,13 @@ impl DamageStore {
         write_atomically(&path, &PartitionFile { dir_name, records })
             .map_err(DiskError::of(DiskAction::Write, &path))
     }
+}
+
+/// Returns the partitions in which a scan has recorded damage.
+pub(crate) fn damaged_partitions(state_dir: &Path) -> BTreeSet<TopicPartition> {
+    let names = DamageStore::open(state_dir, false).partitions.into_keys();
+    let partitions = names.filter_map(|it| DirName::parse(&it).partition().cloned());
+    partitions.collect()
 }
 
 fn write_atomically(path: &Path, content: &PartitionFile) -> std::io::Result<()> {

@@ -17,10 +17,11 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::verdict::is_refetched;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::start_verdict::{
-    BATCHES_UNREAD, CONFIG_UNCHECKED, Impact, LOG_RULE, PartitionFindings, partition_problems,
+    BATCHES_UNREAD, CONFIG_UNCHECKED, Impact, LOG_RULE, PartitionFindings, host_problem,
+    partition_problems,
 };
 
-/// Adds the findings of a scan that `problems` does not have already.
+/// Adds what a scan found in the partitions. Only the rules judge the host and the log dirs.
 pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: &mut Vec<Problem>) {
     let partitions = plan.log_dirs.iter().flat_map(|dir| {
         dir.partitions.iter().map(|log| PartitionFindings {
@@ -34,38 +35,23 @@ pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: 
         &facts.inspection.presence,
         found.iter_mut().map(|it| &mut it.finding),
     );
-    // The rules report most findings of the host and the log dirs in their own words, with the repair.
-    let is_new = |new: &Problem| {
-        // The scan reports a full volume for each log dir that it could list, and the rules once.
-        let is_about_space = new.finding.code == FindingCode::LogDir
-            && new.finding.file.is_none()
-            && plan
-                .log_dirs
-                .iter()
-                .any(|dir| Some(&dir.path) == new.dir.as_ref() && !dir.partitions.is_empty());
-        let repeats = |it: &Problem| {
-            it.finding.text == new.finding.text
-                || is_about_space
-                    && it.finding.severity > Severity::Routine
-                    && matches!(
-                        it.finding.code,
-                        FindingCode::NoSpace | FindingCode::NoInodes
-                    )
-                || it.dir == new.dir && it.finding.code == new.finding.code
-                || (it.dir == new.dir || new.dir.is_none())
-                    && it.finding.severity == Severity::Fatal
-        };
-        // What a silent cluster means for the start is in the loss account.
-        new.finding.severity > Severity::Routine
-            && new.finding.code != FindingCode::ClusterNotAsked
-            && !problems.iter().any(repeats)
-    };
-    found.extend(
-        host_problems(facts.inspection, plan)
-            .into_iter()
-            .filter(is_new),
-    );
     problems.extend(found);
+    let of_topics = facts.inspection.topics.findings.iter();
+    let of_topics = of_topics.filter(|it| it.severity > Severity::Routine);
+    problems.extend(of_topics.map(|it| host_problem(None, it)));
+    // A failing disk can answer the rules and not the scan.
+    let mut unscanned: HashSet<_> = facts
+        .startup
+        .dirs
+        .iter()
+        .filter_map(|dir| dir.logs().next().and(Some(&dir.path)))
+        .collect();
+    for dir in plan.log_dirs.iter().filter(|it| !it.partitions.is_empty()) {
+        unscanned.remove(&dir.path);
+    }
+    let causes = host_problems(facts.inspection, plan).into_iter();
+    let causes = causes.filter(|it| it.finding.code == FindingCode::LogDir);
+    problems.extend(causes.filter(|it| it.dir.iter().any(|dir| unscanned.contains(dir))));
     facts.inspection.mark_unknown(problems);
     failing_disk::summarize(&facts.startup, problems);
 }

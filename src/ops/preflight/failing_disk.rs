@@ -43,7 +43,7 @@ pub(crate) fn summarize(facts: &StartupFacts, problems: &mut Vec<Problem>) {
     drop_evacuated_duplicates(facts, problems);
     let failures = problems
         .iter()
-        .filter(|it| reports_disk_failure(&it.finding.text));
+        .filter(|it| it.finding.error_text().is_some_and(reports_disk_failure));
     let mut dirs: BTreeSet<&Path> = failures.filter_map(|it| it.dir.as_deref()).collect();
     for named in problems.iter().filter(|it| {
         it.finding.code == FindingCode::FailedDisk

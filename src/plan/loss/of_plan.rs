@@ -3,14 +3,13 @@
 use super::of_replica::set_aside;
 use super::{
     Cause, Copies, Count, Holders, LossAccount, LossEntry, RecordState, Unchecked, has_lost_tail,
-    span,
+    signs_of_lost_writes, span,
 };
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::cleanup::{Deletion, DeletionCost};
-use crate::plan::salvage::Salvage;
 use crate::plan::{
-    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, StopState, Truncation, Verdict,
+    LossDecision, LossReason, OnLoss, PartitionPlan, RecoveryPlan, Truncation, Verdict,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -34,22 +33,17 @@ impl LossAccount {
         if !plan.act.always_needs_kafka_version() || plan.undoes.is_some() {
             account.unchecked.insert(Unchecked::Batches);
         }
+        if signs_of_lost_writes(plan).next().is_some() {
+            account.unchecked.insert(Unchecked::LostWrites);
+        }
         let mut gaps = Vec::new();
-        for dir in &plan.log_dirs {
-            for log in &dir.partitions {
-                let losses = LogLosses::of(log, outlook, holders);
-                let lost_writes =
-                    losses.iter().any(LogLosses::has_lost_writes) || lacks_last_append(log);
-                if lost_writes && dir.stop == StopState::Unclean {
-                    account.unchecked.insert(Unchecked::LostWrites);
-                }
-                if is_unread(log) {
-                    account.unchecked.insert(Unchecked::Batches);
-                }
-                gaps.extend(losses.iter().flat_map(LogLosses::gaps));
-                account
-                    .entries
-                    .extend(losses.iter().flat_map(LogLosses::entries));
+        for log in plan.partitions() {
+            if is_unread(log) {
+                account.unchecked.insert(Unchecked::Batches);
+            }
+            if let Some(losses) = LogLosses::of(log, outlook, holders) {
+                gaps.extend(losses.gaps());
+                account.entries.extend(losses.entries());
             }
         }
         account.merge(gaps);
@@ -77,13 +71,6 @@ fn is_unread(log: &PartitionPlan) -> bool {
     );
     let name = || DirName::parse(&log.dir_name);
     !was_read && matches!(name(), DirName::Normal(_)) && !name().is_cluster_metadata()
-}
-
-/// Checks whether the newest segment is empty. Kafka rolls a segment in order to append to it, and then syncs the older
-/// one. So a power cut can leave a log that ends above its checkpoints, with no torn batch.
-fn lacks_last_append(log: &PartitionPlan) -> bool {
-    let is_rolled = matches!(log.segments.as_slice(), [_, .., last] if last.bytes == 0);
-    is_rolled && matches!(DirName::parse(&log.dir_name), DirName::Normal(_))
 }
 
 /// One partition that may lose records.
@@ -207,21 +194,6 @@ impl<'a> LogLosses<'a> {
 
     fn cuts(&self) -> impl Iterator<Item = &Finding> + Clone {
         self.log.findings.iter().filter(|it| it.is_cut())
-    }
-
-    /// Checks for the signs of a power cut: bytes that Kafka wrote are not on disk.
-    fn has_lost_writes(&self) -> bool {
-        let is_short = self.log.findings.iter().any(|it| {
-            it.code == FindingCode::EndBelowHighWatermark
-                && self.cuts().all(|cut| cut.severity < Severity::Loss)
-                && !matches!(self.log.verdict, Verdict::Truncate(_))
-        });
-        // A salvage fills a lost end up to the checkpoint, which is older than the last write.
-        let lost = self.log.verdict.salvage().map(Salvage::lost_offsets);
-        let end = lost.and_then(|it| Some(it.last()?[1].plus(1)));
-        is_short
-            || end.is_some() && end == self.log.log_end_offset
-            || self.cuts().any(|it| it.code == FindingCode::ZeroTail)
     }
 
     /// Returns the offsets after the log end offset: those that recovery removes, and those that are not on disk.

@@ -93,6 +93,14 @@ pub(super) fn log_dir(facts: &StartupFacts) -> Vec<Problem> {
     for dir in &facts.dirs {
         let off = offline(facts, &dir.path);
         let (at_boot, text, next) = match &dir.state {
+            DirState::Listed if dir.entries.is_empty() && !facts.config.is_kraft() => (
+                match facts.config.file {
+                    Some(_) => StartupEffect::FailsLater,
+                    None => StartupEffect::Exits,
+                },
+                "The log dir is empty. Only a broker in ZooKeeper mode starts on it.".to_owned(),
+                "Check that its volume is mounted.".to_owned(),
+            ),
             DirState::Listed => {
                 problems.extend(temporary(dir));
                 continue;

@@ -177,3 +177,21 @@ fn no_target_of_an_evacuation_keeps_a_broker_epoch() {
         assert_eq!(fs::read(tree.path(marker)).unwrap(), b"");
     }
 }
+
+#[test]
+fn a_truncation_leaves_no_sign_of_lost_writes() {
+    for was_clean in [false, true] {
+        let cluster = follower();
+        if was_clean {
+            cluster.tree.add_partition("d1", "u-0", 1);
+            cluster.tree.write("d1/u-0/00000000000000001000.log", "");
+            cluster.tree.write(MARKER, "");
+        }
+        let line = "truncate t-0 --to-offset 3000 --hand-over none --apply --yes-to-all";
+        cluster.run(line).exits(0);
+        assert!(!cluster.tree.path(MARKER).exists());
+        let after = cluster.run("preflight --json").summary();
+        let unchecked = after["loss_account"]["unchecked"].as_array().unwrap();
+        assert!(!unchecked.contains(&"lost_writes".into()), "{after}");
+    }
+}

@@ -195,6 +195,9 @@ fn an_undamaged_replica_is_set_aside_only_with_a_proof() {
     cluster.script().epoch_end = Some(4000);
     cluster.run(&apply).exits(0);
     assert!(!cluster.tree.t0(0, "log").exists());
+    let after = cluster.run("preflight --json").summary();
+    let unchecked = after["loss_account"]["unchecked"].as_array().unwrap();
+    assert!(!unchecked.contains(&"lost_writes".into()), "{after}");
 }
 
 #[test]

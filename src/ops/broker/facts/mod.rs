@@ -34,11 +34,8 @@ pub(crate) fn listed_facts(plan: &RecoveryPlan, inspection: &Inspection) -> Vec<
     add_broken(&mut facts, inspection);
     for dir in &mut facts {
         let of_partitions = dir.partitions.iter_mut().flat_map(|log| {
-            if log
-                .findings
-                .iter()
-                .any(|it| inspection.denied(&it.text).is_some())
-            {
+            let mut findings = log.findings.iter();
+            if findings.any(|it| inspection.denied(it).is_some()) {
                 log.boot_reads = None;
             }
             &mut log.findings

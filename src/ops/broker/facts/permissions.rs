@@ -38,22 +38,22 @@ impl Candidate {
 }
 
 impl Inspection {
-    /// Returns the error in `text` if it is a "permission denied" that Kafka's user need not meet.
-    pub(crate) fn denied<'a>(&self, text: &'a str) -> Option<&'a str> {
-        permission_denied(text).filter(|_| !self.candidate.runs_as_broker_user())
+    /// Returns the error of `finding` if it is a "permission denied" that Kafka's user need not meet.
+    pub(crate) fn denied<'a>(&self, finding: &'a Finding) -> Option<&'a str> {
+        permission_denied(finding.error_text()?).filter(|_| !self.candidate.runs_as_broker_user())
     }
 
     /// Returns the log dirs in which this user may not read the dir itself, a partition dir or a small file.
     pub(crate) fn unreadable_dirs(&self, facts: &StartupFacts) -> Vec<PathBuf> {
-        let is_denied =
-            |dir: &&LogDirFacts| read_errors(dir).any(|error| self.denied(error).is_some());
-        let dirs = facts.dirs.iter().filter(is_denied);
+        let is_denied = |dir| read_errors(dir).any(|it| permission_denied(it).is_some());
+        let dirs = facts.dirs.iter();
+        let dirs = dirs.filter(|&dir| is_denied(dir) && !self.candidate.runs_as_broker_user());
         dirs.map(|dir| dir.path.clone()).collect()
     }
 
     /// Turns a finding that only krescue's own permissions caused into a warning that the state is unknown.
     pub(crate) fn unknown_if_denied(&self, finding: Finding) -> Finding {
-        match self.denied(&finding.text) {
+        match self.denied(&finding) {
             Some(error) if finding.severity > Severity::Warning => unknown(error, 0),
             _ => finding,
         }
@@ -66,7 +66,7 @@ impl Inspection {
         if problem.rule == RULE || problem.finding.code == FindingCode::WrongOwner {
             return None;
         }
-        if let Some(error) = self.denied(&problem.finding.text) {
+        if let Some(error) = self.denied(&problem.finding) {
             return Some(error.to_owned());
         }
         let partition = problem.dir.iter().zip(problem.partition.as_deref());

@@ -170,3 +170,25 @@ fn a_record_that_does_not_parse_is_replaced_by_the_next_verify() {
     run_on(&tree, &["verify"]).exits(3);
     assert_visible(&tree);
 }
+
+#[test]
+fn the_account_of_a_cleanup_has_the_cut_that_a_check_found() {
+    let broker = Crashed::new();
+    let cuts = || {
+        let summary = broker
+            .run(&["cleanup", "--on", "data1", "--free", "1", "--json"])
+            .summary();
+        let entries = summary["loss_account"]["entries"]
+            .as_array()
+            .unwrap()
+            .iter();
+        let cuts = entries
+            .filter(|it| it["cause"] == "startup_recovery" && it["partition"] == "payments-1");
+        cuts.map(|it| it["first_offset"].clone())
+            .collect::<Vec<_>>()
+    };
+    broker.run(&["preflight"]).exits(3);
+    assert_eq!(cuts(), [333]);
+    broker.apply(&["--decide", "payments-1=like-kafka"]);
+    assert_eq!(cuts(), [0; 0]);
+}

@@ -33,3 +33,28 @@ fn the_salvage_of_a_lost_end_says_that_more_may_be_lost() {
     tree.edit(&tree.t0(3000, "log"), |bytes| bytes.truncate(SEGMENT - 100));
     assert!(warns(&tree, &salvage));
 }
+
+fn apply(tree: &Tree, arguments: &[&str]) {
+    run_on(tree, &[arguments, &["--apply", "--yes-to-all"]].concat()).exits(0);
+}
+
+#[test]
+fn a_deliberate_cut_is_no_sign_but_a_later_loss_is() {
+    for offset in [3000, 3500] {
+        let tree = Tree::t4();
+        corrupt(&tree, offset);
+        apply(&tree, &["recover", "--like-kafka"]);
+        assert!(!warns(&tree, &["preflight"]), "{offset}");
+        assert!(!warns(&tree, &["recover"]), "{offset}");
+        tree.write("d1/replication-offset-checkpoint", "0\n1\nt 0 3700\n");
+        assert!(warns(&tree, &["preflight"]), "{offset}");
+    }
+}
+
+#[test]
+fn a_recovery_does_not_erase_the_warning() {
+    let tree = Tree::t4();
+    tree.edit(&tree.t0(3000, "log"), |bytes| bytes[BATCH..].fill(0));
+    apply(&tree, &["recover", "--like-kafka"]);
+    assert!(warns(&tree, &["preflight"]));
+}
