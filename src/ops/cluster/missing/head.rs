@@ -113,7 +113,7 @@ impl<'a> Head<'a> {
             .map(|it| it.local_start)
             .or(recorded)?
             .max(checkpointed);
-        if first >= end || is_being_replaced(replica, end) {
+        if first >= end || is_kafka_at_work(replica, first, end) {
             return None;
         }
         let is_removed = recorded.is_some_and(|it| it < end);
@@ -195,11 +195,13 @@ impl<'a> Head<'a> {
     }
 }
 
-/// Checks whether the broker stopped while the cleaner was replacing a segment before `base`.
-fn is_being_replaced(replica: &Replica<'_>, base: Offset) -> bool {
-    let first = segment_file_name(base, FileKind::Log);
-    let mut earlier = replica.log.entries.iter().take_while(|it| it.name < first);
-    earlier.any(|it| it.name.ends_with(".log.swap"))
+/// Checks whether Kafka was replacing a segment before `end`, or deleting one of `first..end`.
+fn is_kafka_at_work(replica: &Replica<'_>, first: Offset, end: Offset) -> bool {
+    let [first, end] = [first, end].map(|it| segment_file_name(it, FileKind::Log));
+    let mut earlier = replica.log.entries.iter().take_while(|it| it.name < end);
+    earlier.any(|it| {
+        it.name.ends_with(".log.swap") || it.name > first && it.name.ends_with(".log.deleted")
+    })
 }
 
 /// Checks whether the leader epochs of a topic's log begin before its first segment.
