@@ -23,6 +23,8 @@ mod records;
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
 #[path = "../tests/it/support/fixture.rs"]
 mod fixture;
+#[path = "../tests/it/support/screen_text.rs"]
+mod screen_text;
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
 #[path = "../tests/it/support/terminal.rs"]
 mod terminal;

@@ -19,6 +19,8 @@ mod cases;
 mod clusters;
 #[path = "recover/logs.rs"]
 mod logs;
+#[path = "../tests/it/support/screen_text.rs"]
+mod screen_text;
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
 #[path = "../tests/it/support/terminal.rs"]
 mod terminal;

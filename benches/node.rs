@@ -20,6 +20,8 @@ mod clusters;
 mod node;
 #[path = "../tests/it/growth/reads.rs"]
 mod reads;
+#[path = "../tests/it/support/screen_text.rs"]
+mod screen_text;
 #[expect(dead_code, reason = "shared with the dashboard's tests")]
 #[path = "../tests/it/support/terminal.rs"]
 mod terminal;

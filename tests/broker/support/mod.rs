@@ -23,6 +23,8 @@ pub(crate) mod pack;
 pub(crate) mod process;
 pub(crate) mod random;
 mod resident;
+#[path = "../../it/support/screen_text.rs"]
+mod screen_text;
 pub(crate) mod secured;
 #[path = "../../it/support/shipped.rs"]
 pub(crate) mod shipped;
