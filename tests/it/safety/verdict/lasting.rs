@@ -176,7 +176,7 @@ fn the_account_of_a_cleanup_has_the_cut_that_a_check_found() {
     let broker = Crashed::new();
     let cuts = || {
         let summary = broker
-            .run(&["cleanup", "--on", "data1", "--free", "1", "--json"])
+            .run(&["cleanup", "--on", "data1", "--stale-files", "--json"])
             .summary();
         let entries = summary["loss_account"]["entries"]
             .as_array()
