@@ -21,14 +21,14 @@ pub(crate) struct IndexBuilder {
     interval: u64,
     max_offset_entries: usize,
     max_time_entries: usize,
-    last_indexed_position: u64,
-    last_offset: Option<Offset>,
-    last_time: Option<(Timestamp, Offset)>,
+    pub(super) last_indexed_position: u64,
+    pub(super) last_offset: Option<Offset>,
+    pub(super) last_time: Option<(Timestamp, Offset)>,
     /// [`Timestamp::NONE`] as long as no batch has one.
-    largest_timestamp: Timestamp,
-    largest_offset: Offset,
-    offset_entries: Vec<u8>,
-    time_entries: Vec<u8>,
+    pub(super) largest_timestamp: Timestamp,
+    pub(super) largest_offset: Offset,
+    pub(super) offset_entries: Vec<u8>,
+    pub(super) time_entries: Vec<u8>,
     /// An existing index to verify against the batches.
     check: Option<IndexCheck>,
 }

@@ -16,13 +16,13 @@ const RECENT: usize = 64;
 /// The events of a segment so far.
 #[derive(Debug)]
 pub(crate) struct ProducerEvents {
-    events: Vec<ProducerEvent>,
+    pub(super) events: Vec<ProducerEvent>,
     /// The index in `events` of each producer's open run.
-    runs: HashMap<ProducerId, usize>,
+    pub(super) runs: HashMap<ProducerId, usize>,
     /// The runs of the producers seen last, by the low bits of their ids.
     recent: [Option<(ProducerId, usize)>; RECENT],
     limit: usize,
-    overflowed: bool,
+    pub(super) overflowed: bool,
 }
 
 impl ProducerEvents {
@@ -33,6 +33,19 @@ impl ProducerEvents {
             recent: [None; RECENT],
             limit,
             overflowed: false,
+        }
+    }
+
+    /// Finds the open runs among events that were restored.
+    pub(super) fn reopen_runs(&mut self) {
+        if self.overflowed {
+            self.events = Vec::new();
+        }
+        for (index, event) in self.events.iter().enumerate() {
+            match event {
+                ProducerEvent::Data(run) => self.runs.insert(run.producer_id, index),
+                _ => self.runs.remove(&event.producer_id()),
+            };
         }
     }
 

@@ -31,31 +31,31 @@ enum Phase {
     Done,
 }
 
-/// Scans one segment; feed it from byte 0.
+/// Scans one segment; feed it from byte 0. `scan_state.rs` must save every field that a valid batch changes.
 #[derive(Debug)]
 pub struct SegmentScanner {
     base_offset: Offset,
-    len: u64,
+    pub(super) len: u64,
     file_len: u64,
     /// The start of the next batch. Everything before it is valid.
-    position: u64,
+    pub(super) position: u64,
     wanted: u64,
     phase: Phase,
     /// Whether the batch phase has ended. This is cheaper to check in the inner loop than `phase`.
     ended: bool,
-    index: IndexBuilder,
-    producers: ProducerEvents,
-    stop: ScanStop,
-    next_offset: Offset,
-    largest_next_offset: Offset,
-    producer_end: Option<Offset>,
-    batches: u64,
-    records: u64,
-    epochs: Vec<EpochStart>,
-    highest_epoch: LeaderEpoch,
-    wrappers: u64,
+    pub(super) index: IndexBuilder,
+    pub(super) producers: ProducerEvents,
+    pub(super) stop: ScanStop,
+    pub(super) next_offset: Offset,
+    pub(super) largest_next_offset: Offset,
+    pub(super) producer_end: Option<Offset>,
+    pub(super) batches: u64,
+    pub(super) records: u64,
+    pub(super) epochs: Vec<EpochStart>,
+    pub(super) highest_epoch: LeaderEpoch,
+    pub(super) wrappers: u64,
     tail: Option<super::TailReport>,
-    signs: DamageSigns,
+    pub(super) signs: DamageSigns,
 }
 
 impl SegmentScanner {

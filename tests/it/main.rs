@@ -61,6 +61,7 @@ mod shelves;
 mod skips;
 mod state_faults;
 mod state_size;
+mod stored_scan;
 mod support;
 mod truncation;
 mod undo;

@@ -32,6 +32,7 @@ use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_owner::ownership;
 use crate::engine::read::file_stamp::{list_log, stamp, stamps_of};
 use crate::engine::store::plan_store::StoredPlan;
+use crate::engine::store::scans::Trims;
 use crate::plan::{PartitionPlan, Quarantine, SavedFile, Step, StepAction, Verdict};
 
 /// The state that all partitions of one apply share.
@@ -41,6 +42,7 @@ pub(in crate::engine) struct ApplyShared<'a> {
     pub(in crate::engine) context: &'a JobContext,
     pub(in crate::engine) quarantine: QuarantineDir<'a>,
     pub(in crate::engine) journal: &'a Journal,
+    pub(in crate::engine) trims: Trims,
 }
 
 /// One partition with steps to apply.
@@ -390,7 +392,7 @@ impl<'a> PartitionApply<'a> {
                 Err(error) if error.is_not_found() && self.is_move() => {}
                 removed => removed?,
             },
-            StepAction::SetLen { to, .. } => storage.set_len(&path, *to)?,
+            StepAction::SetLen { to, .. } => shared.trims.set_len(storage, &path, *to)?,
             StepAction::Write { .. }
             | StepAction::CopyPart { .. }
             | StepAction::Allocate { .. }

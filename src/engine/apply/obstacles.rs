@@ -34,7 +34,7 @@ impl From<String> for Obstacle {
     }
 }
 
-/// Checks the locations, the mounts, the permissions and the space that `plan` needs. It changes nothing.
+/// Checks the locations, the mounts, the permissions and the space that `plan` needs. It changes no log dir.
 pub(crate) fn check_obstacles(
     state_dir: &Path,
     plan: &RecoveryPlan,

@@ -34,6 +34,7 @@ use crate::engine::job::volumes::threads_or_default;
 use crate::engine::job::worker_pool::Work;
 use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
+use crate::engine::store::scans::{Trims, discard_scans};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{LogDirPlan, PartitionPlan, Policy, PolicyRequest, RecoveryPlan, Verdict};
 
@@ -127,6 +128,7 @@ fn audited(
                             root: ready.quarantine.as_deref(),
                         },
                         journal,
+                        trims: Trims::default(),
                     },
                     state_dir,
                     audit: &audit,
@@ -229,6 +231,7 @@ impl<'a> ApplyJob<'a> {
                 cause: format!("nothing was changed: {cause}"),
             },
             Err(ApplyFailure::Damaged(cause) | ApplyFailure::Failed(cause)) => {
+                discard_scans(self.state_dir);
                 JobOutcome::Failed { cause }
             }
         }
@@ -273,6 +276,7 @@ impl<'a> ApplyJob<'a> {
             tracing::debug!(target: "engine", log_dir = ?dir.path, hand_over = ?dir.hand_over, "Finished a log dir");
             self.audit.hand_over(&dir.path, dir.hand_over)?;
         }
+        self.shared.trims.save(self.state_dir);
         let log = MetadataLog::of(self.shared.storage, self.plan());
         log.map_or(Ok(()), |log| Ok(log.release()?))
     }

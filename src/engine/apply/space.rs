@@ -13,6 +13,7 @@ use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::job::record_sizes::{JOB_BYTES, LOG_DIR_BYTES, partition_bytes};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_bytes::{data_ranges, is_zeros};
+use crate::engine::store::scans::ScanFolder;
 use crate::format::file_name::CLEAN_SHUTDOWN_MARKER;
 use crate::format::quantity::size_text;
 use crate::plan::preflight::METADATA_LOG_DIR;
@@ -62,7 +63,7 @@ impl VolumeNeeds {
     }
 }
 
-/// Checks space and inodes on every volume.
+/// Checks space and inodes on every volume. The stored scans are deleted if the plan needs their space.
 pub(super) fn check_space(
     storage: &dyn Storage,
     plan: &RecoveryPlan,
@@ -84,6 +85,14 @@ pub(super) fn check_space(
         on_state.for_records = record_bytes(plan, places.quarantine, device);
         on_state.files.push(on_state.for_records);
         on_state.names += NAMES_IN_JOB + if places.is_started { 0 } else { NAMES_AT_START };
+        if let Some(scans) = ScanFolder::open(places.state_dir)
+            && let Err(obstacle) = check(on_state)
+            && obstacle
+                .shortage
+                .is_none_or(|it| it.bytes <= scans.used_bytes())
+        {
+            scans.clear();
+        }
     }
     needs.values().try_for_each(check)
 }

@@ -83,6 +83,7 @@ pub(super) fn salvage_with_gaps(
     };
     let reader = LogReader {
         storage: &storage,
+        scans: None,
         ..*driver.reader
     };
     // Earlier scans saw zeros in the gaps, which can be in any segment.

@@ -63,6 +63,7 @@ pub fn plan_indexes(
         contents: &contents,
         pace: &pace,
         is_live: false,
+        scans: None,
     };
     let dirs: Vec<DirReading> = spec
         .log_dirs

@@ -6,13 +6,14 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::plan_spec::PlanSpec;
+use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use super::reuse::EarlierScan;
 use super::scan_cache::{ScanCache, lock};
 use super::scan_job;
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage};
 use crate::engine::job::context::JobContext;
 use crate::engine::store::plan_store::DraftPlan;
+use crate::engine::store::scans::ScanStore;
 use crate::engine::{EngineError, JobEvent, Progress};
 
 /// The interval for forwarding buffered events.
@@ -36,6 +37,8 @@ pub(crate) struct PlanSources {
     /// A scan whose plans are taken for the partitions that are unchanged and need no decision.
     pub(crate) earlier: Option<EarlierScan>,
     pub(crate) usage: PlanUse,
+    /// The scans of earlier runs. Without them, every segment is read.
+    pub(crate) stored: Option<Arc<ScanStore>>,
 }
 
 impl Default for PlanSources {
@@ -44,6 +47,7 @@ impl Default for PlanSources {
             storage: Arc::new(RealStorage),
             cache: Arc::default(),
             earlier: None,
+            stored: None,
             usage: PlanUse::Apply,
         }
     }
@@ -96,8 +100,16 @@ pub fn start_plan(spec: PlanSpec) -> Result<PlanHandle, EngineError> {
 /// Starts to plan, and reads only what `sources` do not have yet.
 pub(crate) fn start_plan_from(
     spec: PlanSpec,
-    sources: PlanSources,
+    mut sources: PlanSources,
 ) -> Result<PlanHandle, EngineError> {
+    let may_reuse = spec.reading == Reading::AsBoot && spec.beside == BrokerActivity::Nobody;
+    if !may_reuse || sources.stored.is_none() {
+        let state_dir = spec
+            .damage_state_dir
+            .as_deref()
+            .filter(|_| spec.records_damage);
+        sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
+    }
     let (sender, events) = mpsc::channel();
     let buffered = Arc::new(Mutex::new(Vec::new()));
     let buffer = Arc::clone(&buffered);
@@ -114,7 +126,11 @@ pub(crate) fn start_plan_from(
             std::thread::scope(|scope| {
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
-                scan_job::run(&*sources.storage, &spec, &shared, &sources)
+                let made = scan_job::run(&*sources.storage, &spec, &shared, &sources)?;
+                if let Some(stored) = &sources.stored {
+                    stored.check_disk(&made.plan);
+                }
+                Ok(made)
             })
         })
         .map_err(|error| DiskError::new(DiskAction::Create, &PathBuf::from("a thread"), error))?;

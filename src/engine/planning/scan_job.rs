@@ -266,6 +266,7 @@ impl ScanJob<'_> {
             context: self.context,
             contents,
             pace: &pace,
+            scans: self.sources.stored.as_deref(),
             is_live: self.is_live(),
         };
         let numbers: Vec<usize> = targets.iter().map(|target| target.dir_index).collect();

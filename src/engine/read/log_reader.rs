@@ -7,6 +7,7 @@ use super::dir_facts::read_whole;
 use crate::disk::{DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, Storage, WindowBuffer};
 use crate::engine::job::context::JobContext;
 use crate::engine::store::contents::Contents;
+use crate::engine::store::scans::{ScanStore, ScanWriter};
 use crate::format::file_name::PartitionFile;
 use crate::format::file_name::{FileKind, segment_file_name};
 use crate::format::offset_index::{self, OffsetEntry};
@@ -56,6 +57,8 @@ pub(in crate::engine) struct LogReader<'a> {
     pub(in crate::engine) pace: &'a ReadRateLimiter,
     /// Whether a broker may be using the files: the page cache is left as it is, and files may change meanwhile.
     pub(in crate::engine) is_live: bool,
+    /// The stored scans. A reader whose `storage` shows other bytes than the disk must have none.
+    pub(in crate::engine) scans: Option<&'a ScanStore>,
 }
 
 /// The partition that a read belongs to.
@@ -69,15 +72,21 @@ pub(in crate::engine) struct Source<'a> {
 }
 
 impl LogReader<'_> {
-    /// Scans a segment and compares its indexes with those on disk.
+    /// Scans a segment from where its stored scan ends, and compares its indexes with those on disk.
     pub(in crate::engine) fn scan(
         &self,
         source: Source<'_>,
         request: &ScanRequest,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
-        let scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
-        let scan = self.run_scanner(source, &request.log, scanner, buffer)?;
+        let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+        let writer = self
+            .scans
+            .and_then(|it| it.resume(source.dir, request, &mut scanner));
+        source
+            .counter
+            .fetch_add(scanner.position().0, Ordering::Relaxed);
+        let scan = self.run_scanner(source, &request.log, scanner, writer, buffer)?;
         Ok(self.with_compared_indexes(source, request, scan))
     }
 
@@ -131,7 +140,7 @@ impl LogReader<'_> {
             let is_entry = |entry: &OffsetEntry| entry.position > 0 || entry.relative_offset > 0;
             scanner.check_index(offset_index::decode(&bytes).take_while(is_entry).collect());
         }
-        self.run_scanner(source, &request.log, scanner, buffer)
+        self.run_scanner(source, &request.log, scanner, None, buffer)
     }
 
     fn run_scanner(
@@ -139,18 +148,31 @@ impl LogReader<'_> {
         source: Source<'_>,
         log: &LogPart,
         mut scanner: SegmentScanner,
+        mut writer: Option<ScanWriter<'_>>,
         buffer: &mut WindowBuffer,
     ) -> Result<SegmentScan, ReadFailure> {
-        // A preallocated segment ends in a hole of up to a gigabyte.
-        let skip_hole = |scanner: &mut SegmentScanner, bytes: &SegmentBytes<'_>| {
+        let before_read = |scanner: &mut SegmentScanner, bytes: &SegmentBytes<'_>| {
+            if let Some(writer) = &mut writer {
+                writer.on_progress(scanner);
+            }
+            // A preallocated segment ends in a hole of up to a gigabyte.
             if let Some(tail) = scanner.tail_search() {
                 let end = bytes.hole_end(log.start + tail.position().0);
                 let skipped = tail.skip_zeros(end.saturating_sub(log.start));
                 source.counter.fetch_add(skipped, Ordering::Relaxed);
             }
         };
-        self.feed(source, log, &mut scanner, buffer, skip_hole)?;
-        Ok(scanner.finish())
+        let fed = self.feed(source, log, &mut scanner, buffer, before_read);
+        if let (Some(writer), Ok(()) | Err(ReadFailure::Cancelled)) = (&mut writer, &fed) {
+            writer.save(&scanner);
+        }
+        fed?;
+        let scan = scanner.finish();
+        let is_suspect = scan.is_irregular() || scan.signs.has_odd_header;
+        if let Some(scans) = self.scans.filter(|_| is_suspect && writer.is_none()) {
+            scans.forget(&source.dir.join(&log.file));
+        }
+        Ok(scan)
     }
 
     /// Replays a segment's producers.
@@ -215,7 +237,7 @@ impl LogReader<'_> {
         log: &LogPart,
         parser: &mut P,
         buffer: &mut WindowBuffer,
-        skip: impl Fn(&mut P, &SegmentBytes<'_>),
+        mut skip: impl FnMut(&mut P, &SegmentBytes<'_>),
     ) -> Result<(), ReadFailure> {
         let path = source.dir.join(&log.file);
         let len = log.start + log.len;

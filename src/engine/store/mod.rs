@@ -1,5 +1,5 @@
-//! The data in the state dir: plans and their file contents, old values of cluster changes, known damage, and verify
-//! results.
+//! The data in the state dir: plans and their file contents, old values of cluster changes, known damage, stored
+//! scans, and verify results.
 
 pub(in crate::engine) mod backup_dirs;
 pub(in crate::engine) mod cluster_store;
@@ -13,5 +13,6 @@ mod plan_file;
 pub(in crate::engine) mod plan_hash;
 pub(in crate::engine) mod plan_store;
 pub(in crate::engine) mod prune;
+pub(in crate::engine) mod scans;
 pub(in crate::engine) mod throttle_store;
 pub(in crate::engine) mod verify_store;

@@ -7,16 +7,20 @@ use super::{Inspection, TopicSettings, cluster_topic_settings};
 use crate::disk::Snapshot;
 use crate::engine::{
     CommitReach, EngineError, FactsRequest, GroupsLookup, PlanHandle, PlanSources, PlanSpec,
-    PlanUse, ScanCache, read_commits, start_plan_from,
+    PlanUse, ScanCache, ScanStore, StoredScan, read_commits, start_plan_from,
 };
 use crate::mirror::{GROUPS_TOPIC, Thinning};
+use crate::ops::volumes::usage::has_disk_errors;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::GroupCommits;
+use crate::settings::check_state_dir;
 
 #[derive(Debug, Default)]
 pub(super) struct SharedFacts {
     disk: Snapshot,
     skips_batches: AtomicBool,
+    /// The store that the latest check scanned with.
+    checked_with: Mutex<Option<Arc<ScanStore>>>,
     /// This is `None` while no snapshot is taken.
     decoded: Mutex<Option<Arc<Decoded>>>,
 }
@@ -69,11 +73,40 @@ impl Inspection {
             storage: Arc::new(self.disk().clone()),
             cache: Arc::clone(&decoded.scans),
             earlier: None,
+            stored: None,
             usage,
         }
     }
 
-    /// Starts a plan that is only reported, and never stored.
+    /// Returns the stored scans for one plan, unless this session may not write to the state dir.
+    pub(crate) fn scan_store(&self, context: &Context) -> Option<Arc<ScanStore>> {
+        let dir = context.settings.state_dir.as_ref()?;
+        let is_usable =
+            context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
+        is_usable.then(|| Arc::new(ScanStore::new(&dir.value, |it| !has_disk_errors(it))))
+    }
+
+    /// Starts the scan of a check, which continues the stored scans.
+    pub(crate) fn start_check(
+        &self,
+        context: &Context,
+        spec: PlanSpec,
+    ) -> Result<PlanHandle, EngineError> {
+        let mut sources = self.plan_sources(PlanUse::Report);
+        sources.stored = self.scan_store(context);
+        lock(&self.shared.checked_with).clone_from(&sources.stored);
+        start_plan_from(spec, sources)
+    }
+
+    /// Returns the part of the latest check's scan that a recovery need not repeat.
+    pub(crate) fn stored_scan(&self) -> StoredScan {
+        lock(&self.shared.checked_with)
+            .as_deref()
+            .map(ScanStore::stored)
+            .unwrap_or_default()
+    }
+
+    /// Starts a plan that is only reported, and never stored. It uses no stored scan.
     pub(crate) fn start_plan(&self, spec: PlanSpec) -> Result<PlanHandle, EngineError> {
         start_plan_from(spec, self.plan_sources(PlanUse::Report))
     }

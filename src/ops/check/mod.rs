@@ -1,19 +1,26 @@
 //! The one check of a stopped, starting or running broker: its problems, verdict, loss account and next step.
 
+mod bans;
 mod decisions;
 mod exit;
 mod health;
 mod problems;
+mod restarts;
+mod start_risk;
+mod startup;
 mod unscanned;
 
 use std::collections::HashSet;
 use std::sync::Arc;
 
+pub(crate) use self::bans::Bans;
 pub(crate) use self::decisions::OpenDecisions;
 use self::decisions::accept_confirmed_cuts;
 pub(crate) use self::exit::{FailPolicy, exit_of};
 pub(crate) use self::problems::version_check;
 use self::problems::{add_scanned, defer_epoch_repairs, settle_refetched, skipped_checks};
+pub(crate) use self::restarts::stop_first;
+pub(crate) use self::startup::StartupChecker;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::log::Severity;
 use crate::plan::preflight::verdict::StartVerdict;
@@ -28,7 +35,7 @@ use crate::ops::offline::prepare::{Observer, Unobserved};
 use crate::ops::offline::repeated_options;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::startup::last_stop::problems_and_last_stop;
-use crate::ops::startup::probe::{StartupProbe, probe_startup};
+use crate::ops::startup::probe::{StartupProbe, probe_startup, starting_process};
 use crate::ops::{Context, OpError};
 use crate::plan::RecoveryPlan;
 use crate::plan::loss::{LossAccount, Outlook};
@@ -132,13 +139,18 @@ pub(crate) struct Checked {
     /// What stored plans found. They stand in for the batches if those are not read.
     pub(crate) decisions: Option<OpenDecisions>,
     pub(crate) probe: StartupProbe,
+    /// What the scan holds against a start.
+    pub(crate) bans: Option<Bans>,
     awaits_commits: bool,
 }
 
 /// Runs only the preflight rules.
 pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
-    let (mut problems, last_stop) =
+    let (mut problems, mut last_stop) =
         problems_and_last_stop(facts.context, facts.inspection, &facts.startup);
+    if let Some(stop) = &mut last_stop {
+        restarts::judge(facts.inspection, stop, &mut problems);
+    }
     if facts.inspection.skips_batches() {
         defer_epoch_repairs(facts.context, &mut problems);
     }
@@ -152,6 +164,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
         assessment: Assessment::of(&problems),
         problems,
         loss: LossAccount::default(),
+        start_risk: None,
         last_stop,
         health: None,
         next: None,
@@ -171,7 +184,10 @@ pub(crate) fn check(
     let (context, inspection) = (facts.context, facts.inspection);
     let reading = depth.reading(inspection);
     let is_scan = reading != Reading::Structure;
-    let report = check_rules(facts);
+    let mut report = check_rules(facts);
+    if is_scan && observer.wants_step() {
+        report.start_risk = start_risk::start_risk(facts, &report);
+    }
     let mut checked = Checked {
         by_rules: report.problems.clone(),
         report,
@@ -182,19 +198,29 @@ pub(crate) fn check(
         decisions: None,
         awaits_commits: false,
         probe: StartupProbe::Unknown,
+        bans: None,
     };
     observer.on_partial(&checked)?;
     if is_scan && observer.wants_step() {
         let mut advisor = Advisor::new(context, inspection, None, observer);
-        if let Some(proposal) = advisor.before_scan(facts.situation(&checked.report)) {
+        let stop = stop_first(inspection, &checked.report).map(Proposal::from);
+        if let Some(proposal) =
+            stop.or_else(|| advisor.before_scan(facts.situation(&checked.report)))
+        {
             checked.set_step(proposal);
             observer.on_partial(&checked)?;
         }
     }
     let mut spec = inspection.spec(context);
     spec.reading = reading;
-    let plan = observer.scan(inspection.start_plan(spec)?)?.plan;
-    checked.probe = probe_startup(inspection, &plan);
+    let plan = observer.scan(inspection.start_check(context, spec)?)?.plan;
+    let starting = starting_process(inspection).ok();
+    let startup = starting.map(|_| startup::check_startup(facts, &checked.by_rules, None));
+    checked.probe = probe_startup(
+        inspection,
+        &plan,
+        startup.iter().any(|it| !it.hazards.is_empty()),
+    );
     if checked.probe.is_starting() == Some(true) {
         checked.report.broker = BrokerState::Starting;
     }
@@ -211,7 +237,14 @@ pub(crate) fn check(
     checked.judge(facts, &books, &plan, reading);
     checked.add_verified(observer.verified());
     if inspection.presence.is_running() {
-        checked.report.health = Some(health::health(facts, &checked.report, &checked.probe));
+        checked.report.health = Some(health::health(
+            facts,
+            &checked.report,
+            &checked.probe,
+            startup.as_ref(),
+        ));
+    } else if is_scan {
+        checked.bans = Bans::record(facts, &checked.report);
     }
     // A commit beyond a log end is a warning, so it can change no other verdict.
     if checked.report.assessment.verdict == StartVerdict::SafeToStart {
@@ -224,25 +257,48 @@ pub(crate) fn check(
     if is_scan {
         books.name_groups_if_cheap(&mut checked.report.loss, &plan);
     }
-    if checked.report.broker != BrokerState::Starting && observer.wants_step() {
-        let mut advisor = Advisor::new(context, inspection, is_scan.then_some(plan), observer);
-        let proposal = advisor.for_broker(facts.situation(&checked.report));
-        checked.repairs = advisor.repairs;
-        checked.set_step(proposal);
-    }
-    if *checked.report.next_step() == NextStep::NOTHING
-        && let Some(health) = &checked.report.health
-        && let Some(text) = health
-            .step
-            .text(&format!("krescue{}", repeated_options(context)))
-    {
-        checked.set_step(NextStep::outside(None, text).into());
-    }
+    checked.choose_step(facts, is_scan.then_some(plan), observer);
     checked.report.stage = Stage::Complete;
     Ok(checked)
 }
 
 impl Checked {
+    /// A startup that must not run is stopped before anything is repaired.
+    fn choose_step(
+        &mut self,
+        facts: &HostFacts<'_>,
+        scan: Option<Arc<RecoveryPlan>>,
+        observer: &mut dyn CheckObserver,
+    ) {
+        let (context, inspection) = (facts.context, facts.inspection);
+        let code = self
+            .report
+            .health
+            .as_ref()
+            .and_then(|it| it.step.stop_code());
+        if let Some(stop) = stop_first(inspection, &self.report) {
+            self.set_step(stop.into());
+        } else if code.is_none()
+            && self.report.broker != BrokerState::Starting
+            && observer.wants_step()
+        {
+            let is_scan = scan.is_some();
+            let mut advisor = Advisor::new(context, inspection, scan, observer);
+            let proposal = advisor.for_broker(facts.situation(&self.report));
+            let way_out = is_scan.then(|| restarts::way_out(&mut advisor, &self.report, &proposal));
+            self.repairs = advisor.repairs;
+            self.set_step(way_out.flatten().unwrap_or(proposal));
+        }
+        if *self.report.next_step() == NextStep::NOTHING
+            && let Some(health) = &self.report.health
+            && let Some(text) = health
+                .step
+                .text(&format!("krescue{}", repeated_options(context)))
+        {
+            self.set_step(NextStep::outside(code, text).into());
+        }
+    }
+
     fn set_step(&mut self, proposal: Proposal) {
         self.report.next = Some(proposal.shown);
         self.step = proposal.step;
@@ -333,6 +389,7 @@ impl Checked {
         }
         self.report.assessment = Assessment::of(problems).with_account(&loss);
         self.report.loss = loss;
+        self.report.start_risk = None;
         self.report.stage = Stage::Scanned;
     }
 }

@@ -170,20 +170,35 @@ pub(crate) fn samples(context: &Context, facts: &[VolumeFacts], now: Timestamp) 
     known
 }
 
+/// Checks whether the kernel has reported an error on the device of `path`.
+pub(crate) fn has_disk_errors(path: &Path) -> bool {
+    device_errors(path, &kernel_io_errors(Path::new(KMSG))).is_some()
+}
+
+/// Returns the errors of a device, or of one that it is made of, as with LVM and RAID.
+fn errors_of<'a>(
+    name: &str,
+    errors: &'a BTreeMap<String, DeviceErrors>,
+) -> Option<&'a DeviceErrors> {
+    // A partition's errors are reported under its disk.
+    let disk = name.trim_end_matches(|c: char| c.is_ascii_digit());
+    let names = [name, disk, disk.trim_end_matches('p')];
+    names.into_iter().find_map(|it| errors.get(it)).or_else(|| {
+        let parts = Path::new("/sys/class/block")
+            .join(name)
+            .join("slaves")
+            .read_dir()
+            .ok()?;
+        parts
+            .flatten()
+            .find_map(|it| errors_of(it.file_name().to_str()?, errors))
+    })
+}
+
 /// Returns the number of I/O errors on the device of `dir` and the last message, from the kernel log or from ext4.
 fn device_errors(dir: &Path, errors: &BTreeMap<String, DeviceErrors>) -> Option<(u64, String)> {
     let volume = Volume::of(dir).ok()?;
-    let name = volume.device_name();
-    let reported = name.as_ref().and_then(|name| {
-        errors.get(name).or_else(|| {
-            // A partition's errors are reported under its disk.
-            let disk = name.trim_end_matches(|c: char| c.is_ascii_digit());
-            errors
-                .get(disk)
-                .or_else(|| errors.get(disk.trim_end_matches('p')))
-        })
-    });
-    if let Some(reported) = reported {
+    if let Some(reported) = volume.device_name().and_then(|it| errors_of(&it, errors)) {
         return Some((reported.count, reported.last.clone()));
     }
     let counted = volume.counted_errors().filter(|errors| *errors > 0)?;

@@ -3,8 +3,9 @@
 mod budgets;
 mod cases;
 pub(crate) mod clusters;
+mod fastest_step;
 mod node;
-mod reads;
+pub(crate) mod reads;
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -43,8 +43,12 @@ fn large() -> Tree {
     tree
 }
 
-/// Runs a command, and returns how many times it read the size of a segment, rounded.
+/// Runs a command without a stored scan, and returns how many times it read the size of a segment, rounded.
 fn passes(tree: &Tree, words: &[&str]) -> (u64, RunOutput) {
+    let scans = tree.path(&format!("state/krescue/scans-{}", nix::unistd::geteuid()));
+    if scans.exists() {
+        fs::remove_dir_all(scans).unwrap();
+    }
     let output = Command::new("/bin/sh")
         .args([
             "-c",

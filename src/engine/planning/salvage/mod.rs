@@ -279,6 +279,7 @@ fn recover(
     let storage = planner.patched(repaired.new_files());
     let reader = LogReader {
         storage: &storage,
+        scans: None,
         ..*driver.reader
     };
     let target = repaired_target(driver.target, repaired);

@@ -297,6 +297,7 @@ impl<'a> Planner<'a> {
         let storage = self.patched([(rewrite.file.as_str(), rewrite.parts.clone())]);
         let reader = LogReader {
             storage: &storage,
+            scans: None,
             ..*self.driver.reader
         };
         let driver = LogDriver {

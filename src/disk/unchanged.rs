@@ -1,0 +1,88 @@
+//! The evidence that a file still has the bytes that were read earlier.
+//!
+//! While a local file system stays mounted, the kernel sets a file's change time on every write, and no user can set it back.
+
+use std::fs::read_to_string;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
+
+use super::storage::{RealStorage, Storage as _};
+use super::volume::Volume;
+
+/// The kernel's clock for file times advances at least this often.
+const CLOCK_TICK: Duration = Duration::from_millis(50);
+/// Asks `statx` for a mount id that is never reused (Linux 6.8).
+const STATX_MNT_ID_UNIQUE: u32 = 0x4000;
+
+/// One version of a file's contents, within one [`mount_identity`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct FileVersion {
+    pub(crate) device: u64,
+    pub(crate) inode: u64,
+    pub(crate) len: u64,
+    pub(crate) mtime_ns: i64,
+    pub(crate) changed_ns: i64,
+}
+
+impl FileVersion {
+    pub(crate) fn of(path: &Path) -> Option<Self> {
+        let stat = RealStorage.stat(path).ok()?;
+        Some(Self {
+            device: stat.device,
+            inode: stat.inode,
+            len: stat.len,
+            mtime_ns: stat.mtime_ns,
+            changed_ns: stat.changed_ns,
+        })
+    }
+
+    /// Waits until any further write would get another change time. Returns `None` if that time is in the future.
+    pub(crate) fn settled(self) -> Option<Self> {
+        let changed = Duration::from_nanos(u64::try_from(self.changed_ns).ok()?);
+        let age = SystemTime::now()
+            .duration_since(UNIX_EPOCH + changed)
+            .ok()?;
+        // ext4 with small inodes keeps only whole seconds.
+        let step = CLOCK_TICK + Duration::from_secs(u64::from(changed.subsec_nanos() == 0));
+        std::thread::sleep(step.saturating_sub(age));
+        Some(self)
+    }
+}
+
+/// Returns a text that changes when the host restarts or the volume of `dir` is mounted again.
+///
+/// It is `None` if that cannot be known, or if files can change without this kernel, as on NFS and FUSE.
+pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
+    let volume = Volume::of(dir).ok()?;
+    let mount = match volume.fs_type.as_str() {
+        "ext2" | "ext3" | "ext4" => sysfs_id("ext4", &volume).or_else(|| mount_id(dir))?,
+        driver @ ("xfs" | "f2fs") => sysfs_id(driver, &volume).or_else(|| mount_id(dir))?,
+        "btrfs" | "zfs" | "overlay" => mount_id(dir)?,
+        // Its files end with the mount.
+        "tmpfs" => String::new(),
+        _ => return None,
+    };
+    let boot = read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    Some(format!("{} {mount}", boot.trim()))
+}
+
+/// Identifies the directory that the driver creates in sysfs for each mount. Unlike a mount id, it is the same in every
+/// container. Linux before 4.14 reuses its number.
+fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
+    let release = read_to_string("/proc/sys/kernel/osrelease").ok()?;
+    let numbers = release.split('.').map_while(|it| it.parse::<u32>().ok());
+    let path = Path::new("/sys/fs")
+        .join(driver)
+        .join(volume.device_name()?);
+    let inode = path.metadata().ok()?.ino();
+    numbers.ge([4, 14]).then(|| format!("sysfs {inode}"))
+}
+
+fn mount_id(dir: &Path) -> Option<String> {
+    let wanted = StatxFlags::from_bits_retain(STATX_MNT_ID_UNIQUE);
+    let stat = statx(CWD, dir, AtFlags::empty(), wanted).ok()?;
+    (stat.stx_mask & STATX_MNT_ID_UNIQUE != 0).then(|| format!("mount {}", stat.stx_mnt_id))
+}

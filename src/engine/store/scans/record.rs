@@ -1,0 +1,159 @@
+//! The file that holds the stored scan of one segment. It only grows, and every prefix of whole frames is valid.
+//!
+//! ```text
+//! file        "KRSCAN", u16 version, a head frame, checkpoint frames
+//! frame       u32 length, payload, u32 CRC-32C of this payload and all before it
+//! head        the conditions of the scan as text, a zero byte, the segment's path
+//! checkpoint  64 bits each: device, inode, length, mtime, ctime, position, ns of scanning;
+//!             then an increment of the scanner's state, or nothing if only the file's version is new
+//! ```
+
+use std::ffi::OsStr;
+use std::fs::File;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::FileExt as _;
+use std::path::Path;
+
+use crate::disk::FileVersion;
+use crate::format::checksum::crc32c_append;
+use crate::format::cursor::Cursor;
+
+const MAGIC: &[u8; 8] = b"KRSCAN\x00\x01";
+/// The largest file. It has room for two full indexes of the default size and the most events that a scan keeps.
+pub(super) const MAX_RECORD_BYTES: u64 = 40 << 20;
+
+/// A point from which a scan can continue.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Checkpoint<'a> {
+    /// The version of the segment for which this checkpoint and all before it hold.
+    pub(super) version: FileVersion,
+    pub(super) position: u64,
+    /// Its share of the time that the whole scan took.
+    pub(super) nanos: u64,
+    pub(super) increment: &'a [u8],
+}
+
+impl<'a> Checkpoint<'a> {
+    fn decode(payload: &'a [u8]) -> Option<Self> {
+        let mut from = Cursor::new(payload);
+        let mut number = || from.array().ok().map(u64::from_be_bytes);
+        Some(Self {
+            version: FileVersion {
+                device: number()?,
+                inode: number()?,
+                len: number()?,
+                mtime_ns: number()?.cast_signed(),
+                changed_ns: number()?.cast_signed(),
+            },
+            position: number()?,
+            nanos: number()?,
+            increment: from.rest(),
+        })
+    }
+
+    fn encode(&self) -> Vec<u8> {
+        let numbers = [
+            self.version.device,
+            self.version.inode,
+            self.version.len,
+            self.version.mtime_ns.cast_unsigned(),
+            self.version.changed_ns.cast_unsigned(),
+            self.position,
+            self.nanos,
+        ];
+        [numbers.map(u64::to_be_bytes).as_flattened(), self.increment].concat()
+    }
+}
+
+/// The end of the valid frames, where the next one is appended.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct RecordEnd {
+    pub(super) len: u64,
+    crc: u32,
+}
+
+impl RecordEnd {
+    /// Returns the first bytes of a file, and moves past them.
+    pub(super) fn head(&mut self, conditions: &str, segment: &Path) -> Vec<u8> {
+        self.len += MAGIC.len() as u64;
+        let payload = [conditions.as_bytes(), segment.as_os_str().as_bytes()].join(&0);
+        [MAGIC.as_slice(), &self.frame(&payload)].concat()
+    }
+
+    /// Returns the bytes of the next checkpoint, and moves past them.
+    pub(super) fn checkpoint(&mut self, checkpoint: &Checkpoint<'_>) -> Vec<u8> {
+        self.frame(&checkpoint.encode())
+    }
+
+    fn frame(&mut self, payload: &[u8]) -> Vec<u8> {
+        *self = self.after(payload);
+        let len = u32::try_from(payload.len()).unwrap_or(u32::MAX);
+        [
+            len.to_be_bytes().as_slice(),
+            payload,
+            &self.crc.to_be_bytes(),
+        ]
+        .concat()
+    }
+
+    fn after(self, payload: &[u8]) -> Self {
+        Self {
+            len: self.len + payload.len() as u64 + 8,
+            crc: crc32c_append(self.crc, payload),
+        }
+    }
+
+    fn next_payload<'a>(&mut self, from: &mut Cursor<'a>) -> Option<&'a [u8]> {
+        let len = usize::try_from(from.u32().ok()?).ok()?;
+        let payload = from.bytes(len).ok()?;
+        let next = self.after(payload);
+        *self = (from.u32().ok()? == next.crc).then_some(next)?;
+        Some(payload)
+    }
+}
+
+/// The valid part of a file.
+#[derive(Debug)]
+pub(super) struct ScanRecord<'a> {
+    pub(super) conditions: &'a [u8],
+    pub(super) segment: &'a Path,
+    pub(super) checkpoints: Vec<Checkpoint<'a>>,
+    pub(super) end: RecordEnd,
+}
+
+impl<'a> ScanRecord<'a> {
+    /// Decodes the frames before the first that is incomplete or corrupt.
+    pub(super) fn decode(bytes: &'a [u8]) -> Option<Self> {
+        let mut from = Cursor::new(bytes.strip_prefix(MAGIC)?);
+        let mut end = RecordEnd {
+            len: MAGIC.len() as u64,
+            crc: 0,
+        };
+        let mut head = end.next_payload(&mut from)?.splitn(2, |byte| *byte == 0);
+        let payloads = std::iter::from_fn(|| end.next_payload(&mut from));
+        let checkpoints = payloads.map(Checkpoint::decode).collect::<Option<_>>()?;
+        Some(Self {
+            conditions: head.next()?,
+            segment: Path::new(OsStr::from_bytes(head.next()?)),
+            checkpoints,
+            end,
+        })
+    }
+
+    /// Returns how far this version of the segment was scanned; `None` if the record is of another.
+    pub(super) fn position_in(&self, version: FileVersion) -> Option<u64> {
+        let last = self.checkpoints.last()?;
+        (last.version == version).then_some(last.position)
+    }
+}
+
+/// Reads a whole file, unless it is too large to be a record.
+pub(super) fn read_record(file: &File) -> Option<Vec<u8>> {
+    let stat = file
+        .metadata()
+        .ok()
+        .filter(|it| it.len() <= MAX_RECORD_BYTES)?;
+    let mut bytes = vec![0; usize::try_from(stat.len()).ok()?];
+    file.read_exact_at(&mut bytes, 0).ok()?;
+    Some(bytes)
+}

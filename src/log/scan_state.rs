@@ -1,0 +1,254 @@
+//! Saves the state of a [`SegmentScanner`] between two batches, so that another process can continue from there.
+//!
+//! A state is a series of increments, and each has only the index entries, epochs and producer events that are new. All
+//! numbers are varints. Only valid batches are described: whatever ended a scan is read again.
+
+use super::offset_order::{Jump, Misplaced, OffsetOrder};
+use super::producer_event::{DataRun, EpochStart, Marker, ProducerEvent};
+use super::segment_scan::ScanStop;
+use super::segment_scanner::SegmentScanner;
+use crate::format::cursor::{Cursor, put_varlong};
+use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+
+/// How much of a scanner's state has been saved.
+#[derive(Debug, Default)]
+pub(crate) struct SavedMark {
+    /// The end of the batches that the saved state describes.
+    pub(crate) position: u64,
+    offset_bytes: usize,
+    time_bytes: usize,
+    epochs: usize,
+    events: usize,
+    /// The saved events that later batches may still extend, with their indexes.
+    open_runs: Vec<(usize, ProducerEvent)>,
+}
+
+/// Lists the fields that every increment has in full, once for both directions.
+macro_rules! whole_fields {
+    ($($($name:ident).+),+) => {
+        impl SegmentScanner {
+            fn put_whole(&self, out: &mut Vec<u8>) {
+                $(self.$($name).+.put(out);)+
+            }
+
+            fn read_whole(&mut self, from: &mut Cursor<'_>) -> Option<()> {
+                $(self.$($name).+ = Field::read(from)?;)+
+                Some(())
+            }
+        }
+    };
+}
+
+whole_fields! {
+    position, next_offset, largest_next_offset, producer_end, batches, records, highest_epoch, wrappers,
+    signs.order, signs.has_odd_header, producers.overflowed,
+    index.last_indexed_position, index.last_offset, index.last_time, index.largest_timestamp, index.largest_offset
+}
+
+impl SegmentScanner {
+    /// Returns the end of the valid batches so far; `None` if the batch that ended the scan is partly in the state.
+    pub(crate) fn resumable_position(&self) -> Option<u64> {
+        match self.stop {
+            ScanStop::EndOfFile
+            | ScanStop::Torn
+            | ScanStop::LengthTooSmall { .. }
+            | ScanStop::BatchTooShort { .. }
+            | ScanStop::CrcMismatch { .. } => Some(self.position),
+            ScanStop::ControlInvalid { .. }
+            | ScanStop::OffsetOverflow { .. }
+            | ScanStop::OffsetsGoBack { .. }
+            | ScanStop::Fatal { .. } => None,
+        }
+    }
+
+    /// Returns the mark of the present state.
+    pub(crate) fn mark(&self) -> SavedMark {
+        let events = &self.producers.events;
+        let open = self.producers.runs.values();
+        SavedMark {
+            position: self.position,
+            offset_bytes: self.index.offset_entries.len(),
+            time_bytes: self.index.time_entries.len(),
+            epochs: self.epochs.len(),
+            events: events.len(),
+            open_runs: open
+                .filter_map(|at| Some((*at, *events.get(*at)?)))
+                .collect(),
+        }
+    }
+
+    /// Encodes what has changed since `mark`. The scanner must have a [`Self::resumable_position`].
+    pub(crate) fn increment_since(&self, mark: &SavedMark) -> Vec<u8> {
+        let mut out = Vec::new();
+        self.put_whole(&mut out);
+        for (entries, saved) in [
+            (&self.index.offset_entries, mark.offset_bytes),
+            (&self.index.time_entries, mark.time_bytes),
+        ] {
+            let new = entries.get(saved..).unwrap_or_default();
+            new.len().put(&mut out);
+            out.extend_from_slice(new);
+        }
+        let events = &self.producers.events;
+        put_from(&self.epochs, mark.epochs, &mut out);
+        put_from(&self.signs.before_epochs, mark.epochs, &mut out);
+        put_from(events, mark.events, &mut out);
+        let extended = mark
+            .open_runs
+            .iter()
+            .filter_map(|(at, saved)| Some((*at, *events.get(*at).filter(|now| *now != saved)?)));
+        extended.collect::<Vec<_>>().put(&mut out);
+        out
+    }
+
+    /// Gives a new scanner the state of `increments`; `None` if they are malformed or go beyond its file.
+    pub(crate) fn resumed<'a>(
+        mut self,
+        increments: impl Iterator<Item = &'a [u8]>,
+    ) -> Option<Self> {
+        for increment in increments {
+            let from = &mut Cursor::new(increment);
+            self.read_whole(from)?;
+            for entries in [&mut self.index.offset_entries, &mut self.index.time_entries] {
+                let len = Field::read(from)?;
+                entries.extend_from_slice(from.bytes(len).ok()?);
+            }
+            self.epochs.append(&mut Field::read(from)?);
+            self.signs.before_epochs.append(&mut Field::read(from)?);
+            self.producers.events.append(&mut Field::read(from)?);
+            for (at, event) in Vec::<(usize, ProducerEvent)>::read(from)? {
+                *self.producers.events.get_mut(at)? = event;
+            }
+            from.is_empty().then_some(())?;
+        }
+        self.producers.reopen_runs();
+        let is_inside = (self.index.last_indexed_position..=self.len).contains(&self.position);
+        is_inside.then_some(self)
+    }
+}
+
+/// A value in an increment.
+trait Field: Sized {
+    fn put(&self, out: &mut Vec<u8>);
+    fn read(from: &mut Cursor<'_>) -> Option<Self>;
+}
+
+macro_rules! numbers {
+    ($($number:ty: $widen:expr),+) => {$(
+        impl Field for $number {
+            fn put(&self, out: &mut Vec<u8>) {
+                put_varlong(out, $widen(*self));
+            }
+
+            fn read(from: &mut Cursor<'_>) -> Option<Self> {
+                i128::from(from.varlong().ok()?).try_into().ok()
+            }
+        }
+    )+};
+}
+
+/// A count that does not fit becomes a number that cannot be read back.
+fn signed(count: impl TryInto<i64>) -> i64 {
+    count.try_into().unwrap_or(-1)
+}
+
+numbers! { i16: i64::from, i32: i64::from, i64: std::convert::identity, u64: signed, usize: signed }
+
+macro_rules! structs {
+    ($($name:ident { $($field:tt),+ })+) => {$(
+        impl Field for $name {
+            fn put(&self, out: &mut Vec<u8>) {
+                $(self.$field.put(out);)+
+            }
+
+            fn read(from: &mut Cursor<'_>) -> Option<Self> {
+                Some(Self { $($field: Field::read(from)?),+ })
+            }
+        }
+    )+};
+}
+
+structs! {
+    Offset { 0 }
+    Timestamp { 0 }
+    LeaderEpoch { 0 }
+    ProducerId { 0 }
+    ProducerEpoch { 0 }
+    EpochStart { epoch, start_offset }
+    Jump { position, size, expected, stored, span }
+    Misplaced { jump, next }
+    OffsetOrder { misplaced, last_jump, gaps }
+    Marker { producer_id, producer_epoch, offset, aborts, coordinator_epoch, timestamp }
+    DataRun {
+        producer_id, producer_epoch, first_base_offset, transactional, last_sequence, last_offset, offset_delta, timestamp
+    }
+}
+
+impl Field for bool {
+    fn put(&self, out: &mut Vec<u8>) {
+        out.push(u8::from(*self));
+    }
+
+    fn read(from: &mut Cursor<'_>) -> Option<Self> {
+        Some(from.i8().ok()? != 0)
+    }
+}
+
+impl<A: Field, B: Field> Field for (A, B) {
+    fn put(&self, out: &mut Vec<u8>) {
+        self.0.put(out);
+        self.1.put(out);
+    }
+
+    fn read(from: &mut Cursor<'_>) -> Option<Self> {
+        Some((A::read(from)?, B::read(from)?))
+    }
+}
+
+impl<T: Field> Field for Option<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_from(self.as_slice(), 0, out);
+    }
+
+    fn read(from: &mut Cursor<'_>) -> Option<Self> {
+        Some(Vec::<T>::read(from)?.pop())
+    }
+}
+
+impl<T: Field> Field for Vec<T> {
+    fn put(&self, out: &mut Vec<u8>) {
+        put_from(self, 0, out);
+    }
+
+    fn read(from: &mut Cursor<'_>) -> Option<Self> {
+        (0..usize::read(from)?).map(|_| T::read(from)).collect()
+    }
+}
+
+/// Encodes the items from `start` on as a list.
+fn put_from<T: Field>(items: &[T], start: usize, out: &mut Vec<u8>) {
+    let items = items.get(start..).unwrap_or_default();
+    items.len().put(out);
+    for item in items {
+        item.put(out);
+    }
+}
+
+impl Field for ProducerEvent {
+    fn put(&self, out: &mut Vec<u8>) {
+        match *self {
+            Self::Data(run) => (0_i16, run).put(out),
+            Self::Marker(marker) => (1_i16, marker).put(out),
+            Self::Emptied(id) => (2_i16, id).put(out),
+        }
+    }
+
+    fn read(from: &mut Cursor<'_>) -> Option<Self> {
+        match i16::read(from)? {
+            0 => Field::read(from).map(Self::Data),
+            1 => Field::read(from).map(Self::Marker),
+            2 => Field::read(from).map(Self::Emptied),
+            _ => None,
+        }
+    }
+}

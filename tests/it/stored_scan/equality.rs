@@ -1,0 +1,89 @@
+//! A plan from a stored scan, or from any part of one, is the plan of a full scan.
+
+use std::fs;
+
+use super::{APPLY, Host, MIB, edit, len_of};
+use crate::support::apply::contents;
+use crate::support::fixture::{BatchSpec, aborted_transaction};
+use crate::support::random::Random;
+
+/// Returns a segment with producers, transactions, leader epochs, gaps and unordered timestamps.
+fn random_segment(random: &mut Random) -> Vec<u8> {
+    let (mut log, mut next, mut epoch) = (Vec::new(), 3000, 0_i32);
+    while (log.len() as u64) < 10 * MIB {
+        epoch += i32::from(random.below(100) == 0);
+        next += i64::from(random.below(200) == 0);
+        let producer = u8::try_from(random.below(40)).unwrap();
+        let is_transactional = producer % 2 == 0;
+        let is_marker = is_transactional && random.below(4) == 0;
+        let mut batch = if is_marker {
+            let mut marker = aborted_transaction(next - 1).split_off(78);
+            marker[69] = u8::from(random.below(2) == 0);
+            marker
+        } else {
+            let limit = [100, 3000][random.below(2)];
+            BatchSpec {
+                value_len: random.below(limit),
+                timestamp: 1_700_000_000_000 + next + i64::try_from(random.below(5000)).unwrap(),
+                ..BatchSpec::new(next)
+            }
+            .encode()
+        };
+        batch[12..16].copy_from_slice(&epoch.to_be_bytes());
+        batch[22] |= u8::from(is_transactional) << 4;
+        batch[43..53].fill(0);
+        batch[50] = producer;
+        batch[53..57].copy_from_slice(&i32::try_from(next).unwrap().to_be_bytes());
+        let crc = crc32c::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+        next += if is_marker { 1 } else { 10 };
+        log.extend(batch);
+    }
+    log
+}
+
+#[test]
+fn the_hash_the_findings_and_the_files_are_those_of_a_full_scan() {
+    let mut partial_scans = 0;
+    for seed in 0..8 {
+        let (Some(host), Some(twin)) = (Host::new(), Host::new()) else {
+            return;
+        };
+        let mut random = Random::new(seed);
+        let mut log = random_segment(&mut random);
+        let at = log.len() - 1 - random.below(200_000);
+        match seed % 4 {
+            0 => {}
+            1 => log.truncate(at),
+            2 => log[at] ^= 1,
+            _ => log[at..].fill(0),
+        }
+        fs::write(&host.segment, &log).unwrap();
+        fs::write(&twin.segment, &log).unwrap();
+        let plan = || {
+            let (bytes, ran) = host.run("recover --like-kafka");
+            let hash = ran.summary()["plan"].as_str().unwrap().to_owned();
+            (bytes, (hash, ran.kind("finding")))
+        };
+        let (all, full) = plan();
+        for round in 0..4 {
+            let record = host.records().pop().unwrap();
+            let at = random.below(usize::try_from(len_of(&record)).unwrap());
+            match round {
+                0 | 1 => edit(&record).set_len(at as u64).unwrap(),
+                2 => host.tree.edit(&record, |bytes| bytes[at] ^= 1),
+                _ => {}
+            }
+            let (bytes, resumed) = plan();
+            assert_eq!(resumed, full, "seed {seed}, round {round}");
+            assert!(round < 3 || bytes < MIB, "seed {seed}: {bytes}");
+            partial_scans += u32::from((MIB..all).contains(&bytes));
+        }
+        let [stored, fresh] = [&host, &twin].map(|it| {
+            it.run(&format!("{APPLY} --like-kafka")).1.exits(0);
+            contents(&it.tree.path("d1"))
+        });
+        assert!(stored == fresh, "seed {seed}");
+    }
+    assert!(partial_scans >= 8, "{partial_scans}");
+}

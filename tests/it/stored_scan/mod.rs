@@ -1,0 +1,186 @@
+//! A scan is paid for once. `strace` counts the bytes that each command reads of the segments.
+
+mod equality;
+mod space;
+mod trust;
+
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use krescue::format::producer_snapshot;
+
+use crate::support::fixture::{BatchSpec, Tree};
+use crate::support::program::{RunOutput, run_output};
+use crate::support::skip::skip;
+
+const MIB: u64 = 1 << 20;
+const STRACE: &str = "-ff -y -s0 -e trace=pread64 -o calls/thread";
+const GLOBAL: &str =
+    "--log-dirs d1 --state-dir state --kafka-version 4.4.0 --now 1700000100000 --threads 1";
+const APPLY: &str = "recover --apply --yes-to-all";
+
+/// A crashed broker whose only unflushed segment has about 10 MiB.
+struct Host {
+    tree: Tree,
+    segment: PathBuf,
+}
+
+impl Host {
+    fn new() -> Option<Self> {
+        let traced = Command::new("strace").arg("true").output();
+        if !traced.is_ok_and(|it| it.status.success()) {
+            skip("strace");
+            return None;
+        }
+        let tree = Tree::t4();
+        let batch = |base| {
+            BatchSpec {
+                value_len: 1000,
+                ..BatchSpec::new(base)
+            }
+            .encode()
+        };
+        let batches: Vec<_> = (3000..13_000).step_by(10).map(batch).collect();
+        let segment = tree.t0(3000, "log");
+        fs::write(&segment, batches.concat()).unwrap();
+        fs::write(tree.t0(3000, "snapshot"), producer_snapshot::encode(&[])).unwrap();
+        for suffix in ["index", "timeindex"] {
+            fs::write(tree.t0(3000, suffix), []).unwrap();
+        }
+        Some(Self { tree, segment })
+    }
+
+    fn tracer(&self, options: &[&str]) -> Command {
+        fs::create_dir(self.tree.path("calls")).unwrap();
+        let mut command = Command::new("strace");
+        command
+            .args(STRACE.split(' '))
+            .arg("-P")
+            .arg(&self.segment)
+            .args(options);
+        command
+            .arg(env!("CARGO_BIN_EXE_krescue"))
+            .args(GLOBAL.split(' '));
+        command
+            .env_clear()
+            .env("PATH", "/usr/bin:/bin")
+            .current_dir(self.tree.path("."));
+        command
+    }
+
+    fn bytes_read(&self) -> u64 {
+        let files = fs::read_dir(self.tree.path("calls")).unwrap();
+        let calls: String = files
+            .map(|it| fs::read_to_string(it.unwrap().path()).unwrap())
+            .collect();
+        fs::remove_dir_all(self.tree.path("calls")).unwrap();
+        calls
+            .lines()
+            .filter_map(|it| it.rsplit_once(" = ")?.1.parse::<u64>().ok())
+            .sum()
+    }
+
+    /// Runs a command with more options for `strace`. Returns the bytes that it read of the segment.
+    fn run_with(&self, options: &[&str], words: &str) -> (u64, RunOutput) {
+        let output = self
+            .tracer(options)
+            .args(words.split(' '))
+            .arg("--json")
+            .output();
+        (self.bytes_read(), run_output(output.unwrap()))
+    }
+
+    #[track_caller]
+    fn run(&self, words: &str) -> (u64, RunOutput) {
+        let (bytes, ran) = self.run_with(&["--seccomp-bpf"], words);
+        assert!(matches!(ran.exit, 0 | 3), "{words}: {ran:?}");
+        (bytes, ran)
+    }
+
+    /// Returns how many times a command reads the segment. It may read a few batches more.
+    #[track_caller]
+    fn passes(&self, words: &str) -> u64 {
+        let len = len_of(&self.segment);
+        let (bytes, _) = self.run(words);
+        assert!(bytes % len < 100_000, "{words}: {bytes} of {len}");
+        bytes / len
+    }
+
+    /// Asserts that the next check reads the segment, and the one after it does not.
+    #[track_caller]
+    fn assert_scanned_once(&self) {
+        assert_eq!([self.passes("preflight"), self.passes("preflight")], [1, 0]);
+    }
+
+    fn folder(&self) -> PathBuf {
+        self.tree
+            .path(&format!("state/scans-{}", nix::unistd::geteuid()))
+    }
+
+    fn records(&self) -> Vec<PathBuf> {
+        let entries = fs::read_dir(self.folder()).into_iter().flatten();
+        entries.map(|it| it.unwrap().path()).collect()
+    }
+}
+
+fn len_of(path: &Path) -> u64 {
+    path.metadata().unwrap().len()
+}
+
+fn edit(path: &Path) -> File {
+    File::options().write(true).open(path).unwrap()
+}
+
+#[test]
+fn a_check_a_plan_its_job_and_the_next_check_read_a_torn_segment_once() {
+    for hand_over in ["none", "verify", "clean"] {
+        let Some(host) = Host::new() else { return };
+        let len = len_of(&host.segment);
+        edit(&host.segment).set_len(len - 5000).unwrap();
+        let apply = format!("{APPLY} --hand-over {hand_over}");
+        let steps = ["preflight", "recover", &apply, "preflight"];
+        assert_eq!(steps.map(|it| host.passes(it)), [1, 0, 0, 0], "{hand_over}");
+        assert_eq!(len_of(&host.segment), len / 1000 * 999);
+    }
+}
+
+#[test]
+fn scan_verify_and_a_read_only_session_always_read_and_store_nothing() {
+    let Some(host) = Host::new() else { return };
+    let always = ["scan", "verify", "preflight --read-only"];
+    assert_eq!(always.map(|it| host.passes(it)), [1; 3]);
+    assert!(!host.folder().exists());
+    assert_eq!(host.passes("recover"), 1);
+    assert_eq!(always.map(|it| host.passes(it)), [1; 3]);
+    assert_eq!(host.run("preflight").0, 0);
+}
+
+#[test]
+fn a_killed_scan_continues_inside_its_segment() {
+    let Some(host) = Host::new() else { return };
+    let (before, killed) =
+        host.run_with(&["-e", "inject=pread64:signal=KILL:when=38"], "preflight");
+    let len = len_of(&host.segment);
+    assert!((8 * MIB..len).contains(&before), "{before}: {killed:?}");
+    let (after, _) = host.run("preflight");
+    assert!((len - before..=len - 8 * MIB).contains(&after), "{after}");
+    assert_eq!(host.run("recover").0, 0);
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
+    let Some(host) = Host::new() else { return };
+    for expected in [len_of(&host.segment), 0] {
+        let mut command = portable_pty::CommandBuilder::new("strace");
+        command.args(host.tracer(&["--seccomp-bpf"]).get_args());
+        command.cwd(host.tree.path("."));
+        let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
+        terminal.wait_for("verdict", crate::growth::reads::shows_verdict);
+        terminal.type_keys("q");
+        assert!(terminal.end());
+        assert_eq!(host.bytes_read() / MIB, expected / MIB);
+        assert_eq!(host.run("recover").0, 0);
+    }
+}
