@@ -73,6 +73,8 @@ pub(crate) fn forget(folder: &Path, dirs: &[PathBuf], cold: bool) {
     let mut asides = (0..).map(|round| folder.join(format!("forgotten-{round}")));
     let aside = asides.find(|aside| !aside.exists()).unwrap();
     fs::create_dir(&aside).unwrap();
+    // The state dir holds the last scan. It is missing before the first run.
+    let _ = fs::rename(folder.join("state"), aside.join("state"));
     let mut number = 0;
     for dir in dirs {
         for entry in fs::read_dir(dir).unwrap() {

@@ -6,6 +6,7 @@ use super::health::{Health, Label};
 use super::next_step::NextStep;
 use super::start_verdict::{Assessment, Impact, StartVerdict};
 use super::startup::last_stop::LastStop;
+use super::text::plural;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::Problem;
@@ -29,6 +30,29 @@ pub(crate) enum BrokerState {
     Unknown,
 }
 
+/// What a start risks while the scan is still running.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StartRisk {
+    /// Each partition follows a leader that has all its records, so Kafka refetches whatever it truncates.
+    Nothing,
+    /// This many partitions lack that proof.
+    Unproved(u64),
+}
+
+impl StartRisk {
+    pub(crate) fn text(self) -> String {
+        match self {
+            Self::Nothing => {
+                "Starting now risks nothing: the leaders have every record.".to_owned()
+            }
+            Self::Unproved(count) => format!(
+                "Starting now risks records of {} with no proved copy.",
+                plural(count, "partition", "partitions")
+            ),
+        }
+    }
+}
+
 /// What a check has found so far. Unless the broker is stopped, the verdict is about its next startup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct HostReport {
@@ -41,6 +65,8 @@ pub(crate) struct HostReport {
     pub(crate) health: Option<Health>,
     /// What is lost if the broker starts now.
     pub(crate) loss: LossAccount,
+    /// Set only during a long scan.
+    pub(crate) start_risk: Option<StartRisk>,
     pub(crate) last_stop: Option<LastStop>,
     /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
     pub(crate) next: Option<NextStep>,

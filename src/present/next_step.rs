@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::text::sentence;
+use super::text::{bytes, duration, sentence};
 use crate::terms::shell;
 
 /// What the operator does next.
@@ -24,7 +24,7 @@ pub(crate) enum StepKind {
     },
     /// Something that krescue cannot do, in full sentences.
     Outside(String),
-    /// Nothing is left but to start the broker, with this command if it has a systemd unit.
+    /// Nothing is left but to start the broker, with this command if its service is known.
     Start(Option<String>),
     /// There is nothing to do.
     Nothing,
@@ -45,6 +45,9 @@ pub(crate) struct NextFields {
 impl NextStep {
     /// The code of the step that asks whether files that are not Kafka's are still needed.
     pub(crate) const OTHER_FILES: &str = "other_files";
+
+    /// The code of the step that restarts a broker, because it has taken a log dir offline.
+    pub(crate) const DIR_OFFLINE: &str = "dir_offline";
 
     pub(crate) const NOTHING: Self = Self {
         kind: StepKind::Nothing,
@@ -89,4 +92,13 @@ impl NextStep {
             next_code: self.code.clone(),
         }
     }
+}
+
+/// Returns the action of a recovery that spares Kafka `saved` bytes, which the scan has read at `bytes_per_second`.
+pub(crate) fn faster_recovery(saved: u64, bytes_per_second: Option<u64>) -> String {
+    let saving = match bytes_per_second {
+        Some(rate @ 1..) => format!("about {} of startup", duration(saved.div_ceil(rate))),
+        _ => format!("Kafka from reading {}", bytes(saved)),
+    };
+    format!("recover the broker, which saves {saving}")
 }

@@ -4,10 +4,11 @@ use super::next::{Next, advised, fix_and_check, open, press, see_full_volume, st
 use super::wording::{dir_label, first_sentence, gist, place, sentence, work_progress};
 use super::{CheckStage, HostVerdict, Label, jobs, starting};
 use crate::app::action::PaneId;
+use crate::app::state::forms::service::START_KEY;
 use crate::app::state::{Logs, State, Subject, WorkKind, World};
 use crate::plan::loss::{LossAccount, LossEntry};
 use crate::plan::preflight::StartupEffect;
-use crate::present::host_report::Stage;
+use crate::present::host_report::{Stage, StartRisk};
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
 use crate::present::text::{bytes, finding_sentence, plural};
@@ -57,7 +58,7 @@ fn of_disk(state: &State) -> HostVerdict {
         }
         (None, _) if is_blocked => assessed(),
         _ if let Some(verdict) = measured_full_volume(world) => verdict,
-        (Some(progress), _) => checking(world, &progress),
+        (Some(progress), _) => checking(state, &progress),
         (None, _) if world.logs.dirs.is_empty() => HostVerdict::new(
             Label::Unknown,
             "No log dir is known, so nothing was checked.",
@@ -117,15 +118,21 @@ fn progress(state: &State) -> Option<String> {
     (is_due && !is_complete && *world.logs.check_stage() == CheckStage::Preparing).then(String::new)
 }
 
-fn checking(world: &World, progress: &str) -> HostVerdict {
+fn checking(state: &State, progress: &str) -> HostVerdict {
+    let world = state.shown();
     let total = world.running().map_or(0, |work| work.progress.logs().1);
     let reason = match total {
         _ if world.listed.is_none() => "Listing the log dirs.".to_owned(),
         0 => "Checking the configuration, the metadata log and the log dirs.".to_owned(),
         _ => format!("Scanning the partitions for damage{progress}."),
     };
-    let next = "wait for the verdict before you start the broker.";
-    HostVerdict::new(Label::Checking, reason, next)
+    let risk = world.logs.report().and_then(|it| it.start_risk);
+    let next = match risk {
+        Some(StartRisk::Nothing) => format!("wait for the verdict, or {}", start_command(state)),
+        _ => "wait for the verdict before you start the broker.".to_owned(),
+    };
+    let risk = risk.map(|it| format!(" {}", it.text())).unwrap_or_default();
+    HostVerdict::new(Label::Checking, format!("{reason}{risk}"), next)
 }
 
 /// The preflight rules decide whether a volume is too full. Without them, as in a recording, its space does.
@@ -210,6 +217,9 @@ fn next_step(state: &State) -> Next {
         }
         _ if !logs.is_judged_by_rows() && logs.advice().is_none() => {
             "wait. krescue is trying the possible steps.".into()
+        }
+        StartVerdict::SafeToStart if state.can_start_and_stop() => {
+            press(START_KEY, "to start the broker.")
         }
         StartVerdict::SafeToStart => start_command(state).into(),
         StartVerdict::StartWithCare => {

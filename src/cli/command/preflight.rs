@@ -11,6 +11,7 @@ use super::findings::{
 use super::plan_run::PlanRun;
 use crate::cli::args::{FailOn, PreflightArgs};
 use crate::cli::output::Style;
+use crate::cli::output::next_command;
 use crate::cli::planning::follow;
 use crate::cli::planning::only_candidate_with_notes;
 use crate::cli::report::{Advice, JsonReport, Report as _, RunLine, Summary};
@@ -23,10 +24,12 @@ use crate::ops::offline::prepare::Observer;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::Ports;
 use crate::ops::preflight::stop::{self, check_failed_dir, check_shutdown};
+use crate::ops::service;
 use crate::ops::{Context, Exit, OpError};
 use crate::plan::preflight::Problem;
 use crate::present::findings::{Layout, Occasion, printable};
-use crate::present::host_report::{HostReport, Stage};
+use crate::present::host_report::{HostReport, Stage, StartRisk};
+use crate::present::service::ServiceAction;
 use crate::present::start_verdict::{LOG_RULE, StartVerdict};
 use crate::present::text::plural;
 
@@ -34,7 +37,7 @@ use crate::present::text::plural;
 const RUNNING: &str = "The broker is running, and preflight checks a stopped one. Use krescue status for its health, \
     or krescue preflight --stop before you stop it. Anything below is about its next startup.";
 
-/// How long the scan may take before a step that is already certain is printed.
+/// How long the scan may take before the risk of a start, or a step that is already certain, is printed.
 const EARLY_STEP_DELAY: Duration = Duration::from_secs(1);
 
 pub(in crate::cli) fn preflight(
@@ -95,6 +98,7 @@ fn start(
         run,
         wants_step: !wants_plan(args),
         early_step: None,
+        start_risk: None,
     };
     let Checked {
         report, by_rules, ..
@@ -164,6 +168,7 @@ struct Printer<'a, 'r> {
     wants_step: bool,
     /// The note about a step that need not wait for the scan.
     early_step: Option<String>,
+    start_risk: Option<StartRisk>,
 }
 
 impl Observer for Printer<'_, '_> {
@@ -181,12 +186,19 @@ impl CheckObserver for Printer<'_, '_> {
         {
             self.run.note(&printable(&note))?;
             self.run.out.flush()?;
+        } else if let Some(risk) = self
+            .start_risk
+            .filter(|_| outlasts(&handle, EARLY_STEP_DELAY))
+        {
+            // Like the progress, it is no part of the result, and a closed stderr must not end the scan.
+            let _ = writeln!(crate::cli::output::stderr(), "{}", risk.text());
         }
         self.follow(handle)
     }
 
     fn on_partial(&mut self, partial: &Checked) -> Result<(), OpError> {
         let report = &partial.report;
+        self.start_risk = report.start_risk;
         match (report.stage, &report.next) {
             (Stage::Rules, None) => write_json(self.run, None, &report.problems)?,
             (Stage::Rules, Some(_)) => self.early_step = early_step(report),
@@ -255,9 +267,16 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
         listed.retain(|it| it.rule == LOG_RULE || !checked.by_rules.contains(it));
         return write_json(run, None, &listed);
     }
-    write_answer(run.out, style, &headline)?;
-    if let Some(health) = report.notable_health() {
-        write_answer(run.out, Style::Warning, &health.headline())?;
+    match report.notable_health() {
+        Some(health) if health.step.stop_code().is_some() => {
+            write_answer(run.out, Style::Danger, &health.headline())?
+        }
+        health => {
+            write_answer(run.out, style, &headline)?;
+            if let Some(health) = health {
+                write_answer(run.out, Style::Warning, &health.headline())?;
+            }
+        }
     }
     write_last_stop(run.out, report.last_stop.as_ref())?;
     Ok(write_findings(
@@ -285,6 +304,17 @@ fn write_checked(
     } else {
         write_answer(run.out, worst_style(problems), headline)?;
         write_findings(run.out, problems, occasion, Layout::Verbose)?;
+        if matches!(occasion, Occasion::Shutdown)
+            && !inspection.presence.is_down()
+            && let Some(stop) = service::command_line(inspection, ServiceAction::Stop)
+        {
+            writeln!(run.out)?;
+            next_command(
+                run.out,
+                "When the broker may stop, this command stops it:",
+                stop,
+            )?;
+        }
         write_provenance(run.out, &line)?;
     }
     Ok(exit)

@@ -10,7 +10,6 @@ use crate::disk::Volume;
 use crate::engine::WrongIndex;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
 use crate::ops::leaders::startup::{
@@ -21,6 +20,7 @@ use crate::ops::offline::accept::can_accept;
 use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::service;
 use crate::plan::loss::{Cause, LossAccount, RecordState, Unchecked};
 use crate::plan::preflight::{Problem, SpaceNeed, StartupFacts};
 use crate::plan::{OnLoss, TruncationTarget};
@@ -28,10 +28,12 @@ use crate::present::account::outlook;
 use crate::present::findings::code_name;
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::options::PartitionRepairs;
+use crate::present::service::ServiceAction;
 use crate::present::start_verdict::{
     BATCHES_UNREAD, HALF_SPLIT, Impact, UNFINISHED_JOB, is_unreadable,
 };
 use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
+use crate::present::startup::unit_failure::UNIT_RULE;
 use crate::present::text::with_period;
 
 /// What a check found on a broker.
@@ -57,8 +59,18 @@ impl Situation<'_> {
             .filter(|it| it.finding.severity > Severity::Routine)
     }
 
+    pub(super) fn with_rule(&self, rule: &str) -> Option<&Problem> {
+        self.problems.iter().find(|it| it.rule == rule)
+    }
+
+    /// Returns the problem that this broker could lead although it may have lost writes.
+    pub(super) fn unsafe_first_start(&self) -> Option<&Problem> {
+        let has_lost_writes = self.loss.unchecked.contains(&Unchecked::LostWrites);
+        self.with_rule(LEADER_UNKNOWN).filter(|_| has_lost_writes)
+    }
+
     fn has_unread_batches(&self) -> bool {
-        self.problems.iter().any(|it| it.rule == BATCHES_UNREAD)
+        self.with_rule(BATCHES_UNREAD).is_some()
     }
 
     /// Returns the problems that forbid the start, worst first.
@@ -200,6 +212,7 @@ impl Advisor<'_> {
         let has_damage = found.serious().any(|it| Impact::of(it) == Impact::Damage);
         refused
             .filter(|_| has_damage)
+            .or_else(|| self.faster_than_start(found))
             .unwrap_or_else(|| self.start(found))
     }
 
@@ -392,6 +405,9 @@ impl Advisor<'_> {
     }
 
     fn start(&self, found: Situation<'_>) -> Proposal {
+        if let Some(problem) = found.with_rule(UNIT_RULE) {
+            return outside(problem);
+        }
         if let Some(failure) = found.serious().find(|it| it.rule == LAST_STOP) {
             let text = if found.has_unread_batches() {
                 let options = repeated_options(&self.context);
@@ -410,16 +426,19 @@ impl Advisor<'_> {
         if let Some(first) = super::refetch::before_start(found) {
             return first;
         }
-        let with_rule = |rule| found.problems.iter().find(|it| it.rule == rule);
-        if let Some(problem) = with_rule(UNFINISHED_JOB).or_else(|| with_rule(FIRST_LEADER)) {
+        let with_rule = |rule| found.with_rule(rule);
+        if let Some(Problem { finding, .. }) = with_rule(UNFINISHED_JOB) {
+            // The step ends with a command, which a period would change.
+            return NextStep::outside(Some(&code_name(finding.code)), &finding.next).into();
+        }
+        if let Some(problem) = with_rule(FIRST_LEADER) {
             return outside(problem);
         }
         if let Some(problem) = with_rule(LAST_COPY) {
             let text = &problem.finding.next;
             return NextStep::outside(Some(LAST_COPY), text).into();
         }
-        let has_lost_writes = found.loss.unchecked.contains(&Unchecked::LostWrites);
-        if let Some(problem) = with_rule(LEADER_UNKNOWN).filter(|_| has_lost_writes) {
+        if let Some(problem) = found.unsafe_first_start() {
             return NextStep::outside(Some(LEADER_UNKNOWN), &problem.finding.next).into();
         }
         let kind = StepKind::Start(self.start_command());
@@ -427,10 +446,7 @@ impl Advisor<'_> {
     }
 
     fn start_command(&self) -> Option<String> {
-        if let Some(name) = &self.inspection.launch.docker_name {
-            return Some(format!("docker start {}", crate::terms::shell::quote(name)));
-        }
-        Some(UnitCommands::of(self.inspection.candidate.unit.as_ref()?).start)
+        service::command_line(self.inspection, ServiceAction::Start)
     }
 
     fn find_repair(&self, code: FindingCode) -> Proposal {
@@ -468,5 +484,11 @@ pub(super) fn outside(problem: &Problem) -> Proposal {
         (next, Some(name)) => format!("For {name}: {next}"),
         (next, None) => next.to_owned(),
     };
-    NextStep::outside(Some(&code_name(finding.code)), with_period(&text)).into()
+    // These steps end with a command.
+    let text = if problem.rule == UNIT_RULE {
+        text
+    } else {
+        with_period(&text)
+    };
+    NextStep::outside(Some(&code_name(finding.code)), text).into()
 }

@@ -2,6 +2,7 @@
 
 mod by_hand;
 mod failing_disk;
+mod faster;
 mod host;
 mod refetch;
 mod refusal;

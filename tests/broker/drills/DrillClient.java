@@ -122,6 +122,12 @@ public final class DrillClient {
                     write(partitionsOf(rest.subList(2, rest.size())), 200, Long.parseLong(words[2]), round % 3 == 1);
                 }
             }
+            // fill ROUNDS RECORD_BYTES TOPIC
+            case "fill" -> {
+                for (int round = 0; round < Integer.parseInt(words[1]); round++) {
+                    write(partitionsOf(List.of(words[3])), Integer.parseInt(words[2]), 0, false);
+                }
+            }
             // load RECORD_BYTES TOPIC_OR_PARTITION..: writes in the background, until a write fails or "stop" ends it.
             case "load" -> startLoad(Integer.parseInt(words[1]), partitionsOf(rest.subList(1, rest.size())));
             case "acknowledged" -> {

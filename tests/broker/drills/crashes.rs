@@ -32,6 +32,23 @@ drill!(power_cut_replicated, Three, Loss, [], |scene| {
     scene.cut_power(&[2]);
 });
 
+// Nothing is damaged, so only the time that it saves calls for a recovery.
+drill!(large_kill, One, Nothing, [dashboard_4_4_0], |scene| {
+    scene.cluster.start();
+    scene.write_a_gibibyte();
+    scene.load(ALL_TOPICS);
+    scene.kill(&[1]);
+    scene.unavoidable = Unavoidable::Nothing;
+});
+
+drill!(large_power_cut, One, Loss, [], |scene| {
+    scene.use_one_large_volume();
+    scene.cluster.start();
+    scene.write_a_gibibyte();
+    scene.load("orders audit");
+    scene.cut_power(&[1]);
+});
+
 drill!(heap_too_small, One, Outage, [], |scene| {
     scene.start_with_small_heap();
 });

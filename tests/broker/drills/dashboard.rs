@@ -4,6 +4,7 @@ use std::ffi::OsStr;
 
 use portable_pty::CommandBuilder;
 
+use super::passes::Environment;
 use crate::support::terminal::{Terminal, confirmation_phrase};
 
 const STOPPED_VERDICTS: [(&str, &str); 3] = [
@@ -26,9 +27,12 @@ pub(super) struct Dashboard {
 
 impl Dashboard {
     /// Opens the dashboard of a stopped broker, and waits for its verdict.
-    pub(super) fn open(binary: &OsStr, options: &[String]) -> Self {
+    pub(super) fn open(binary: &OsStr, options: &[String], environment: Environment) -> Self {
         let mut command = CommandBuilder::new(binary);
         command.args(options);
+        for (name, value) in environment {
+            command.env(name, value);
+        }
         let mut terminal = Terminal::open(command, (80, 24));
         let screen = terminal.wait_for("verdict", |screen| banner(screen).is_some());
         eprintln!("$ krescue {}\n{screen}", options.join(" "));

@@ -72,7 +72,19 @@ pub(super) fn segments(dir: &Path) -> Vec<PathBuf> {
     files
 }
 
-fn entries(dir: &Path) -> Vec<PathBuf> {
+/// Returns those `files` of the partition in `dir` that a startup reads after a crash.
+pub(super) fn unflushed(dir: &Path, mut files: Vec<PathBuf>) -> Vec<PathBuf> {
+    let point = checkpoint(dir, "recovery-point-offset-checkpoint").unwrap_or(0);
+    let below = files.partition_point(|it| base_offset(it) <= point);
+    files.split_off(below.saturating_sub(1))
+}
+
+pub(super) fn base_offset(segment: &Path) -> i64 {
+    let stem = segment.file_stem().unwrap();
+    stem.to_str().unwrap().parse().unwrap()
+}
+
+pub(super) fn entries(dir: &Path) -> Vec<PathBuf> {
     let listed = fs::read_dir(dir).into_iter().flatten().flatten();
     let mut paths: Vec<_> = listed.map(|entry| entry.path()).collect();
     paths.sort();

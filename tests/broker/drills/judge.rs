@@ -23,6 +23,8 @@ pub(super) enum Check {
     NothingIsInvented,
     /// Each group reads every surviving record that it had not read.
     GroupsGoOn,
+    /// krescue and Kafka together read the undamaged, unflushed bytes at most 1.1 times.
+    IsNotSlower,
 }
 
 /// The failures of each check that failed.

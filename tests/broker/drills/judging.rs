@@ -11,6 +11,7 @@ use super::judge::Check::{
 use super::judge::{Check, Evidence, Unavoidable, judge};
 use super::ledger::Ledger;
 use super::operator::Operator;
+use super::passes::{LARGE, Passes};
 use super::reading::Reading;
 
 const ZEROED_RANGES: Drill = Drill {
@@ -211,4 +212,23 @@ fn a_stuck_consumer_is_no_healthy_cluster() {
     let all = format!("{}stuck t-0 3 corrupt\n", records(&[0, 2]));
     let failed = failed_after(|it| it.reading = reading(&all, &[], &[2]));
     assert_eq!(failed, [Ends]);
+}
+
+#[test]
+fn a_second_pass_is_slower_unless_kafka_recovers_a_small_node() {
+    for (unflushed, by_krescue, by_kafka, is_recovered, is_slower) in [
+        (100, 100, 10, true, false),
+        (100, 100, 11, true, true),
+        (100, 100, 100, false, false),
+        (100, 200, 100, false, true),
+        (LARGE, LARGE, LARGE, false, true),
+    ] {
+        let passes = Passes {
+            unflushed,
+            by_krescue,
+            by_kafka,
+            is_recovered,
+        };
+        assert_eq!(passes.is_slower(), is_slower, "{passes:?}");
+    }
 }

@@ -5,7 +5,7 @@
 //! | `base`, `cluster`, `node` | The cluster that a drill starts from |
 //! | `faults` | What a drill can do to it |
 //! | `operator`, `dashboard` | Follows the advice |
-//! | `judge` | The six checks. It uses `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
+//! | `judge`, `passes` | The seven checks. They use `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
 //! | `harness` | Runs a drill and decides whether its test passes |
 //!
 //! The other modules are the drills. Their results go to `target/kafka/drills/results`, and `table.py` sums them up.
@@ -53,6 +53,7 @@ mod judge;
 mod ledger;
 mod node;
 mod operator;
+mod passes;
 mod reading;
 
 mod combined;

@@ -9,6 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use super::intact::checkpoint;
+use super::passes::Environment;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::kafka::Kafka;
 use crate::support::process::Process;
@@ -144,6 +145,10 @@ impl Node {
 
     /// Starts the process with `--override` for each of `overrides`. The last log is rotated.
     pub(super) fn launch(&mut self, overrides: &[&str]) {
+        self.launch_with(overrides, Environment::new());
+    }
+
+    pub(super) fn launch_with(&mut self, overrides: &[&str], environment: Environment) {
         let log = self.folder.join("logs/server.log");
         if log.exists() {
             let rotated = (1..).map(|number| log.with_extension(format!("log.{number}")));
@@ -151,6 +156,7 @@ impl Node {
         }
         let mut command = self.kafka.attached(self.heap, "kafka.Kafka");
         command.current_dir(&self.folder).arg(self.config());
+        command.envs(environment);
         command.args(overrides.iter().flat_map(|it| ["--override", it]));
         self.process = Some(Process::spawn(&mut command, &log));
     }

@@ -1,6 +1,6 @@
 //! An operator who knows nothing about the fault, and does what krescue says.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -14,12 +14,15 @@ use super::dashboard::Dashboard;
 use super::faults::Scene;
 use super::judge::{Check, Failures};
 use super::node::POLL_INTERVAL;
+use super::passes::{Environment, Meter};
 use crate::support::admin::Admin;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::krescue::Answer;
 use crate::support::tree;
 
 const MAX_STEPS: usize = 8;
+/// The commands whose job is to read or copy segments, whatever was scanned before.
+const READERS: [&str; 4] = ["verify", "evacuate", "move", "balance"];
 const RUNBOOK: &str = include_str!("../../../docs/runbooks/no-leader.md");
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,6 +56,8 @@ pub(super) struct Shift<'a> {
     started: BTreeSet<u32>,
     /// The nodes that were allowed to start, but have once waited for the others.
     held_back: BTreeSet<u32>,
+    /// The meters of the stopped nodes.
+    meters: BTreeMap<u32, Meter>,
 }
 
 impl<'a> Shift<'a> {
@@ -65,6 +70,7 @@ impl<'a> Shift<'a> {
             failures: Failures::default(),
             started: BTreeSet::new(),
             held_back: BTreeSet::new(),
+            meters: BTreeMap::new(),
         }
     }
 
@@ -102,7 +108,7 @@ impl<'a> Shift<'a> {
             command.extend(words.map(str::to_owned));
             match command.pop_if(|it| it == "--apply") {
                 Some(_) => self.apply(1, &command)?,
-                None => drop(self.run(&command, &["--json"])?),
+                None => drop(self.run(1, &command, &["--json"])?),
             }
         }
         Ok(())
@@ -168,6 +174,15 @@ impl<'a> Shift<'a> {
             let Some(&first) = stopped.first() else {
                 return Ok(());
             };
+            for id in &stopped {
+                let Scene {
+                    cluster, damaged, ..
+                } = &mut *self.scene;
+                let is_damaged = |name: &str| damaged.contains(&(*id, name.to_owned()));
+                self.meters
+                    .entry(*id)
+                    .or_insert_with(|| Meter::start(cluster.node(*id), is_damaged));
+            }
             let mut has_started = false;
             for id in &stopped {
                 has_started |= self.bring_up(*id)?;
@@ -244,8 +259,10 @@ impl<'a> Shift<'a> {
             return Ok(false);
         }
         let options = self.options(id);
-        let mut dashboard = Dashboard::open(&binary(), &options);
-        let (key, command) = (dashboard.key(), next_command(summary));
+        let command = next_command(summary);
+        let metering = self.metering(id, &command.as_deref().unwrap_or_default().join(" "));
+        let mut dashboard = Dashboard::open(&binary(), &options, metering);
+        let key = dashboard.key();
         if summary["verdict"] != dashboard.verdict || key.is_some() != command.is_some() {
             return Err("the dashboard and preflight disagree".to_owned());
         }
@@ -254,8 +271,7 @@ impl<'a> Shift<'a> {
             return Ok(false);
         };
         self.count_step(id, dashboard.next.clone())?;
-        let plan = self.run(&command, &["--json"])?;
-        self.note_account(&plan, Occasion::Plan);
+        self.read_plan(id, &command)?;
         let before = jobs(&options).len();
         dashboard.apply(&key);
         self.scene.cluster.wait_until("the job has ended", |_| {
@@ -309,10 +325,26 @@ impl<'a> Shift<'a> {
     /// Reads the plan of `command`, and applies it.
     fn apply(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
         self.count_step(id, command.join(" "))?;
-        let plan = self.run(command, &["--json"])?;
-        self.note_account(&plan, Occasion::Plan);
-        self.run(command, &["--apply", "--yes-to-all", "--json"])
+        self.read_plan(id, command)?;
+        self.run(id, command, &["--apply", "--yes-to-all", "--json"])
             .map(drop)
+    }
+
+    fn read_plan(&mut self, id: u32, command: &[String]) -> Result<(), DeadEnd> {
+        let plan = self.run(id, command, &["--json"])?;
+        self.note_account(&plan, Occasion::Plan);
+        if let Some(meter) = self.meters.get_mut(&id) {
+            let has = |word: &str| command.iter().any(|it| it == word);
+            meter.is_recovered |= has("recover") && !has("--partition");
+        }
+        Ok(())
+    }
+
+    /// Returns the variables that count the reads of a command `line`.
+    fn metering(&self, id: u32, line: &str) -> Environment {
+        let is_counted = !line.split(' ').any(|it| READERS.contains(&it));
+        let meter = self.meters.get(&id).filter(|_| is_counted);
+        meter.map(Meter::for_krescue).unwrap_or_default()
     }
 
     fn count_step(&mut self, id: u32, step: String) -> Result<(), DeadEnd> {
@@ -338,8 +370,16 @@ impl<'a> Shift<'a> {
         eprintln!("starting node {id}");
         self.started.insert(id);
         let node = self.scene.cluster.node(id);
-        node.launch(&[]);
-        node.wait_until_up().map_err(|_| self.report_failed(id))
+        let meter = self.meters.remove(&id).unwrap();
+        node.launch_with(&[], meter.for_kafka());
+        node.wait_until_up().map_err(|_| self.report_failed(id))?;
+        let passes = meter.finish();
+        let text = format!("node {id}: {passes:?}");
+        eprintln!("{text}");
+        if self.follows_advice() && !self.scene.has_disk_errors && passes.is_slower() {
+            self.failures.add(Check::IsNotSlower, text);
+        }
+        Ok(())
     }
 
     fn check_started_nodes(&mut self) -> Result<(), DeadEnd> {
@@ -365,14 +405,15 @@ impl<'a> Shift<'a> {
 
     fn inspect(&mut self, id: u32, command: &str) -> Result<Value, DeadEnd> {
         let options = self.options(id);
-        self.run(&options, &[command, "--json"])
+        self.run(id, &options, &[command, "--json"])
     }
 
     /// Runs krescue and returns its last line.
-    fn run(&self, words: &[String], more: &[&str]) -> Result<Value, DeadEnd> {
+    fn run(&self, id: u32, words: &[String], more: &[&str]) -> Result<Value, DeadEnd> {
         let folder = &self.scene.cluster.folder;
         let mut command = Command::new(binary());
         command.args(words).args(more).stdin(Stdio::null());
+        command.envs(self.metering(id, &format!("{} {}", words.join(" "), more.join(" "))));
         command.current_dir(folder).env("XDG_STATE_HOME", folder);
         let answer = Answer::new(&command.output().unwrap());
         let line = format!("krescue {} {}", words.join(" "), more.join(" "));

@@ -9,18 +9,39 @@ use nix::sys::signal::Signal;
 use super::Scene;
 use super::files::filled_segments;
 use super::volume::{SECTOR, SIZE, Volume};
+use crate::drills::passes::LARGE;
 
 impl Scene {
     /// Puts both log dirs of a stopped node on one small volume.
     pub(in crate::drills) fn use_one_volume(&mut self, id: u32) {
         let disks = self.cluster.node(id).disks();
-        self.format_volume(id, &disks).mount();
+        self.format_volume(id, &disks, SIZE).mount();
+    }
+
+    /// Puts both log dirs of the victim on a volume that has room for [`Scene::write_a_gibibyte`].
+    pub(in crate::drills) fn use_one_large_volume(&mut self) {
+        let disks = self.cluster.node(self.victim).disks();
+        self.format_volume(self.victim, &disks, LARGE * 5 / 4)
+            .mount();
+    }
+
+    /// Fills the active segments of the new topic `video`. They reach a volume's device, as they would within a minute.
+    pub(in crate::drills) fn write_a_gibibyte(&mut self) {
+        const RECORD_BYTES: u64 = 500_000;
+        let client = self.cluster.client();
+        client.run(&format!("create video {0}/{0}/{0}/{0}", self.victim));
+        // A round has five records for each of the four partitions.
+        let rounds = LARGE.div_ceil(20 * RECORD_BYTES);
+        client.run(&format!("fill {rounds} {RECORD_BYTES} video"));
+        if let Some(volume) = self.volumes.get(&self.victim) {
+            rustix::fs::syncfs(File::open(&volume.mount_point).unwrap()).unwrap();
+        }
     }
 
     /// Puts the victim's log dir that has `bulk-0` on a small volume. Its other log dir has plenty of space.
     pub(in crate::drills) fn use_one_small_disk(&mut self) {
         let disk = self.disk_of("bulk-0");
-        self.format_volume(self.victim, &disk).mount();
+        self.format_volume(self.victim, &disk, SIZE).mount();
     }
 
     /// Stops the nodes `ids` at the same moment. Those on a volume lose what they had not synced.
@@ -95,8 +116,9 @@ impl Scene {
             let what = format!("{partition}/{name}: bad sector at byte {position}");
             self.record(self.victim, &what);
         }
-        let volume = self.format_volume(self.victim, &disk);
+        let volume = self.format_volume(self.victim, &disk, SIZE);
         volume.mount_with_bad_sectors(&contents);
+        self.has_disk_errors = true;
     }
 
     /// Remounts the victim's volume read-only, as the kernel does after an error.
@@ -133,9 +155,9 @@ impl Scene {
         dir.unwrap().ancestors().nth(2).unwrap().to_owned()
     }
 
-    fn format_volume(&mut self, id: u32, mount_point: &Path) -> &mut Volume {
+    fn format_volume(&mut self, id: u32, mount_point: &Path, size: u64) -> &mut Volume {
         let image = self.cluster.node(id).folder.join("volume.img");
-        let volume = Volume::format(image, mount_point);
+        let volume = Volume::format(image, mount_point, size);
         self.volumes.entry(id).insert_entry(volume).into_mut()
     }
 }

@@ -5,7 +5,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use super::Scene;
-use crate::drills::intact::segments;
+use crate::drills::intact::{base_offset, segments, unflushed};
 use crate::support::batches::batches;
 
 /// What happens to one partition.
@@ -29,10 +29,8 @@ impl Scene {
     pub(in crate::drills) fn damage(&mut self, damage: Damage, count: usize, topics: &str) {
         for partition in self.choose_partitions(count, topics, |_| true) {
             let node = self.cluster.node(self.victim);
-            let mut files = filled_segments(&node.partition_dir(&partition).unwrap());
-            let point = node.checkpoint("recovery-point-offset-checkpoint", &partition);
-            let below = files.partition_point(|it| base_offset(it) <= point.unwrap_or(0));
-            files.drain(..below.saturating_sub(1));
+            let dir = node.partition_dir(&partition).unwrap();
+            let files = unflushed(&dir, filled_segments(&dir));
             self.damage_one_of(&files, damage, &partition);
         }
     }
@@ -154,11 +152,6 @@ pub(super) fn filled_segments(dir: &Path) -> Vec<PathBuf> {
     let mut files = segments(dir);
     files.retain(|file| fs::metadata(file).unwrap().len() > 0);
     files
-}
-
-fn base_offset(segment: &Path) -> i64 {
-    let stem = segment.file_stem().unwrap();
-    stem.to_str().unwrap().parse().unwrap()
 }
 
 fn overwrite(file: &Path, position: usize, bytes: &[u8]) {

@@ -31,6 +31,8 @@ pub(super) struct Scene {
     pub(super) unavoidable: Unavoidable,
     /// Whether consumers have reported corrupt records. The operator then begins with `verify`.
     pub(super) has_consumer_errors: bool,
+    /// Whether a disk returns errors. krescue then trusts no earlier scan, so its passes are not limited.
+    pub(super) has_disk_errors: bool,
     pub(super) remedies: Vec<Remedy>,
     /// Whether the preferred replicas lead again once the cluster is healthy, as they do by default after five minutes.
     pub(super) rebalances_leaders: bool,
@@ -38,7 +40,7 @@ pub(super) struct Scene {
     pub(super) advice: String,
     random: Random,
     /// The partitions whose files were damaged. Each is chosen only once.
-    damaged: BTreeSet<(u32, String)>,
+    pub(super) damaged: BTreeSet<(u32, String)>,
     volumes: BTreeMap<u32, Volume>,
 }
 
@@ -50,6 +52,7 @@ impl Scene {
             faults: Vec::new(),
             unavoidable: Unavoidable::default(),
             has_consumer_errors: false,
+            has_disk_errors: false,
             remedies: Vec::new(),
             rebalances_leaders: false,
             advice: String::new(),

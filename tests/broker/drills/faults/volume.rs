@@ -1,4 +1,4 @@
-//! A small ext4 file system on a loop device. It goes away with the drill's mount namespace.
+//! An ext4 file system on a loop device. It goes away with the drill's mount namespace.
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -20,14 +20,14 @@ pub(in crate::drills) struct Volume {
 
 impl Volume {
     /// Makes the file system in `image`, with a copy of the files in `mount_point`.
-    pub(super) fn format(image: PathBuf, mount_point: &Path) -> Self {
+    pub(super) fn format(image: PathBuf, mount_point: &Path, size: u64) -> Self {
         let mut format = Command::new("mkfs.ext4");
         format.args(["-q", "-b", "4096", "-m", "0", "-N", "4096"]);
         format.args(["-E", "lazy_itable_init=0", "-d"]);
         format
             .arg(mount_point)
             .arg(&image)
-            .arg(format!("{}k", SIZE / 1024));
+            .arg(format!("{}k", size / 1024));
         run(&mut format, "making a file system, which needs e2fsprogs,");
         Self {
             mount_point: mount_point.to_owned(),

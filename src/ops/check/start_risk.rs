@@ -1,0 +1,76 @@
+//! What an operator risks by starting the broker before the scan has ended.
+
+use std::collections::HashMap;
+
+use super::HostFacts;
+use crate::engine::read_follower_logs;
+use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
+use crate::format::offset_checkpoint::OffsetCheckpoint;
+use crate::ops::cluster::missing::MissingRecords;
+use crate::plan::preflight::{LogDirFacts, Problem, dir_reads};
+use crate::present::host_report::{HostReport, StartRisk};
+use crate::present::start_verdict::{Impact, UNFINISHED_JOB, is_unreadable};
+use crate::terms::{Offset, TopicPartition};
+
+/// Even a slow disk reads less than this before anyone has read the risk.
+const LONG_SCAN_BYTES: u64 = 64 << 20;
+
+/// Returns the risk, unless the scan is short or the rules have already found a reason to wait.
+pub(super) fn start_risk(facts: &HostFacts<'_>, report: &HostReport) -> Option<StartRisk> {
+    let reads = dir_reads(&facts.startup, |dir| !dir.is_clean());
+    let unflushed = reads
+        .iter()
+        .flat_map(|it| &it.logs)
+        .map(|(_, bytes)| *bytes);
+    if unflushed.fold(0, u64::saturating_add) < LONG_SCAN_BYTES || report.verdict().is_some() {
+        return None;
+    }
+    let inspection = facts.inspection;
+    let proof = |partition: &TopicPartition| inspection.cluster()?.proof(partition);
+    let mut ends = checkpointed_ends(facts);
+    // The log ends cost a read in each partition, which only an all-clear is worth.
+    if ends.keys().all(|it| proof(it).is_some()) {
+        let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
+        for (partition, end) in &mut ends {
+            *end = logs
+                .get(*partition)
+                .map_or(Offset(i64::MAX), |it| it.log.log_end.max(*end));
+        }
+    }
+    ends.retain(|partition, end| !proof(partition).is_some_and(|it| it.covers(*end)));
+    if !ends.is_empty() {
+        return Some(StartRisk::Unproved(ends.len() as u64));
+    }
+    // A follower fetches only after its log end offset, so its leader makes up for no other loss.
+    let last_stop = report.last_stop.as_ref();
+    let missing =
+        MissingRecords::for_verdict(facts.context, inspection, &facts.startup, None, last_stop);
+    let is_doubt = |it: &Problem| {
+        Impact::of(it) <= Impact::Damage || is_unreadable(it) || it.rule == UNFINISHED_JOB
+    };
+    (missing.problems.is_empty() && !report.problems.iter().any(is_doubt))
+        .then_some(StartRisk::Nothing)
+}
+
+/// Returns the offset that each partition has reached according to its checkpoints.
+fn checkpointed_ends<'a>(facts: &'a HostFacts<'_>) -> HashMap<&'a TopicPartition, Offset> {
+    let mut ends = HashMap::new();
+    for dir in &facts.startup.dirs {
+        let marks = high_watermarks(dir);
+        for log in dir.logs() {
+            if let DirName::Normal(partition) = &log.parsed {
+                let mark = marks.as_ref().and_then(|it| it.get(partition));
+                ends.insert(partition, log.recovery_point.max(mark.unwrap_or_default()));
+            }
+        }
+    }
+    ends
+}
+
+fn high_watermarks(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
+    let checkpoint = dir
+        .checkpoints
+        .iter()
+        .find(|it| it.name == HIGH_WATERMARK_CHECKPOINT)?;
+    OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok()
+}

@@ -1,0 +1,158 @@
+//! Counts how often krescue and Kafka read the unflushed segments of a stopped node, without krescue's code.
+//!
+//! Damaged partitions do not count. Neither does `__consumer_offsets`, which a loss account reads to name the groups.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::intact::{HIGH_WATERMARKS, base_offset, checkpoint, entries, segments, unflushed};
+use super::node::Node;
+use crate::support::batches::batches;
+use crate::support::kafka::{run, target};
+
+/// From this many unflushed bytes on, the operator must be told to recover even an undamaged node.
+pub(super) const LARGE: u64 = 1 << 30;
+/// A command finds a segment's end by reading from its last index entry. That cost does not grow with the data, but it is
+/// a third of a small drill's segments. There, krescue's reads up to this size do not count.
+const LOOKUP_BYTES: u64 = 8 << 10;
+const MARKER: &str = ".kafka_cleanshutdown";
+
+pub(super) type Environment = Vec<(&'static str, OsString)>;
+
+/// The unflushed segments of a node when the operator first looks at it, with their sizes.
+pub(super) struct Meter {
+    folder: PathBuf,
+    sizes: BTreeMap<PathBuf, u64>,
+    /// Whether the operator has applied a recovery.
+    pub(super) is_recovered: bool,
+}
+
+/// Bytes of the segments of a [`Meter`].
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Passes {
+    pub(super) unflushed: u64,
+    pub(super) by_krescue: u64,
+    pub(super) by_kafka: u64,
+    pub(super) is_recovered: bool,
+}
+
+impl Passes {
+    /// Checks the limit of 1.1 passes. A small node may be started without a recovery, and Kafka then has its own pass.
+    pub(super) fn is_slower(self) -> bool {
+        let is_handed_over = self.is_recovered || self.unflushed >= LARGE;
+        let read = self.by_krescue + if is_handed_over { self.by_kafka } else { 0 };
+        read * 10 > self.unflushed * 11
+    }
+}
+
+impl Meter {
+    pub(super) fn start(node: &Node, is_damaged: impl Fn(&str) -> bool) -> Self {
+        let crashed = node
+            .log_dirs()
+            .into_iter()
+            .filter(|it| !it.join(MARKER).exists());
+        let dirs = crashed.flat_map(|it| entries(&it)).filter(|dir| {
+            let name = dir.file_name().unwrap().to_str().unwrap();
+            !name.starts_with("__consumer_offsets") && !is_damaged(name) && is_whole(dir)
+        });
+        let files = dirs.flat_map(|dir| unflushed(&dir, segments(&dir)));
+        let sizes = files.map(|it| (it.canonicalize().unwrap(), it.metadata().unwrap().len()));
+        let meter = Self {
+            folder: node.folder.clone(),
+            sizes: sizes.collect(),
+            is_recovered: false,
+        };
+        for program in ["krescue", "kafka"] {
+            File::create(meter.log(program)).unwrap();
+        }
+        meter
+    }
+
+    pub(super) fn for_krescue(&self) -> Environment {
+        self.environment("krescue", "")
+    }
+
+    /// Counts only the threads that load the partitions. The others read for clients and for the cleaner.
+    pub(super) fn for_kafka(&self) -> Environment {
+        self.environment("kafka", "log-recovery")
+    }
+
+    pub(super) fn finish(self) -> Passes {
+        let unflushed = self.sizes.values().sum();
+        let lookup = if unflushed < LARGE { LOOKUP_BYTES } else { 0 };
+        let passes = Passes {
+            unflushed,
+            by_krescue: self.bytes_read("krescue", lookup),
+            by_kafka: self.bytes_read("kafka", 0),
+            is_recovered: self.is_recovered,
+        };
+        let is_complete =
+            passes.by_kafka > 0 && passes.by_krescue + passes.by_kafka >= passes.unflushed;
+        assert!(
+            is_complete || passes.unflushed < LARGE,
+            "some reads were not logged: {passes:?}"
+        );
+        passes
+    }
+
+    fn log(&self, program: &str) -> PathBuf {
+        self.folder.join(format!("reads-of-{program}"))
+    }
+
+    fn environment(&self, program: &str, threads: &str) -> Environment {
+        vec![
+            ("LD_PRELOAD", read_logger().into()),
+            ("READ_LOG", self.log(program).into()),
+            ("READ_LOG_THREADS", threads.into()),
+        ]
+    }
+
+    /// Adds up the reads of more than `above` bytes.
+    fn bytes_read(&self, program: &str, above: u64) -> u64 {
+        let text = fs::read_to_string(self.log(program)).unwrap();
+        let reads = text.lines().map(|line| line.split_once(' ').unwrap());
+        let counted = reads.filter(|(_, path)| self.sizes.contains_key(Path::new(path)));
+        counted
+            .map(|(bytes, _)| bytes.parse::<u64>().unwrap())
+            .filter(|it| *it > above)
+            .sum()
+    }
+}
+
+/// Checks that a kill or a power cut has left no partial batch and no emptied segment, and all of the high watermark.
+fn is_whole(dir: &Path) -> bool {
+    let (files, mut end) = (unflushed(dir, segments(dir)), 0);
+    let are_whole = files.iter().all(|file| {
+        fs::read(file).is_ok_and(|bytes| {
+            let last = batches(&bytes).pop();
+            end = last.map_or(base_offset(file), |it| it.last_offset + 1);
+            last.map_or(bytes.is_empty() && Some(file) == files.last(), |it| {
+                it.position + it.length == bytes.len()
+            })
+        })
+    });
+    are_whole && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)
+}
+
+/// Returns the compiled `read_logger.rs`, which is cached by content.
+fn read_logger() -> PathBuf {
+    const SOURCE: &str = include_str!("read_logger.rs");
+    let folder = target().join("kafka/drills");
+    let library = folder.join(format!(
+        "read-logger-{:08x}.so",
+        crc32c::crc32c(SOURCE.as_bytes())
+    ));
+    if !library.exists() {
+        let scratch = tempfile::tempdir_in(folder).unwrap();
+        let [source, built] = ["logger.rs", "logger.so"].map(|it| scratch.path().join(it));
+        fs::write(&source, SOURCE).unwrap();
+        let mut rustc = Command::new("rustc");
+        rustc.args(["--edition=2024", "--crate-type=cdylib", "-O", "-o"]);
+        run(rustc.args([&built, &source]), "compiling the read logger");
+        fs::rename(built, &library).unwrap();
+    }
+    library
+}
