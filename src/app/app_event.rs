@@ -9,6 +9,7 @@ use super::event::CheckEvent;
 use super::state::VolumeUpdate;
 use super::state::advice::{Advice, PlanFacts, Refused};
 use super::state::forms::query::{Answer, Question};
+use super::state::forms::service::ServiceEvent;
 use super::state::forms::{
     AdminCheck, BrokerResults, ClusterChange, ClusterReview, FormReply, FormRequest, Query,
 };
@@ -16,6 +17,7 @@ use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};
 use crate::plan::ClusterRequest;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
+use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::HostReport;
 use crate::present::mirror::failover::ChecklistRequest;
 use crate::terms::KafkaVersion;
@@ -28,6 +30,7 @@ pub(crate) enum AppEvent {
     /// The check has a newer report. The advice is the way to open its next step, if it has one.
     Report(Arc<HostReport>, Option<Arc<Advice>>),
     Lifecycle(Lifecycle),
+    StartupChecked(StartupCheck),
     HostChanged,
     /// The gate has begun to compare a confirmed plan with the disk.
     GateStarted,
@@ -46,6 +49,7 @@ pub(crate) enum AppEvent {
     ElectionPlanned(Arc<ClusterReview>),
     Checklist(ChecklistRequest, Vec<String>),
     Answered(Answer),
+    Service(ServiceEvent),
     CleanupCandidates(Arc<CleanupCandidates>),
     CleanupAlternatives(Box<FreeOffer>),
     /// The bytes that the backup of a cleanup of all log dirs may take.

@@ -8,6 +8,7 @@ use tokio::sync::mpsc::UnboundedSender;
 
 use crate::app::event::CheckEvent;
 use crate::app::state::KilledJob;
+use crate::app::state::forms::service::ServiceEvent;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{AppEvent, Event, Level};
 use crate::engine::{JobId, JobState, JobSummary};
@@ -17,6 +18,7 @@ use crate::ops::broker::facts::{broker_facts_with_job, list_log_dirs};
 use crate::ops::broker::presence::wait_for_job_exit;
 use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
 use crate::ops::offline::find_plan;
+use crate::ops::service::control;
 use crate::ops::startup::background::{broker_process, launched_at};
 use crate::ops::startup::lifecycle::locking_krescue;
 use crate::ops::{Context, OpError, broker};
@@ -192,6 +194,8 @@ impl InspectionThread {
         }
         self.send(Message::Inspected(Arc::clone(&inspection)));
         self.emit(Event::Opened(Box::new(facts)));
+        let is_available = control::is_available(context, &inspection);
+        self.emit(AppEvent::Service(ServiceEvent::Available(is_available)));
         let checks = inspection.presence.is_down() && !is_job_running;
         if checks {
             self.emit(Event::Check(CheckEvent::Started));

@@ -25,6 +25,7 @@ mod replay;
 mod request;
 mod retention;
 mod run;
+mod service;
 mod undo;
 mod volumes;
 mod work;

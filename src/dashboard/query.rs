@@ -52,6 +52,8 @@ impl Dashboard {
                     Event::Notice { level, text }
                 });
             }
+            Question::OfferService(id, action) => self.offer_service(id, action),
+            Question::RunService(order) => self.run_service(order),
             Question::Report(report) => self.run_report(report),
             Question::Copy(text) => crate::tui::terminal::copy(&text),
         }

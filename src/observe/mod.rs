@@ -47,7 +47,10 @@ pub use process::{
     BrokerProcess, BrokerSearch, ProcessConfig, find_brokers, is_broker, open_under,
 };
 pub(crate) use script::Script;
+pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};
+pub(crate) use supervisor::unit_history::{TimedPhase, UnitHistory, UnitTimeout};
+pub(crate) use supervisor::unit_state::{DependencyFault, UnitState, is_start_limit_hit};
 pub use supervisor::{Cgroup, KernelKill, Supervision, UnitLimits, supervision_of};
 pub use time_span::seconds_of;
 pub use unit::{BrokerUnit, USUAL_CONFIGS, find_units, usual_configs};

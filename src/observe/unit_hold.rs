@@ -28,49 +28,69 @@ pub(crate) struct UnitCommands {
     pub(crate) hold: String,
     /// Undoes `hold`.
     pub(crate) release: String,
-    /// Undoes whatever holds the unit now, and starts it.
-    pub(crate) start: String,
 }
 
 impl UnitCommands {
     /// Chooses the commands by the files of `unit`.
     pub(crate) fn of(unit: &str) -> Self {
         let name = shell::quote(unit);
-        let file = |dir: &str| Path::new(dir).join(unit);
-        let is_masked =
-            |dir: &str| fs::read_link(file(dir)).is_ok_and(|to| to == Path::new("/dev/null"));
-        let is_maskable = UNMASKABLE_DIRS
-            .iter()
-            .all(|dir| is_masked(dir) || file(dir).symlink_metadata().is_err());
-
-        let drop_ins = Path::new(RUNTIME_DIR).join(format!("{unit}.d"));
-        let drop_in = drop_ins.join("krescue.conf");
-        let unmask = format!("systemctl unmask --runtime {name}");
-        let remove = format!(
-            "rm -f {} && systemctl daemon-reload",
-            shell::quote(&drop_in)
-        );
+        let is_maskable = UNMASKABLE_DIRS.iter().all(|dir| {
+            is_masked(dir, unit) || Path::new(dir).join(unit).symlink_metadata().is_err()
+        });
         let (prevent, release) = if is_maskable {
-            (format!("systemctl mask --runtime {name}"), unmask.clone())
+            (
+                format!("systemctl mask --runtime {name}"),
+                format!("systemctl unmask --runtime {name}"),
+            )
         } else {
-            let write = format!(
-                "mkdir -p {} && printf '{ASSERTION}' > {} && systemctl daemon-reload",
-                shell::quote(&drop_ins),
-                shell::quote(&drop_in)
-            );
-            (write, remove.clone())
+            let [dir, file] = drop_in(unit).map(shell::quote);
+            (
+                format!(
+                    "mkdir -p {dir} && printf '{ASSERTION}' > {file} && systemctl daemon-reload"
+                ),
+                format!("rm -f {file} && systemctl daemon-reload"),
+            )
         };
-        let start = [
-            is_masked(ADMIN_DIR).then(|| format!("systemctl unmask {name}")),
-            is_masked(RUNTIME_DIR).then_some(unmask),
-            drop_in.exists().then_some(remove),
-            Some(format!("systemctl start {name}")),
-        ];
         Self {
             // The stop comes first: a masked unit has lost its ExecStop= and its timeout. It also cancels a pending restart.
             hold: format!("systemctl stop {name} && {prevent}"),
             release,
-            start: start.into_iter().flatten().collect::<Vec<_>>().join(" && "),
         }
     }
+
+    /// Returns the programs, with their arguments, that undo whatever holds `unit` now and then start it.
+    pub(crate) fn start(unit: &str) -> Vec<Vec<String>> {
+        let [_, file] = drop_in(unit);
+        let has_drop_in = Path::new(&file).exists();
+        let calls = [
+            (
+                is_masked(ADMIN_DIR, unit),
+                vec!["systemctl", "unmask", unit],
+            ),
+            (
+                is_masked(RUNTIME_DIR, unit),
+                vec!["systemctl", "unmask", "--runtime", unit],
+            ),
+            (has_drop_in, vec!["rm", "-f", file.as_str()]),
+            (has_drop_in, vec!["systemctl", "daemon-reload"]),
+            (
+                super::is_start_limit_hit(unit),
+                vec!["systemctl", "reset-failed", unit],
+            ),
+            (true, vec!["systemctl", "start", unit]),
+        ];
+        let needed = calls.into_iter().filter(|(is_needed, _)| *is_needed);
+        needed
+            .map(|(_, words)| words.into_iter().map(str::to_owned).collect())
+            .collect()
+    }
+}
+
+fn is_masked(dir: &str, unit: &str) -> bool {
+    fs::read_link(Path::new(dir).join(unit)).is_ok_and(|to| to == Path::new("/dev/null"))
+}
+
+/// Returns the directory and the file of the drop-in that holds `unit`.
+fn drop_in(unit: &str) -> [String; 2] {
+    ["", "/krescue.conf"].map(|file| format!("{RUNTIME_DIR}/{unit}.d{file}"))
 }

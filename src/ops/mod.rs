@@ -28,6 +28,7 @@ pub(crate) mod records;
 pub(crate) mod rescue_pod;
 pub mod retention;
 pub(crate) mod scan;
+pub(crate) mod service;
 pub(crate) mod startup;
 pub(crate) mod status;
 pub(crate) mod verify;

@@ -31,6 +31,7 @@ pub mod recovery;
 pub mod replicas;
 pub mod retention;
 pub(crate) mod scan;
+pub(crate) mod service;
 pub mod start_verdict;
 pub(crate) mod status;
 pub(crate) mod transactions;

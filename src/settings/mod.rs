@@ -32,7 +32,7 @@ pub use error::SettingsError;
 pub(crate) use jvm::jvm_properties;
 pub(crate) use log_dirs::canonical_path;
 pub use log_dirs::{CheckedLogDirs, check_log_dirs};
-pub(crate) use policy::record_view_ban;
+pub(crate) use policy::{record_view_ban, start_stop_ban};
 pub use properties::read_mm2_properties;
 use properties::{decode_properties, read_properties};
 pub(crate) use session::wants_mouse;

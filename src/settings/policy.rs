@@ -5,6 +5,7 @@
 //! forbid_yes_to_all = true              # each plan must be shown, then confirmed by its hash or at the prompt
 //! forbid_like_kafka = true              # never delete valid records, even where Kafka would
 //! forbid_record_view = true             # the dashboard neither shows nor exports records
+//! forbid_start_stop = true              # the dashboard neither starts nor stops the broker
 //! forbid_classes = ["C"]                # of A, B, C
 //! state_dir = "/var/lib/krescue"
 //! quarantine_dir = "/srv/quarantine"
@@ -26,6 +27,7 @@ struct PolicyFile {
     forbid_yes_to_all: Option<Spanned<bool>>,
     forbid_like_kafka: Option<Spanned<bool>>,
     forbid_record_view: Option<Spanned<bool>>,
+    forbid_start_stop: Option<Spanned<bool>>,
     #[serde(default)]
     forbid_classes: Vec<Spanned<Class>>,
     state_dir: Option<Spanned<PathBuf>>,
@@ -38,11 +40,12 @@ pub(super) fn read_policy(dir: &Path) -> Policy {
     read_rules(dir).policy
 }
 
-/// The policy, and the rule for which its public type has no field.
+/// The policy, and the rules for which its public type has no field.
 #[derive(Default)]
 struct Rules {
     policy: Policy,
     no_record_view: Option<Rule<()>>,
+    no_start_stop: Option<Rule<()>>,
 }
 
 fn read_rules(dir: &Path) -> Rules {
@@ -53,16 +56,28 @@ fn read_rules(dir: &Path) -> Rules {
     rules
 }
 
-/// Returns why the dashboard may not show records on this host. A policy that cannot be read may forbid it.
+/// Returns why the dashboard may not show records on this host.
 pub(crate) fn record_view_ban() -> Option<String> {
-    let rules = read_rules(Path::new(super::SYSTEM_FILE).parent()?);
-    let unknown = (rules.policy.broken).map(|why| format!("the host's policy is unknown: {why}"));
-    unknown.or_else(|| {
-        let place = rules.no_record_view?.place;
-        Some(format!(
-            "the host's policy forbids the view of records ({place})"
-        ))
+    ban("the view of records", |rules| rules.no_record_view)
+}
+
+/// Returns why the dashboard may not start or stop the broker on this host.
+pub(crate) fn start_stop_ban() -> Option<String> {
+    ban("starting and stopping the broker", |rules| {
+        rules.no_start_stop
     })
+}
+
+/// Returns why `what` is forbidden. A policy that cannot be read may forbid it.
+fn ban(what: &str, rule: fn(Rules) -> Option<Rule<()>>) -> Option<String> {
+    let rules = read_rules(Path::new(super::SYSTEM_FILE).parent()?);
+    if let Some(why) = &rules.policy.broken {
+        return Some(format!("the host's policy is unknown: {why}"));
+    }
+    Some(format!(
+        "the host's policy forbids {what} ({})",
+        rule(rules)?.place
+    ))
 }
 
 fn read_files(dir: &Path, rules: &mut Rules) -> Result<(), String> {
@@ -122,6 +137,8 @@ fn add(rules: &mut Rules, path: &Path, text: &str) -> Result<(), String> {
     first(&mut policy.read_only, on("read_only", file.read_only));
     let record_view = on("forbid_record_view", file.forbid_record_view);
     first(&mut rules.no_record_view, record_view);
+    let start_stop = on("forbid_start_stop", file.forbid_start_stop);
+    first(&mut rules.no_start_stop, start_stop);
     let yes_to_all = on("forbid_yes_to_all", file.forbid_yes_to_all);
     first(&mut policy.no_yes_to_all, yes_to_all);
     let like_kafka = on("forbid_like_kafka", file.forbid_like_kafka);

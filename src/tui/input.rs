@@ -64,7 +64,7 @@ impl Root {
                     target,
                     Target::Key(KeyCode::Esc | KeyCode::PageUp | KeyCode::PageDown)
                 );
-                if is_confirming(state) && !is_harmless {
+                if state.view.top().is_some_and(Overlay::has_prompt) && !is_harmless {
                     return Some(Err("A click never confirms a plan. Use the keyboard."));
                 }
                 target
@@ -94,14 +94,6 @@ impl Root {
             _ => Action::Nothing,
         };
         Some(Ok(drawn.outdate(action)))
-    }
-}
-
-fn is_confirming(state: &State) -> bool {
-    match state.view.top() {
-        Some(Overlay::Plan(dialog)) => dialog.prompt.is_some(),
-        Some(Overlay::Live(dialog)) => dialog.prompt.is_some(),
-        _ => false,
     }
 }
 

@@ -58,17 +58,20 @@ mod preflight_host;
 mod preflight_metadata;
 mod quickstart;
 mod relocating;
+mod restarts;
 mod retaining;
 mod retention_advice;
 mod safety;
 mod salvaging;
 mod set_aside;
+mod start_stop;
 #[expect(dead_code, reason = "no change is half done here")]
 #[path = "../it/support/storage.rs"]
 mod stopping_storage;
 mod support;
 mod systemd;
 mod truncating;
+mod undecided;
 mod upkeep;
 mod watch;
 mod watch_accuracy;

@@ -153,6 +153,18 @@ impl Overlay {
         matches!(self, Self::Plan(_) | Self::Live(_))
     }
 
+    /// Checks whether the dialog waits for a confirmation.
+    pub(crate) fn has_prompt(&self) -> bool {
+        match self {
+            Self::Plan(it) => it.prompt.is_some(),
+            Self::Live(it) => it.prompt.is_some(),
+            Self::Form(form) => {
+                matches!(&form.0, super::forms::OpenForm::Service(it) if it.prompt.is_some())
+            }
+            _ => false,
+        }
+    }
+
     pub(crate) fn plan_controls(&mut self) -> Option<PlanControls<'_>> {
         let (scroll, prompt, refused) = match self {
             Self::Plan(it) => (&mut it.scroll, &mut it.prompt, &mut it.refused),

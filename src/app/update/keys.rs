@@ -4,9 +4,11 @@ use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
 use crate::app::recording::known;
+use crate::app::state::forms::service::{START_KEY, STOP_KEY};
 use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State, UsageKey};
 use crate::app::{Effects, command, lines, operation};
 use crate::present::records::Grain;
+use crate::present::service::ServiceAction;
 
 use super::{
     acts, forms, free_space, leaders, live, mirror, notify, overlays, recovery, replicas, segments,
@@ -38,6 +40,8 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
     }
     match action {
         Action::Choose('V') => viewer::open_selected(state, effects),
+        Action::Choose(START_KEY) => forms::open_service(state, ServiceAction::Start, effects),
+        Action::Choose(STOP_KEY) => forms::open_service(state, ServiceAction::Stop, effects),
         Action::Choose('M') => tasks::run(state, command::Task::Mouse, effects),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),

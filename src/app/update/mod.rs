@@ -46,6 +46,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::Released(event) => on_released(state, *event, effects),
         AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
+        AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
         AppEvent::HostChanged => volumes::read(state, effects),
         AppEvent::GateStarted => state.world.logs.set_at_gate(true),
         AppEvent::PlanFacts(facts) => dialogs.facts = Some(facts),
@@ -60,6 +61,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         }
         AppEvent::ElectionPlanned(made) => leaders::show(state, made, effects),
         AppEvent::Checklist(request, lines) => mirror::show_checklist(state, &request, lines),
+        AppEvent::Service(event) => forms::on_service(state, event, effects),
         AppEvent::Answered(answer) => tasks::on_answer(state, answer),
         AppEvent::CleanupCandidates(candidates) => free_space::on_candidates(state, candidates),
         AppEvent::CleanupAlternatives(offer) => free_space::on_alternatives(state, *offer),

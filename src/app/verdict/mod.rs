@@ -47,7 +47,7 @@ pub(crate) enum CheckStage {
 pub(crate) struct HostVerdict {
     /// One of a fixed set of labels, such as `DO NOT START`.
     pub(crate) label: &'static str,
-    kind: Label,
+    pub(crate) kind: Label,
     pub(crate) urgency: Urgency,
     /// Why, in full sentences.
     pub(crate) reason: String,
@@ -58,6 +58,7 @@ impl HostVerdict {
     pub(crate) fn of(state: &State) -> Self {
         let mut verdict = Self::of_facts(state);
         verdict.next.adapt_to(state.view.pane);
+
         match old_facts(state) {
             Some(age) => verdict.before(&age),
             None => verdict,
@@ -203,4 +204,12 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
         Presence::Running { .. } => running::broker_state(world),
     };
     Some((text.to_owned(), urgency))
+}
+
+/// Checks whether the broker is stopped or has not finished its startup.
+pub(crate) fn is_before_serving(state: &State) -> bool {
+    let world = state.shown();
+    world.presence() == Some(&Presence::Down)
+        || world.booting().is_some()
+        || matches!(running::phase(state), Some(Phase::Launching(_)))
 }

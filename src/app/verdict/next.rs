@@ -3,7 +3,12 @@
 use crate::app::action::PaneId;
 use crate::app::state::State;
 use crate::app::state::advice::Offer;
-use crate::present::next_step::StepKind;
+use crate::app::state::forms::service::{START_KEY, STOP_KEY};
+use crate::present::findings::code_name;
+use crate::present::health::STOP_BROKER;
+use crate::present::next_step::{NextStep, StepKind};
+use crate::present::start_verdict::StartVerdict;
+use crate::present::startup::last_stop::{LAST_STOP, remedy_then_start};
 use crate::terms::shell;
 
 /// A next step, and the key that takes it.
@@ -94,12 +99,42 @@ pub(super) fn advised(state: &State) -> Option<Next> {
             'F',
             "to move or delete files that are not Kafka's. That loses no record.",
         ),
-        (None, StepKind::Outside(text)) => text.into(),
+        (None, StepKind::Outside(text)) => service_step(state).unwrap_or_else(|| text.into()),
         (None, _) => return None,
     })
 }
 
+/// Returns the check's step with its key, if it ends in a start or is a stop, and this session can run that.
+fn service_step(state: &State) -> Option<Next> {
+    let report = state
+        .shown()
+        .logs
+        .report()
+        .filter(|_| state.can_start_and_stop())?;
+    match report.next.as_ref()?.code.as_deref()? {
+        STOP_BROKER => Some(press(
+            STOP_KEY,
+            "to stop the broker now, before it is restarted.",
+        )),
+        NextStep::DIR_OFFLINE => Some(press(
+            STOP_KEY,
+            "to stop the broker. Only a restart brings its offline log dir back.",
+        )),
+        _ if report.assessment.verdict == StartVerdict::DoNotStart => None,
+        code => {
+            let failure = report
+                .problems
+                .iter()
+                .find(|it| it.rule == LAST_STOP && code_name(it.finding.code) == code)?;
+            Some(remedy_then_start(failure, Some(&format!("press {START_KEY}."))).into())
+        }
+    }
+}
+
 pub(super) fn start_command(state: &State) -> String {
+    if state.can_start_and_stop() {
+        return format!("press {START_KEY} to start the broker.");
+    }
     // The check knows whether the unit is held, and how to release it.
     if let Some(StepKind::Start(Some(command))) = state.shown().logs.advice().map(|it| &it.step) {
         return format!("start the broker: {command}");

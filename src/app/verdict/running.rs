@@ -4,6 +4,7 @@ use super::next::{advised, open, see_full_volume};
 use super::wording::dir_label;
 use super::{HostVerdict, Label, Next, press};
 use crate::app::action::PaneId;
+use crate::app::state::forms::service::STOP_KEY;
 use crate::app::state::lifecycle::Phase;
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{Boot, State, Subject, World};
@@ -14,7 +15,9 @@ use crate::plan::balance::exceeds_share;
 use crate::plan::volumes::{DirState, VolumeReport, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::health::cluster::{ClusterHealth, Membership};
-use crate::present::health::{Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep};
+use crate::present::health::{
+    Activity, ClusterAnswer, DirHealth, Health, HealthFacts, HealthStep, Startup,
+};
 use crate::present::text::{age, clock, recent_age};
 use crate::present::urgency::Urgency;
 use crate::terms::Timestamp;
@@ -110,12 +113,14 @@ fn facts(state: &State) -> HealthFacts<'_> {
             (Some(Phase::Launching(_)), _) => Activity::Launching,
             (Some(Phase::Stopping(_)), _) => Activity::Stopping,
             (Some(Phase::OtherKrescue(pid)), _) => Activity::OtherKrescue(pid),
-            (_, Some(boot)) => {
-                let forecast = Box::new(boot.foresight(world.measured_rate));
-                Activity::Starting(&boot.report, forecast, state.setup.zone.clone())
-            }
+            (_, Some(boot)) => Activity::Starting(Startup {
+                report: &boot.report,
+                history: &boot.history,
+                zone: state.setup.zone.clone(),
+            }),
             (_, None) => Activity::Serving,
         },
+        check: world.logs.startup_check(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
         cluster: match health(world) {
@@ -167,13 +172,24 @@ fn key_of(state: &State, step: HealthStep, label: Label) -> Next {
         {
             next
         }
+        HealthStep::StopNow(_) if state.can_start_and_stop() => {
+            press(STOP_KEY, "to stop the broker now.")
+        }
+        HealthStep::RecoverOffline(_) if state.can_start_and_stop() => {
+            press(STOP_KEY, "to stop the broker for an offline recovery.")
+        }
         HealthStep::Nothing => "".into(),
-        HealthStep::Plain(text) => text.into(),
+        HealthStep::Plain(text) | HealthStep::StopNow(text) => text.into(),
         HealthStep::Replicas(purpose, then) => open(PaneId::Replicas, &purpose, &then),
         HealthStep::FollowStartup => press('2', "to watch each partition.")
             .after("wait, or")
             .in_pane(PaneId::Recovery, "wait. This screen follows the startup."),
-        HealthStep::RecoverOffline(first) => press('R', "to recover it offline.").after(&first),
+        HealthStep::RecoverOffline(Some(stop)) => {
+            format!("stop the broker for an offline recovery: {stop}").into()
+        }
+        HealthStep::RecoverOffline(None) => {
+            press('R', "to recover it offline.").after("stop the broker, then")
+        }
         HealthStep::Balance => volumes(
             "and then b to move partitions to a log dir with more space.",
             "press b to move partitions to a log dir with more space.",

@@ -9,21 +9,24 @@ use crate::cli::output::{
 };
 use crate::cli::report::{MAX_NAMES, PartitionState, write_review};
 use crate::log::FindingCode;
-use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, VersionBasis};
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{apply_command, move_back_command, repeated_options, undo_command};
+use crate::ops::service;
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
+use crate::plan::{HandOver, RecoveryPlan};
 use crate::present::account;
 use crate::present::command_line::short_hash;
 use crate::present::loss::partitions;
 use crate::present::next_step::NextStep;
 use crate::present::offline::decision::start_warning;
+use crate::present::offline::effect::reread_bytes;
 use crate::present::offline::review::PlanReview;
 use crate::present::offline::{has_work, is_changed, summary};
+use crate::present::service::ServiceAction;
 use crate::present::text::with_period;
+use crate::terms::shell;
 
 /// A plan, and what is needed to suggest commands for it.
 pub(super) struct PlanText<'a> {
@@ -89,6 +92,29 @@ impl PlanText<'_> {
             (&PlanReview::of(self.plan, self.loss), self.loss),
             &format!("Plan {hash} for {broker} on {host}{version}"),
         )
+    }
+
+    /// Names the same recovery with the clean hand-over, if the operator chose no mode and that one is faster.
+    pub(super) fn faster_command(&mut self) -> io::Result<()> {
+        let Request::Recover(recovery) = self.request else {
+            return Ok(());
+        };
+        let faster = recovery.clone().preferring(HandOver::Clean);
+        if recovery.hand_over.is_some()
+            || faster == *recovery
+            || !has_work(self.plan)
+            || reread_bytes(self.plan) == 0
+        {
+            return Ok(());
+        }
+        let arguments = Request::Recover(faster).arguments(self.context);
+        writeln!(self.out)?;
+        paragraph(
+            self.out,
+            0,
+            "Faster, because Kafka does not reread these segments:",
+        )?;
+        writeln!(self.out, "      krescue {}", shell::join(&arguments))
     }
 
     /// Prints the command that applies the plan.
@@ -222,8 +248,7 @@ impl PlanText<'_> {
             "Check that it is safe to start the broker:",
             preflight,
         )?;
-        if let Some(unit) = &self.inspection.candidate.unit {
-            let start = UnitCommands::of(unit).start;
+        if let Some(start) = service::command_line(self.inspection, ServiceAction::Start) {
             writeln!(self.out, "Then start it:")?;
             writeln!(self.out, "      {}", output::command(start))?;
         }

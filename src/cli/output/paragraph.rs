@@ -16,7 +16,7 @@ const MAX_COLUMNS: usize = 120;
 /// With less room than this beside the indent, text is not wrapped.
 const MIN_COLUMNS: usize = 24;
 /// Programs that krescue's advice names, apart from itself and Kafka's `*.sh` tools.
-const PROGRAMS: [&str; 14] = [
+const PROGRAMS: [&str; 15] = [
     "chmod",
     "chown",
     "cp",
@@ -29,6 +29,7 @@ const PROGRAMS: [&str; 14] = [
     "restorecon",
     "rm",
     "sudo",
+    "supervisorctl",
     "sysctl",
     "systemctl",
 ];

@@ -26,6 +26,7 @@ use crate::ops::Context;
 use crate::ops::broker::{Candidate, Inspection};
 use crate::ops::recording::{Recorder, Recording};
 use crate::ops::volumes::usage::FailureLog;
+use crate::plan::HandOver;
 use crate::present::facts::BrokerChoice;
 use crate::terms::Timestamp;
 use crate::tui::terminal::Screen;
@@ -247,6 +248,8 @@ impl Dashboard {
             forbidden: why,
             now: replay.as_ref().map_or_else(now, ReplayClock::now),
         };
+        let mut state = State::new(setup);
+        state.view.hand_over.0 = HandOver::Clean;
         let dashboard = Self {
             context: Arc::new(opening.context.clone()),
             candidates: std::mem::take(&mut opening.candidates),
@@ -271,7 +274,7 @@ impl Dashboard {
             messages,
             drawn: Buffer::empty(Rect::ZERO),
             flags: Flags::default(),
-            state: State::new(setup),
+            state,
             root: Root::new(opening.look.clone()),
             frame: if opening.remote { FRAME_REMOTE } else { FRAME },
             drawn_at: Instant::now(),
@@ -441,11 +444,7 @@ impl Dashboard {
         let was_dirty = self.flags.draw;
         let same_second = time.0 / 1000 == self.state.now.0 / 1000;
         self.update(Event::Tick(time));
-        let asks = match self.state.view.top() {
-            Some(Overlay::Plan(dialog)) => dialog.prompt.is_some(),
-            Some(Overlay::Live(dialog)) => dialog.prompt.is_some(),
-            _ => false,
-        };
+        let asks = self.state.view.top().is_some_and(Overlay::has_prompt);
         self.flags.draw = was_dirty || !same_second || asks;
     }
 

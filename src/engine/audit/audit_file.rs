@@ -130,7 +130,7 @@ pub enum AuditAction {
         /// The total length of its files, in bytes.
         bytes: u64,
     },
-    /// A running cluster was changed through the Kafka protocol.
+    /// A running cluster was changed through the Kafka protocol, or its broker on this host was started or stopped.
     Live {
         /// The cluster's id.
         cluster_id: Option<String>,

@@ -257,6 +257,23 @@ pub(crate) fn audit_change(
     audit_line(state_dir, &record)
 }
 
+/// Records `act`, which has no plan and was confirmed at a prompt.
+pub(crate) fn audit_confirmed(
+    state_dir: &Path,
+    (who, at): (&Who, Timestamp),
+    act: AuditAction,
+) -> Result<(), EngineError> {
+    let entry = AuditEntry {
+        at: at.rfc3339(),
+        who: who.into(),
+        confirmed: Some(Confirmed::Typed),
+        plan: None,
+        undoes: None,
+        act,
+    };
+    audit_line(state_dir, &entry)
+}
+
 /// Returns the full hash of the one plan in `plans` that starts with `prefix`.
 pub(super) fn find_hash(plans: &Path, prefix: &str) -> Result<String, EngineError> {
     let mut found: Vec<_> = names(plans)

@@ -4,6 +4,7 @@
 //! that a branch gives a variable. What is not modeled makes the variables that it may change, or the command, unknown.
 
 mod reader;
+pub(super) mod supervisord;
 mod syntax;
 mod variables;
 

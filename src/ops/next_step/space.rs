@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 use super::{Advisor, Proposal};
 use crate::disk::Volume;
 use crate::log::FindingCode;
-use crate::observe::UnitCommands;
 use crate::ops::ErrorCode;
 use crate::ops::cleanup::{CleanupInspection, headroom};
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::Request;
 use crate::ops::offline::{location_options, repeated_options};
+use crate::ops::service::hold_line;
 use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::{Also, Candidates, Choices, Marks, RowName, Selection, Way};
 use crate::plan::preflight::{StartupFacts, missing_inodes};
@@ -22,9 +22,6 @@ use crate::present::next_step::NextStep;
 use crate::present::text::{bytes, plural, with_period};
 use crate::terms::Order;
 use crate::terms::shell;
-
-/// The code of the step that brings an offline log dir back.
-const DIR_OFFLINE: &str = "dir_offline";
 
 impl Advisor<'_> {
     /// Returns the step that frees `needed` bytes on the volume of `path`, or `None` if no log dir is on it.
@@ -98,15 +95,14 @@ impl Advisor<'_> {
 
     /// Returns the step for a log dir that the running broker has taken offline. `why` is empty or begins with a space.
     pub(super) fn restart(&self, dir: &Path, why: &str) -> Proposal {
-        let unit = self.inspection.candidate.unit.as_ref();
-        let stop = unit.map(|it| format!(" ({})", UnitCommands::of(it).hold));
+        let stop = hold_line(self.inspection).map(|it| format!(" ({it})"));
         let text = format!(
             "Stop the broker{}: only a restart brings {} back online.{why} Then run krescue{} preflight",
             stop.unwrap_or_default(),
             dir.display(),
             repeated_options(&self.context)
         );
-        NextStep::outside(Some(DIR_OFFLINE), text).into()
+        NextStep::outside(Some(NextStep::DIR_OFFLINE), text).into()
     }
 
     fn cleanup_request(&self, dir: &Path, ask: CleanupAsk, choices: Choices) -> Request {

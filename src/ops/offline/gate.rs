@@ -11,9 +11,9 @@ use super::stored::log_dirs_of;
 use super::version::check_version;
 use crate::disk::users_in;
 use crate::engine::{Obstacle, Shortage, audit_refusal, check_obstacles};
-use crate::observe::UnitCommands;
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::metadata::check_still_safe;
+use crate::ops::service::hold_line;
 use crate::ops::{Context, ErrorCode, OpError, clock};
 use crate::plan::{PolicyRequest, RecoveryPlan};
 use crate::settings::{Source, is_writable};
@@ -211,8 +211,8 @@ pub(crate) fn check_stopped(inspection: &Inspection) -> Result<(), OpError> {
     match &inspection.presence {
         Presence::Down => Ok(()),
         Presence::Running { how, .. } => {
-            let stop = match &inspection.candidate.unit {
-                Some(unit) => format!("Stop the broker first: {}", UnitCommands::of(unit).hold),
+            let stop = match hold_line(inspection) {
+                Some(line) => format!("Stop the broker first: {line}"),
                 None => "Stop the broker first, and anything that would restart it.".to_owned(),
             };
             Err(OpError::refused(format!("the broker is running: {how}"))

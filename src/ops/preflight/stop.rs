@@ -6,9 +6,10 @@ use super::facts::stop_facts;
 use super::{Ports, startup_facts, startup_problems};
 use crate::log::Severity;
 use crate::ops::broker::Inspection;
+use crate::ops::broker::launch::BrokerService;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{
-    Grace, Problem, check_failed, check_stop, failed_verdict, stop_verdict,
+    Grace, Problem, check_failed_in, check_stop, failed_verdict, stop_verdict,
 };
 use crate::present::start_verdict::is_unreadable;
 
@@ -30,6 +31,12 @@ pub(crate) fn check_shutdown(
     let mut stop = stop_facts(inspection);
     if let Some(seconds) = grace_seconds {
         let source = "--grace".to_owned();
+        stop.grace = Grace::Seconds { seconds, source };
+    } else if let Some(BrokerService::Supervisord(program)) = &inspection.launch.service {
+        let (seconds, source) = (
+            program.stop_seconds,
+            "stopwaitsecs of supervisord".to_owned(),
+        );
         stop.grace = Grace::Seconds { seconds, source };
     }
     let mut problems = check_stop(&facts, &stop);
@@ -66,9 +73,13 @@ pub(crate) fn check_failed_dir(
     let facts = startup_facts(context, inspection, Ports::Leave);
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut log_dirs = facts.dirs.iter().map(|log_dir| &log_dir.path);
-    let known = log_dirs.find(|path| **path == absolute || path.as_path() == dir);
+    let view = inspection.launch.view();
+    let known = log_dirs
+        .clone()
+        .find(|path| **path == absolute || path.as_path() == dir);
+    let known = known.or_else(|| log_dirs.find(|path| view.path(path) == dir));
     let failed = known.unwrap_or(&absolute);
-    let problems = check_failed(&facts, failed).map_err(|cause| {
+    let problems = check_failed_in(&facts, failed, &view).map_err(|cause| {
         OpError::usage(format!("--failed: {cause}"))
             .hint("Spell the path as in log.dirs, and name server.properties with --config.")
     })?;

@@ -150,7 +150,7 @@ fn grace(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
             problems.push(
                 stop_problem(FindingCode::StopTooSlow, severity, text).next(format!(
                     "Raise the timeout: TimeoutStopSec={wanted} in the unit, docker stop -t \
-                     {wanted}, or terminationGracePeriodSeconds: {wanted}"
+                     {wanted}, stopwaitsecs={wanted}, or terminationGracePeriodSeconds: {wanted}"
                 )),
             );
         }

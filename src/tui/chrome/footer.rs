@@ -8,6 +8,7 @@ use ratatui::widgets::Widget as _;
 use super::header::with_keys;
 use super::mentions::first_key;
 use crate::app::{PaneId, State};
+use crate::present::facts::Presence;
 use crate::tui::drawn::Target;
 use crate::tui::kit::{Prose, clickable_keys, key_lines};
 use crate::tui::pane::{KeyHint, NEXT_STEP};
@@ -76,6 +77,12 @@ pub(crate) fn render_keys(
     }
     let is_new = |hint: &KeyHint| of_pane.iter().all(|other| other.key != hint.key);
     let mut optional = of_pane.to_vec();
+    if state.can_start_and_stop() {
+        optional.push(match state.world.presence() {
+            Some(Presence::Down) => KeyHint::new("B", "Start"),
+            _ => KeyHint::new("H", "Stop"),
+        });
+    }
     let is_mirror_only = state.world.broker.is_none() && state.view.pane == PaneId::Mirror;
     let applies = |hint: &KeyHint| !is_mirror_only || matches!(hint.key, "/" | ":");
     optional.extend(GLOBAL.into_iter().filter(is_new).filter(applies));

@@ -8,6 +8,7 @@ mod next_step;
 mod plan;
 mod recover;
 mod retention;
+mod service;
 mod truncate;
 
 use crossterm::event::{KeyCode, KeyEvent};
@@ -51,8 +52,7 @@ pub(super) fn on_key(overlay: &Overlay, key: KeyEvent) -> Option<Action> {
         Overlay::FreeSpace(dialog) => free_space::on_key(dialog, key),
         Overlay::WhatIf => retention::on_key(key),
         Overlay::Help { .. } | Overlay::Filter { .. } => text_key(key),
-        Overlay::Plan(dialog) if dialog.prompt.is_some() => text_key(key),
-        Overlay::Live(dialog) if dialog.prompt.is_some() => text_key(key),
+        _ if overlay.has_prompt() => text_key(key),
         Overlay::Form(form) => match (&form.0, key.code) {
             (OpenForm::Truncate(_) | OpenForm::Version(_), _) => text_key(key),
             (OpenForm::Commands(_), _) => viewer_key(key),
@@ -139,6 +139,7 @@ pub(super) fn render(
             OpenForm::Recover(form) => recover::dialog(form, state, theme, screen),
             OpenForm::Truncate(form) => truncate::dialog(form, state, theme),
             OpenForm::Version(form) => next_step::version(form, state, theme),
+            OpenForm::Service(form) => service::dialog(form, state, theme),
             OpenForm::Commands(page) => command::commands(page, theme),
             OpenForm::Refused(refused) => next_step::refused(refused, theme),
         },

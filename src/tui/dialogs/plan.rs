@@ -121,7 +121,17 @@ impl PlanView<'_> {
         dialog.border = (text.risk_tone == Tone::Danger).then_some(style);
         self.add_body(&mut dialog, review);
         match self.prompt {
-            Some(prompt) => self.add_prompt(&mut dialog, prompt, review),
+            Some(prompt) => {
+                let meaning = review.confirmation.meaning.as_deref();
+                add_prompt(
+                    &mut dialog,
+                    prompt,
+                    ["Apply", "this plan"],
+                    meaning,
+                    self.state,
+                    theme,
+                );
+            }
             None => self.add_keys(&mut dialog, review),
         }
         dialog
@@ -204,43 +214,45 @@ impl PlanView<'_> {
         ];
         dialog.keys = keys.into_iter().flatten().collect();
     }
+}
 
-    fn add_prompt(&self, dialog: &mut Dialog, prompt: &Prompt, review: &Review) {
-        let theme = self.theme;
-        let is_deaf = prompt.is_deaf(self.state.now);
-        let wait = Span::styled(if is_deaf { " (wait)" } else { "" }, theme.dim);
-        // A slow terminal draws the title first, so the prompt never seems ready before it is.
-        dialog.title.push_str(&wait.content);
-        let Phrase::Exactly(phrase) = &prompt.phrase else {
-            let question = Span::styled("Apply this plan? y/N", theme.title);
-            dialog.pinned.line(vec![
-                question,
-                wait,
-                Span::raw(format!(" {}", prompt.input.value())),
-            ]);
-            dialog.keys = vec![KeyHint::new("y", "Apply"), CANCEL];
-            return;
-        };
-        let label = Span::styled("To confirm, type:  ", theme.text);
-        let phrase = Span::styled(phrase.clone(), theme.title.patch(theme.warn));
-        dialog.pinned.hanging(vec![label], vec![phrase]);
-        let mut typed = input_spans(&prompt.input, theme);
-        typed.push(wait);
-        if let Some(meaning) = review
-            .confirmation
-            .meaning
-            .as_ref()
-            .filter(|_| !prompt.wrong)
-        {
-            typed.push(Span::styled(format!("  ({meaning})"), theme.text));
-        }
-        if prompt.wrong {
-            let text = " That does not match. Nothing was changed.";
-            typed.push(Span::styled(text, theme.danger));
-        }
-        dialog
-            .pinned
-            .hanging(vec![Span::styled("> ", theme.key)], typed);
-        dialog.keys = vec![KeyHint::new("Enter", "Apply"), CANCEL];
+/// Adds the question whether to do `verb` to `object`. `meaning` explains a phrase that must be typed.
+pub(super) fn add_prompt(
+    dialog: &mut Dialog,
+    prompt: &Prompt,
+    [verb, object]: [&'static str; 2],
+    meaning: Option<&str>,
+    state: &State,
+    theme: &Theme,
+) {
+    let is_deaf = prompt.is_deaf(state.now);
+    let wait = Span::styled(if is_deaf { " (wait)" } else { "" }, theme.dim);
+    // A slow terminal draws the title first, so the prompt never seems ready before it is.
+    dialog.title.push_str(&wait.content);
+    let Phrase::Exactly(phrase) = &prompt.phrase else {
+        let question = Span::styled(format!("{verb} {object}? y/N"), theme.title);
+        dialog.pinned.line(vec![
+            question,
+            wait,
+            Span::raw(format!(" {}", prompt.input.value())),
+        ]);
+        dialog.keys = vec![KeyHint::new("y", verb), CANCEL];
+        return;
+    };
+    let label = Span::styled("To confirm, type:  ", theme.text);
+    let phrase = Span::styled(phrase.clone(), theme.title.patch(theme.warn));
+    dialog.pinned.hanging(vec![label], vec![phrase]);
+    let mut typed = input_spans(&prompt.input, theme);
+    typed.push(wait);
+    if let Some(meaning) = meaning.filter(|_| !prompt.wrong) {
+        typed.push(Span::styled(format!("  ({meaning})"), theme.text));
     }
+    if prompt.wrong {
+        let text = " That does not match. Nothing was changed.";
+        typed.push(Span::styled(text, theme.danger));
+    }
+    dialog
+        .pinned
+        .hanging(vec![Span::styled("> ", theme.key)], typed);
+    dialog.keys = vec![KeyHint::new("Enter", verb), CANCEL];
 }

@@ -10,6 +10,7 @@ use tui_input::InputRequest;
 
 use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::operation::Operation;
+use crate::app::state::forms::service::{START_KEY, STOP_KEY};
 
 /// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -190,7 +191,7 @@ pub static GLOBAL: [Binding; 19] = [
 ];
 
 /// The keys of the main actions, on every pane.
-pub(super) static FORMS: [Binding; 6] = [
+pub(super) static FORMS: [Binding; 8] = [
     binding(
         &[Char('S')],
         "S",
@@ -226,6 +227,18 @@ pub(super) static FORMS: [Binding; 6] = [
         "U",
         "Undo an applied plan",
         act(Action::OpenForm(FormKind::Undo)),
+    ),
+    binding(
+        &[Char(START_KEY)],
+        "B",
+        "Start the broker",
+        act(Action::Choose(START_KEY)),
+    ),
+    binding(
+        &[Char(STOP_KEY)],
+        "H",
+        "Stop the broker",
+        act(Action::Choose(STOP_KEY)),
     ),
 ];
 

@@ -9,6 +9,7 @@ mod mouse;
 mod next_step;
 mod reach;
 mod records;
+mod service;
 mod startup;
 mod staying_true;
 mod tasks;

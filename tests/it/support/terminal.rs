@@ -225,7 +225,7 @@ pub(crate) fn confirm(terminal: &mut Terminal) {
 /// Waits until the confirmation takes keys, and returns the phrase to type. `None` means that it asks for yes or no.
 pub(crate) fn confirmation_phrase(terminal: &mut Terminal) -> Option<String> {
     const ASKS_PHRASE: &str = "To confirm, type:";
-    let asks = |screen: &str| screen.contains("Apply this plan?") || screen.contains(ASKS_PHRASE);
+    let asks = |screen: &str| screen.contains("? y/N") || screen.contains(ASKS_PHRASE);
     let screen = terminal.wait_for("confirmation", |it| asks(it) && !it.contains("(wait)"));
     let line = screen.split_once(ASKS_PHRASE)?.1;
     Some(line.split(['│', '┃']).next()?.trim().to_owned())

@@ -4,6 +4,7 @@ pub(crate) mod admin;
 pub(crate) mod query;
 pub(crate) mod recover;
 pub(crate) mod review;
+pub(crate) mod service;
 pub(crate) mod truncate;
 pub(crate) mod version;
 
@@ -14,6 +15,7 @@ use std::sync::Arc;
 use crate::plan::cleanup::RowName;
 use crate::plan::{BrokerResult, HandOver, OnLoss, RecoveryPlan, TruncationTarget};
 use crate::present::cleanup::request::CleanupRequest;
+
 use crate::terms::KafkaVersion;
 
 pub use self::admin::{AdminCheck, BrokerResults, ClusterChange, ClusterReview};
@@ -40,6 +42,7 @@ pub(crate) enum OpenForm {
     /// No plan could be made, but another request leads on.
     Refused(Refused),
     Commands(CommandsPage),
+    Service(Box<service::ServiceForm>),
 }
 
 /// Shell commands, of which the selected one is copied.
@@ -80,6 +83,10 @@ pub struct DialogsView {
     pub(crate) is_mouse_off: bool,
     /// The reports that the losses of the applied plans call for, until they are opened.
     pub(crate) due_reports: BTreeSet<&'static str>,
+    /// Whether krescue may run the commands of the broker's service.
+    pub(crate) has_service: bool,
+    /// The id of the newest dialog that starts or stops the broker.
+    pub(crate) last_service_form: u64,
     /// What a demo says once a job has ended.
     pub(crate) hint_after_job: Option<String>,
 }

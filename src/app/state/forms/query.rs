@@ -7,6 +7,7 @@ use std::sync::Arc;
 use super::PartitionDir;
 use crate::plan::salvage::choices::SalvageChoices;
 use crate::present::records::{Anchor, Grain, Window};
+use crate::present::service::{ServiceAction, ServiceOrder};
 use crate::terms::Offset;
 
 /// A request that belongs to no form, and does not cancel that of a form.
@@ -34,6 +35,9 @@ pub(crate) enum Question {
     Report(Report),
     /// Asks the terminal to copy this text.
     Copy(String),
+    /// Prepares the start or the stop for the dialog with this id.
+    OfferService(u64, ServiceAction),
+    RunService(ServiceOrder),
 }
 
 #[derive(Debug, Clone)]

@@ -3,6 +3,7 @@
 mod commands;
 mod next_step;
 mod recover;
+mod service;
 mod truncate;
 
 use crate::app::event::Level;
@@ -25,6 +26,7 @@ pub(super) use next_step::{
     after_refusal, on_advised, open_accept_loss, open_evacuation, open_recover,
 };
 pub(super) use recover::{on_scanned, plan, plan_choices_again};
+pub(super) use service::{on_service, open_service};
 pub(super) use truncate::{open_truncate, open_truncate_at};
 
 /// Opens the list of plans that can be undone.
@@ -118,6 +120,7 @@ fn waits_for_plan(form: &OpenForm) -> bool {
         OpenForm::Truncate(_)
         | OpenForm::Version(_)
         | OpenForm::Refused(_)
+        | OpenForm::Service(_)
         | OpenForm::Commands(_) => false,
     }
 }
@@ -131,6 +134,7 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         OpenForm::Recover(form) if matches!(form.step, Step::Choosing(1..)) => {
             recover::on_action(state, form, action, effects);
         }
+        OpenForm::Service(form) => service::on_action(state, *form, action, effects),
         form if *action == Action::Back => {
             if waits_for_plan(&form) {
                 state.view.pending = Pending::Nothing;

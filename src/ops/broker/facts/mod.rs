@@ -128,7 +128,7 @@ pub(crate) fn broker_facts(
         config: broker.path.clone(),
         presence: inspection.presence.summary(),
         supervisor: inspection.candidate.unit.clone().map(|name| {
-            let UnitCommands { hold, release, .. } = UnitCommands::of(&name);
+            let UnitCommands { hold, release } = UnitCommands::of(&name);
             Supervisor {
                 name,
                 hold,

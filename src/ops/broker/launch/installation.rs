@@ -210,7 +210,7 @@ pub(super) fn add_installation(root: &Path, launch: &mut Launch) {
 }
 
 /// Returns the unit of the snap that has `config`. Its command is `snap run`, which names no file.
-fn snap_unit(root: &Path, config: &Path) -> Option<String> {
+pub(super) fn snap_unit(root: &Path, config: &Path) -> Option<String> {
     let snap = config
         .strip_prefix(root.join("var/snap"))
         .ok()?

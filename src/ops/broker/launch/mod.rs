@@ -1,9 +1,11 @@
 //! How a broker is started on this host: its configuration, jars and server log, by process, unit, script or container.
 
 mod container;
+mod containerd;
 mod installation;
 mod remembered;
 mod server_logs;
+mod service;
 mod sources;
 
 use std::collections::BTreeMap;
@@ -15,9 +17,11 @@ pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::remembered::LastBroker;
 pub(crate) use self::server_logs::DAEMON_OUTPUTS;
+pub(crate) use self::service::{BrokerService, is_protected};
 pub(super) use self::sources::Launches;
 use super::Candidate;
 use crate::observe::{JarVersion, version_of_jar_dir};
+use crate::plan::preflight::BrokerView;
 use crate::settings::{BrokerConfig, Environment, SettingsError};
 
 /// A way to read a broker's configuration: from its path, overrides, working directory and environment.
@@ -63,6 +67,8 @@ pub(crate) struct Launch {
     container: Option<ContainerFiles>,
     /// The name of the broker's stopped Docker container.
     pub(crate) docker_name: Option<String>,
+    /// What starts and stops the broker. Only the launch of an inspected broker has it.
+    pub(crate) service: Option<BrokerService>,
     /// The directories that the unit mounts for the broker alone (`BindPaths=`).
     binds: Option<ContainerFiles>,
 }
@@ -132,8 +138,38 @@ impl Launch {
 
     /// Returns the path by which the broker knows a directory of this host.
     pub(crate) fn as_seen_by_broker(&self, path: &Path) -> PathBuf {
-        let inside = self.own_files().and_then(|it| it.inside(path));
-        inside.unwrap_or_else(|| path.to_owned())
+        self.view().path(path)
+    }
+
+    /// Returns this host's path of a path that the broker names.
+    pub(crate) fn on_host(&self, path: &Path) -> PathBuf {
+        self.own_files()
+            .map_or_else(|| path.to_owned(), |it| it.on_host(path))
+    }
+
+    /// Returns how the broker sees this host.
+    pub(crate) fn view(&self) -> BrokerView {
+        BrokerView {
+            mounts: self
+                .own_files()
+                .map(ContainerFiles::places)
+                .unwrap_or_default(),
+            settings_prefix: self.settings_prefix(),
+        }
+    }
+
+    /// Returns the prefix of the variables from which the container writes its configuration, if it does.
+    pub(crate) fn settings_prefix(&self) -> Option<&'static str> {
+        // A file that is mounted by itself is the operator's.
+        let places = self.container.as_ref()?.places();
+        let is_mounted = places.iter().any(|(_, host)| *host == self.config);
+        let keys = ["LOG_DIRS", "PROCESS_ROLES", "ZOOKEEPER_CONNECT"];
+        ["KAFKA_CFG_", "KAFKA_"].into_iter().find(|prefix| {
+            !is_mounted
+                && keys
+                    .iter()
+                    .any(|key| self.variables.contains_key(&format!("{prefix}{key}")))
+        })
     }
 
     /// Returns the most recently written of the files that the broker may log to.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::container::{ContainerFiles, stopped_containers};
+use super::container::{ContainerFiles, add_running_container, stopped_containers};
 use super::installation::{add_installation, expand};
 use super::remembered::LastBroker;
 use super::{Launch, Standing, in_dir};
@@ -50,6 +50,8 @@ pub(in crate::ops::broker) struct Launches {
     pub(in crate::ops::broker) last: Option<LastBroker>,
     /// The first service whose command is unknown. Any configuration that no other service names may be a stale one.
     pub(in crate::ops::broker) unclear_service: Option<String>,
+    /// The units that start a broker whose configuration is unknown.
+    pub(super) unclear_units: Vec<String>,
     /// A sentence for each broker or file that could not be inspected.
     pub(in crate::ops::broker) notes: Vec<String>,
 }
@@ -126,6 +128,7 @@ impl Launches {
                 .take()
                 .or(other.map(|it| it.found_by));
         }
+        launch.service = launches.service_of(&launch, candidate.unit.as_deref());
         LastBroker::remember(context, &launch, candidate, launches.last.as_ref());
         launch
     }
@@ -209,6 +212,7 @@ impl Launches {
             ..Launch::of_config(format!("process {pid}"), &config, process.cwd.clone())
         };
         launch.add_jars(jar_dirs, |_| place.clone());
+        add_running_container(&self.root, &mut launch);
         self.found.push(launch);
     }
 
@@ -224,6 +228,9 @@ impl Launches {
             let is_running = self.found.iter().any(|it| it.unit.as_ref() == Some(&name));
             if !is_running {
                 self.note_gaps(&name, &unit.commands, &unit.unreadable);
+            }
+            if unit.commands.iter().all(|it| it.config.is_none()) {
+                self.unclear_units.push(name.clone());
             }
             for command in unit.commands {
                 let place = format!("beside the command of {name}");
@@ -274,9 +281,9 @@ impl Launches {
         unreadable: &[(PathBuf, io::Error)],
     ) {
         self.notes.extend(unreadable.iter().map(|(file, error)| {
+let step = if error.kind() == io::ErrorKind::NotFound { "Restore it" } else { "Run krescue as root" };
             format!(
-                "The command of {service} depends on {}, which cannot be read: {error}. Run krescue \
-                 as root, or pass --config.",
+                "The command of {service} depends on {}, which cannot be read: {error}. {step}, or pass --config.",
                 file.display()
             )
         }));

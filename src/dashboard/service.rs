@@ -1,0 +1,67 @@
+//! Prepares and runs a start or a stop of the broker, in threads.
+
+use std::sync::Arc;
+
+use super::advice::error_text;
+use super::inspect::{spawn_event, with_current_time};
+use super::run::Dashboard;
+use crate::app::AppEvent;
+use crate::app::state::forms::service::{ServiceEvent, StopCheck};
+use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
+use crate::ops::preflight::stop::check_shutdown;
+use crate::ops::service::{command, control};
+use crate::ops::{Context, OpError};
+use crate::present::service::{ServiceAction, ServiceOffer, ServiceOrder};
+
+impl Dashboard {
+    pub(super) fn offer_service(&self, id: u64, action: ServiceAction) {
+        self.with_broker(self.inspection.clone(), move |context, inspection| {
+            let command = inspection.as_ref().ok().and_then(|it| command(it, action));
+            let checked = inspection.and_then(|it| control::check(context, &it, action));
+            let refusal = checked.err().map(|it| error_text(&it));
+            ServiceEvent::Offered(id, ServiceOffer { command, refusal })
+        });
+        if action == ServiceAction::Stop {
+            // The replicas that are in sync may have changed since the dashboard inspected the broker.
+            self.with_broker(None, move |context, inspection| {
+                let checked = inspection.map(|it| check_shutdown(context, &it, None));
+                let (headline, problems) = match checked {
+                    Ok(checked) => (checked.headline, checked.problems),
+                    Err(error) => (format!("UNKNOWN: {}", error_text(&error)), Vec::new()),
+                };
+                ServiceEvent::StopChecked(id, StopCheck { headline, problems })
+            });
+        }
+    }
+
+    pub(super) fn run_service(&self, order: ServiceOrder) {
+        self.with_broker(self.inspection.clone(), move |context, inspection| {
+            let result = inspection.and_then(|it| control::run(context, &it, &order));
+            ServiceEvent::Ended(order, result.map_err(|it| error_text(&it)))
+        });
+    }
+
+    /// Runs `work` in a thread, with the `known` inspection or else a new one.
+    fn with_broker(
+        &self,
+        known: Option<Arc<Inspection>>,
+        work: impl FnOnce(&Context, Result<Arc<Inspection>, OpError>) -> ServiceEvent + Send + 'static,
+    ) {
+        let context = with_current_time(&self.context);
+        let candidate = self.candidates.get(self.chosen).cloned();
+        spawn_event(&self.messages, move || {
+            let inspection = known.map_or_else(|| inspect(&context, candidate), Ok);
+            AppEvent::Service(work(&context, inspection))
+        });
+    }
+}
+
+fn inspect(context: &Context, candidate: Option<Candidate>) -> Result<Arc<Inspection>, OpError> {
+    let candidate = candidate.ok_or_else(|| OpError::refused("no broker is open"))?;
+    // The check of a stop needs the metadata log of the running broker.
+    let mut inspection =
+        Inspection::of_any_state(context, candidate, ReadWhileRunning::ReadBatches)?;
+    inspection.take_snapshot();
+    inspection.read_zookeeper(context);
+    Ok(Arc::new(inspection))
+}

@@ -1,0 +1,100 @@
+//! Finds the programs of supervisord that start a broker.
+
+use std::path::{Path, PathBuf};
+
+use super::{Script, as_script};
+use crate::observe::read_text;
+
+/// supervisord's default for `stopwaitsecs`.
+const STOP_WAIT_SECONDS: u64 = 10;
+
+/// A program of supervisord.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct SupervisedProgram {
+    /// The name that `supervisorctl` takes.
+    pub(crate) name: String,
+    /// The broker configurations that its command may start.
+    pub(crate) configs: Vec<PathBuf>,
+    /// How long a stop may take before supervisord kills the process.
+    pub(crate) stop_seconds: u64,
+}
+
+/// A section such as `[program:kafka]`.
+struct IniSection<'a> {
+    file: &'a Path,
+    kind: String,
+    name: String,
+    body: String,
+}
+
+impl IniSection<'_> {
+    fn value(&self, key: &str) -> Option<&str> {
+        let mut pairs = self.body.lines().filter_map(|it| it.split_once('='));
+        let (_, value) = pairs.rfind(|(name, _)| name.trim() == key)?;
+        value.split(';').next().map(str::trim)
+    }
+
+    fn groups(&self, program: &str) -> bool {
+        let members = self.value("programs").unwrap_or_default();
+        self.kind == "group" && members.split(',').any(|it| it.trim() == program)
+    }
+}
+
+impl SupervisedProgram {
+    /// Returns the programs in `files` that mention Kafka and have one process.
+    pub(crate) fn all_in(files: &[PathBuf]) -> Vec<Self> {
+        let all: Vec<_> = files.iter().flat_map(|it| sections(it)).collect();
+        let programs = all.iter().filter(|it| it.kind == "program");
+        programs.filter_map(|it| Self::of(it, &all)).collect()
+    }
+
+    fn of(section: &IniSection<'_>, all: &[IniSection<'_>]) -> Option<Self> {
+        let (file, program) = (section.file, &section.name);
+        let text = format!("[program:{program}]{}", section.body);
+        let mentions_kafka = text.contains("kafka") || file.to_string_lossy().contains("kafka");
+        if !mentions_kafka || section.value("numprocs").is_some_and(|it| it != "1") {
+            return None;
+        }
+        let process = section.value("process_name").unwrap_or(program);
+        let process = process
+            .replace("%(program_name)s", program)
+            .replace("%(process_num)02d", "00");
+        let group = all
+            .iter()
+            .find(|it| it.groups(program))
+            .map_or(program, |it| &it.name);
+        let script = Script::explore(Path::new("/"), |reader| {
+            reader.run(file, &as_script(file, &text));
+        });
+        let stop_seconds = section.value("stopwaitsecs").and_then(|it| it.parse().ok());
+        Some(Self {
+            // By itself, `all` means every program.
+            name: if *group == process && process != "all" {
+                process
+            } else {
+                format!("{group}:{process}")
+            },
+            configs: script
+                .found
+                .into_iter()
+                .filter_map(|it| it.config)
+                .collect(),
+            stop_seconds: stop_seconds.unwrap_or(STOP_WAIT_SECONDS),
+        })
+    }
+}
+
+fn sections(file: &Path) -> Vec<IniSection<'_>> {
+    let text = format!("\n{}", read_text(file).unwrap_or_default());
+    let parsed = text.split("\n[").skip(1).filter_map(|part| {
+        let (heading, body) = part.split_once(']')?;
+        let (kind, name) = heading.split_once(':')?;
+        Some(IniSection {
+            file,
+            kind: kind.to_owned(),
+            name: name.trim().to_owned(),
+            body: body.to_owned(),
+        })
+    });
+    parsed.collect()
+}

@@ -1,0 +1,109 @@
+//! Finds the service that starts and stops a broker.
+//!
+//! Root passes its name to a service manager, so the name must come from that manager's own files. The cgroup of a process
+//! is not enough: it may be that of cron, of supervisord, or of a unit that the broker's user has named.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use super::installation::{expand, snap_unit};
+use super::{Launch, Launches, Standing};
+use crate::observe::SupervisedProgram;
+use crate::ops::broker::candidate::real_path;
+
+const SUPERVISORD_FILES: [&str; 5] = [
+    "/etc/supervisord.conf",
+    "/etc/supervisor/supervisord.conf",
+    "/etc/supervisor/conf.d/*.conf",
+    "/etc/supervisord.d/*.conf",
+    "/etc/supervisord.d/*.ini",
+];
+
+/// A broker as its service manager knows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum BrokerService {
+    Systemd(String),
+    Supervisord(SupervisedProgram),
+    Docker(String),
+}
+
+impl BrokerService {
+    /// Checks that the manager cannot take the name for an option or a pattern.
+    fn has_plain_name(&self) -> bool {
+        let (Self::Systemd(name)
+        | Self::Docker(name)
+        | Self::Supervisord(SupervisedProgram { name, .. })) = self;
+        name.starts_with(char::is_alphanumeric)
+            && !name.ends_with(':')
+            && name
+                .chars()
+                .all(|it| it.is_alphanumeric() || "-_.:@\\".contains(it))
+    }
+}
+
+impl Launches {
+    /// Returns the service of `launch`. `seen_unit` is the unit in which the broker was found.
+    pub(super) fn service_of(
+        &self,
+        launch: &Launch,
+        seen_unit: Option<&str>,
+    ) -> Option<BrokerService> {
+        let container = launch.docker_name.clone().map(BrokerService::Docker);
+        let service = container.or_else(|| self.on_host(launch, seen_unit));
+        service.filter(BrokerService::has_plain_name)
+    }
+
+    fn on_host(&self, launch: &Launch, seen_unit: Option<&str>) -> Option<BrokerService> {
+        let config = real_path(&launch.config);
+        let defined = self
+            .found
+            .iter()
+            .filter(|it| it.pid.is_none() && it.unit.is_some());
+        let ours: Vec<&Launch> = defined
+            .filter(|it| real_path(&it.config) == config)
+            .collect();
+        let seen = ours.iter().find(|it| it.unit.as_deref() == seen_unit);
+        let unit = seen.or_else(|| ours.first().filter(|_| ours.len() == 1));
+        // A unit that a package has left disabled yields to a program that someone has set up.
+        if unit.is_none_or(|it| it.standing == Standing::Packaged)
+            && let Some(program) = self.program_of(&config)
+        {
+            return Some(BrokerService::Supervisord(program));
+        }
+        let unclear = self
+            .unclear_units
+            .iter()
+            .find(|it| Some(it.as_str()) == seen_unit);
+        let name = unclear.cloned().or_else(|| unit?.unit.clone());
+        name.or_else(|| snap_unit(&self.root, &config))
+            .map(BrokerService::Systemd)
+    }
+
+    fn program_of(&self, config: &Path) -> Option<SupervisedProgram> {
+        let files = SUPERVISORD_FILES
+            .iter()
+            .flat_map(|it| expand(&self.root, it, &mut Vec::new()));
+        let files: Vec<_> = files.filter(|it| is_protected(it)).collect();
+        let mut programs = SupervisedProgram::all_in(&files);
+        programs.retain(|it| it.configs.iter().any(|it| real_path(it) == config));
+        programs.dedup();
+        programs.pop().filter(|_| programs.is_empty())
+    }
+}
+
+/// Checks that `path` exists, and that only root and the current user can change it or replace it.
+pub(crate) fn is_protected(path: &Path) -> bool {
+    let user = nix::unistd::geteuid().as_raw();
+    let is_closed = |part: &Path| {
+        part.metadata().is_ok_and(|it| {
+            let others_write = if it.gid() == 0 { 0o002 } else { 0o022 };
+            let is_sticky = it.is_dir() && it.mode() & 0o1000 != 0;
+            [0, user].contains(&it.uid()) && (is_sticky || it.mode() & others_write == 0)
+        })
+    };
+    path.is_absolute()
+        && path
+            .ancestors()
+            .chain(real_path(path).ancestors())
+            .all(is_closed)
+}

@@ -1,0 +1,188 @@
+//! The gate of a start or a stop, and its audited run.
+
+use std::os::unix::process::CommandExt as _;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use super::{command, command_line};
+use crate::engine::{AuditAction, JobState, audit_confirmed};
+use crate::ops::broker::launch::{BrokerService, is_protected};
+use crate::ops::broker::{Inspection, Presence, presence_of};
+use crate::ops::offline::gate::check_may_change;
+use crate::ops::{Context, DataOrigin, OpError, clock};
+use crate::present::service::{ServiceAction, ServiceOrder};
+use crate::settings::start_stop_ban;
+use crate::terms::printable::printable;
+use crate::terms::shell;
+
+/// The most characters of a program's output that are shown and audited.
+const MAX_OUTPUT: usize = 1000;
+
+/// Checks whether this session can start and stop the broker.
+pub(crate) fn is_available(context: &Context, inspection: &Inspection) -> bool {
+    check_service(context, inspection).is_ok() && ban(context).is_none()
+}
+
+fn ban(context: &Context) -> Option<String> {
+    context.forbidden().or_else(start_stop_ban)
+}
+
+/// Refuses `action` unless it can run now. A refusal by the host's policy is recorded in the audit log.
+pub(crate) fn check(
+    context: &Context,
+    inspection: &Inspection,
+    action: ServiceAction,
+) -> Result<(), OpError> {
+    if let Some(cause) = ban(context)
+        && let Some(line) = command_line(inspection, action)
+    {
+        check_may_change(context, &line, Some(cause))?;
+    }
+    check_service(context, inspection)?;
+    // A broker that has no process may be between two restarts, so it can always be stopped.
+    if action == ServiceAction::Stop {
+        return Ok(());
+    }
+    if let Some(job) = inspection
+        .last_job(context)
+        .filter(|it| it.state == JobState::Running)
+    {
+        return Err(
+            OpError::refused(format!("job {} is changing the log dirs", job.id))
+                .hint("Wait for its end."),
+        );
+    }
+    match presence_of(&inspection.candidate, &inspection.guarded) {
+        Presence::Down => Ok(()),
+        Presence::Running { how, .. } => {
+            Err(OpError::refused(format!("the log dirs are in use: {how}")))
+        }
+        Presence::Unknown { why } => Err(OpError::refused(format!(
+            "it is unknown whether the broker is running: {why}"
+        ))),
+    }
+}
+
+fn check_service(context: &Context, inspection: &Inspection) -> Result<(), OpError> {
+    let manager = match &inspection.launch.service {
+        _ if context.whose == DataOrigin::Demo => Err("a demo has no broker to start or stop"),
+        None => Err(
+            "krescue has found no systemd unit, supervisord program or Docker container for this broker. \
+                     It ignores a file of supervisord that another user can change",
+        ),
+        _ if !inspection.candidate.has_configured_log_dirs() => Err(
+            "the verdict is about --log-dirs, but the service uses the log dirs of its configuration",
+        ),
+        // For another user, systemctl may ask for a password on the terminal that shows the dashboard.
+        Some(BrokerService::Systemd(_)) if !nix::unistd::geteuid().is_root() => {
+            Err("krescue starts and stops a systemd unit only when it runs as root")
+        }
+        Some(BrokerService::Systemd(_)) => Ok("systemctl"),
+        Some(BrokerService::Supervisord(_)) => Ok("supervisorctl"),
+        Some(BrokerService::Docker(_)) => Ok("docker"),
+    };
+    find_program(manager.map_err(OpError::refused)?).map(drop)
+}
+
+/// Searches `PATH`, which often has a directory of the broker's user.
+fn find_program(name: &str) -> Result<PathBuf, OpError> {
+    let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
+    let mut files = std::env::split_paths(&path).map(|dir| dir.join(name));
+    files
+        .find(|it| it.is_file() && is_protected(it))
+        .ok_or_else(|| {
+            OpError::refused(format!(
+                "the program {name} is not in PATH, or another user can change it"
+            ))
+        })
+}
+
+/// Runs a confirmed command to its end, and returns what it has printed. Nothing runs unless the audit log has recorded it.
+pub(crate) fn run(
+    context: &Context,
+    inspection: &Inspection,
+    order: &ServiceOrder,
+) -> Result<String, OpError> {
+    check(context, inspection, order.action)?;
+    if command(inspection, order.action).as_ref() != Some(&order.command) {
+        return Err(OpError::refused("the service needs another command by now")
+            .hint("Nothing was run. Try again."));
+    }
+    let state_dir = &context.state_dir()?.value;
+    let audit = |outcome: String| {
+        let action = AuditAction::Live {
+            cluster_id: None,
+            what: format!("{} with {}", order.action.title(), order.command),
+            line: order.command.to_string(),
+            outcome,
+        };
+        audit_confirmed(state_dir, (&context.who(), clock::now()), action)
+    };
+    audit(format!("begun after the verdict {}", order.verdict)).map_err(|error| {
+        OpError::refused(format!(
+            "the audit log cannot be written: {}",
+            error.sentence()
+        ))
+        .hint(format!(
+            "Nothing was run. Run it yourself: {}",
+            order.command
+        ))
+    })?;
+    let result = run_calls(inspection, order);
+    let audited = audit(match &result {
+        Ok(_) => "done".to_owned(),
+        Err(error) => format!("failed: {}", error.in_one_line()),
+    });
+    // The manager's error matters more than a failure to audit it.
+    let output = result?;
+    Ok(match audited {
+        Ok(()) => output,
+        Err(error) => format!(
+            "{output} The audit log could not record the result: {}",
+            error.sentence()
+        ),
+    })
+}
+
+fn run_calls(inspection: &Inspection, order: &ServiceOrder) -> Result<String, OpError> {
+    let mut output = String::new();
+    for words in &order.command.0 {
+        output = call(words)?;
+    }
+    if order.action == ServiceAction::Stop
+        && let Some(pid) = presence_of(&inspection.candidate, &inspection.guarded).pid()
+    {
+        return Err(OpError::failed(format!(
+            "the service has stopped, but process {pid} still uses the log dirs"
+        ))
+        .hint("It may be shutting down, or may have been started in another way."));
+    }
+    Ok(output)
+}
+
+fn call(words: &[String]) -> Result<String, OpError> {
+    let line = shell::join(words);
+    let ran = Command::new(find_program(words.first().map_or("", String::as_str))?)
+        .args(words.iter().skip(1))
+        // supervisorctl prefers a configuration in the working directory, and loads the code that it names.
+        .current_dir("/")
+        // The container was found on this host.
+        .env_remove("DOCKER_HOST")
+        .env("DOCKER_CONTEXT", "default")
+        // A closed terminal must not interrupt the program.
+        .process_group(0)
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| OpError::failed(format!("cannot run {line}: {error}")))?;
+    let bytes = [ran.stdout, ran.stderr].join(&b' ');
+    let text = String::from_utf8_lossy(&bytes)
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
+    let output: String = printable(&text).chars().take(MAX_OUTPUT).collect();
+    if ran.status.success() {
+        Ok(output)
+    } else {
+        Err(OpError::failed(format!("the command {line} failed ({})", ran.status)).hint(output))
+    }
+}

@@ -1,0 +1,44 @@
+//! Starts and stops the broker through its service manager. The command line prints the command that the dashboard runs.
+
+pub(crate) mod control;
+
+use super::broker::Inspection;
+use super::broker::launch::BrokerService;
+use crate::observe::UnitCommands;
+use crate::present::service::{ServiceAction, ServiceCommand};
+
+/// The seconds after which Docker kills a broker that is shutting down. Its default of 10 is too short for Kafka.
+const DOCKER_STOP_SECONDS: &str = "600";
+
+/// Returns the command for `action`, if the broker's service is known. A stop also ends the manager's restarts.
+pub(crate) fn command(inspection: &Inspection, action: ServiceAction) -> Option<ServiceCommand> {
+    use BrokerService::{Docker, Supervisord, Systemd};
+    use ServiceAction::{Start, Stop};
+
+    let call = |words: &[&str]| vec![words.iter().copied().map(str::to_owned).collect::<Vec<_>>()];
+    Some(ServiceCommand(
+        match (inspection.launch.service.as_ref()?, action) {
+            (Systemd(unit), Start) => UnitCommands::start(unit),
+            (Systemd(unit), Stop) => call(&["systemctl", "stop", unit]),
+            (Supervisord(program), Start) => call(&["supervisorctl", "start", &program.name]),
+            (Supervisord(program), Stop) => call(&["supervisorctl", "stop", &program.name]),
+            (Docker(name), Start) => call(&["docker", "start", name]),
+            (Docker(name), Stop) => call(&["docker", "stop", "-t", DOCKER_STOP_SECONDS, name]),
+        },
+    ))
+}
+
+/// Returns [`command`] as a line for a shell.
+pub(crate) fn command_line(inspection: &Inspection, action: ServiceAction) -> Option<String> {
+    command(inspection, action).map(|it| it.to_string())
+}
+
+/// Returns the line that stops the broker for a repair. It also keeps other units of systemd from starting it.
+pub(crate) fn hold_line(inspection: &Inspection) -> Option<String> {
+    match (&inspection.launch.service, &inspection.candidate.unit) {
+        (Some(BrokerService::Systemd(unit)), _) | (None, Some(unit)) => {
+            Some(UnitCommands::of(unit).hold)
+        }
+        _ => command_line(inspection, ServiceAction::Stop),
+    }
+}

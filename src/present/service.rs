@@ -1,0 +1,75 @@
+//! The commands that start and stop the broker, and the confirmation that each needs.
+
+use std::fmt;
+
+use super::confirm::Phrase;
+use super::health::Label;
+use super::host_report::StartRisk;
+use super::start_verdict::StartVerdict;
+use crate::log::{FindingCode, Severity};
+use crate::plan::preflight::Problem;
+use crate::terms::shell;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ServiceAction {
+    Start,
+    Stop,
+}
+
+impl ServiceAction {
+    pub(crate) fn title(self) -> &'static str {
+        match self {
+            Self::Start => "Start the broker",
+            Self::Stop => "Stop the broker",
+        }
+    }
+}
+
+/// Programs with their arguments. Each runs if the one before it has succeeded. It displays as a line for a shell.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ServiceCommand(pub(crate) Vec<Vec<String>>);
+
+impl fmt::Display for ServiceCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let calls: Vec<String> = self.0.iter().map(shell::join).collect();
+        f.write_str(&calls.join(" && "))
+    }
+}
+
+/// What a start or a stop would run now.
+#[derive(Debug, Clone)]
+pub(crate) struct ServiceOffer {
+    /// It is `None` if the broker has no known service.
+    pub(crate) command: Option<ServiceCommand>,
+    /// Why krescue will not run it.
+    pub(crate) refusal: Option<String>,
+}
+
+/// A start or a stop that the operator has confirmed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ServiceOrder {
+    pub(crate) action: ServiceAction,
+    /// The command and the verdict that were on screen.
+    pub(crate) command: ServiceCommand,
+    pub(crate) verdict: String,
+}
+
+/// Returns what confirms a start. `risk` is that of a start before the scan has ended.
+pub(crate) fn start_phrase(verdict: Label, risk: Option<StartRisk>) -> Phrase {
+    match verdict {
+        Label::Start(StartVerdict::SafeToStart | StartVerdict::StartWithCare) => Phrase::Yes,
+        Label::Checking if risk == Some(StartRisk::Nothing) => Phrase::Yes,
+        Label::Checking => Phrase::Exactly("start unchecked".to_owned()),
+        _ => Phrase::Exactly("start anyway".to_owned()),
+    }
+}
+
+/// Returns what confirms the stop of a broker that serves clients, given the problems of `preflight --stop`.
+pub(crate) fn stop_phrase(problems: &[Problem]) -> Phrase {
+    let mut findings = problems.iter().map(|it| &it.finding);
+    if findings.any(|it| it.severity >= Severity::Loss || it.code == FindingCode::BelowMinIsr) {
+        Phrase::Exactly("stop anyway".to_owned())
+    } else {
+        Phrase::Yes
+    }
+}

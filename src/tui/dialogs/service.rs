@@ -1,0 +1,79 @@
+//! The dialog that starts or stops the broker: the verdict, the command and the confirmation.
+
+use ratatui::text::Span;
+
+use super::plan::add_prompt;
+use super::{CANCEL, CLOSE};
+use crate::app::state::State;
+use crate::app::state::forms::service::{ServiceForm, StopCheck};
+use crate::app::verdict::{HostVerdict, is_before_serving};
+use crate::log::Severity;
+use crate::present::service::ServiceAction;
+use crate::present::text::finding_sentence;
+use crate::tui::kit::{Dialog, Prose};
+use crate::tui::pane::KeyHint;
+use crate::tui::theme::Theme;
+
+pub(super) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog {
+    let mut dialog = Dialog::new(form.action.title(), 100);
+    if form.action == ServiceAction::Start {
+        let verdict = HostVerdict::of(state);
+        let text = format!("{}: {}", verdict.label, verdict.reason);
+        dialog.body.text(text, theme.urgency(verdict.urgency));
+    } else {
+        if is_before_serving(state) {
+            let text = "The broker serves no clients now, and a stop also ends its automatic restarts. \
+                        The check below assumes that it serves them.";
+            dialog.body.text(text, theme.title).blank();
+        }
+        add_stop_check(&mut dialog.body, form.stop_check.as_ref(), theme);
+    }
+    (dialog.scroll, dialog.essential) = (form.scroll, 1);
+    if let Some(command) = form.offer.as_ref().and_then(|it| it.command.as_ref()) {
+        let command = Span::styled(command.to_string(), theme.title);
+        dialog
+            .pinned
+            .hanging(vec![Span::styled("$ ", theme.key)], vec![command]);
+    }
+    if let Some(why) = form.refusal(state) {
+        dialog.pinned.text(why, theme.warn);
+        dialog.keys = vec![CLOSE];
+    } else if let Some(prompt) = &form.prompt {
+        add_prompt(
+            &mut dialog,
+            prompt,
+            ["Run", "this command"],
+            None,
+            state,
+            theme,
+        );
+    } else if form.order(state).is_none() {
+        dialog.keys = vec![CANCEL];
+    } else if state.session.is_armed() {
+        dialog.keys = vec![KeyHint::new("Enter", "Continue"), CANCEL];
+    } else {
+        dialog.keys = vec![KeyHint::new("w", "Enable changes"), CANCEL];
+    }
+    dialog
+}
+
+fn add_stop_check(body: &mut Prose, check: Option<&StopCheck>, theme: &Theme) {
+    let Some(check) = check else {
+        body.text("Checking what a stop would do…", theme.busy);
+        return;
+    };
+    let findings = check.problems.iter().map(|it| &it.finding);
+    let serious = findings.filter(|it| it.severity > Severity::Routine);
+    let worst = serious.clone().map(|it| it.severity).max();
+    body.text(
+        &check.headline,
+        worst.map_or(theme.title, |it| theme.severity(it)),
+    );
+    for finding in serious {
+        let text = format!("{} {}", finding_sentence(&finding.text), finding.next);
+        body.hanging(
+            vec![Span::styled("• ", theme.dim)],
+            vec![Span::styled(text, theme.text)],
+        );
+    }
+}

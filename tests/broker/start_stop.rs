@@ -1,0 +1,85 @@
+//! The dashboard starts and stops a real broker under a real systemd, and under a real supervisord.
+
+use portable_pty::CommandBuilder;
+
+use crate::support::systemd::Systemd;
+use crate::support::terminal::{Terminal, confirm};
+
+/// Runs plain `krescue`, and follows its next step to a healthy broker. Then stops that broker.
+fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
+    assert_eq!(host.printed("preflight", "Start the broker: "), start);
+    let mut command = CommandBuilder::new("nsenter");
+    command.args([
+        "--all",
+        "--target",
+        &host.init,
+        env!("CARGO_BIN_EXE_krescue"),
+    ]);
+    command.env("KRESCUE_STATE_DIR", host.home.join("state"));
+    let mut terminal = Terminal::open(command, (80, 24));
+    assert!(
+        terminal
+            .see_wrapped("press B to start the broker")
+            .contains("STOPPED")
+    );
+    terminal.type_keys("B");
+    terminal.see_wrapped(&format!("$ {start}"));
+    confirm(&mut terminal);
+    terminal.see("STARTING");
+    terminal.see("HEALTHY");
+
+    assert_eq!(host.printed("preflight --stop", "stops it:\n").trim(), stop);
+    terminal.type_keys("H");
+    terminal.see("w Enable changes");
+    terminal.see("SAFE TO STOP");
+    terminal.see(&format!("$ {stop}"));
+    confirm(&mut terminal);
+    terminal.see(&format!("Ran {stop}"));
+    terminal.see_wrapped("press B to start the broker");
+    assert!(host.home.join("data/.kafka_cleanshutdown").exists());
+    terminal.type_keys("\x03\x03");
+    assert!(terminal.end());
+
+    let audit = host.krescue("audit").lines;
+    let done = audit.iter().filter(|it| it["outcome"] == "done");
+    assert_eq!(
+        Vec::from_iter(done.map(|it| it["line"].as_str().unwrap())),
+        [start, stop]
+    );
+}
+
+#[test]
+fn a_killed_broker_becomes_healthy_without_leaving_the_dashboard() {
+    let host = Systemd::with_broker("dashboard", "/etc/systemd/system");
+    // The restart after the kill reaches the start limit.
+    host.run(
+        r"printf '\n[Service]\nRestart=on-failure\nTimeoutStopSec=1h\n[Unit]\nStartLimitBurst=1\nStartLimitIntervalSec=1h\n' \
+          >>/etc/systemd/system/kafka.service && systemctl daemon-reload && systemctl start kafka",
+    );
+    host.wait_for_startup(1);
+    host.run("kill -KILL $(systemctl show --value -p MainPID kafka)");
+    host.wait_until("systemctl is-failed kafka");
+    assert!(!host.shell("systemctl start kafka").status.success());
+    let start = "systemctl reset-failed kafka.service && systemctl start kafka.service";
+    start_and_stop(&host, start, "systemctl stop kafka.service");
+}
+
+#[test]
+fn a_program_of_supervisord_is_stopped_and_not_the_unit_of_supervisord() {
+    let host = Systemd::with_broker("supervisord", "/etc/systemd/system");
+    host.run(
+        r"set -e; cd /etc/systemd/system; mkdir /var/log/supervisor; rm -f /etc/supervisor/conf.d/*
+          { printf '[program:kafka]\nautostart=false\nstopwaitsecs=3600\n'; sed -n 's/^ExecStart=/command=/p' kafka.service; } \
+            >/etc/supervisor/conf.d/kafka.conf
+          rm kafka.service
+          printf '[Service]\nExecStart=/usr/bin/supervisord -n -c /etc/supervisor/supervisord.conf\n' >supervisor.service
+          systemctl daemon-reload; systemctl start supervisor",
+    );
+    host.wait_until("supervisorctl pid");
+    start_and_stop(
+        &host,
+        "supervisorctl start kafka",
+        "supervisorctl stop kafka",
+    );
+    host.run("systemctl is-active supervisor");
+}

@@ -1,0 +1,306 @@
+//! Starting and stopping the broker, with service managers that only record their arguments.
+
+use std::fs;
+use std::os::unix::fs::{PermissionsExt as _, chown};
+use std::path::Path;
+
+use portable_pty::CommandBuilder;
+
+use crate::cli::stopping::{broker, install_unit};
+use crate::cli::watch::{BEGUN, STARTED, say};
+use crate::support::fake_broker::FakeBroker;
+use crate::support::namespace::{inside_with, mount_tmpfs, needs_root};
+use crate::support::program::run;
+use crate::support::terminal::{Terminal, confirm, confirmation_phrase};
+
+const PROGRAMS: &str = "/etc/supervisor/conf.d/all.conf";
+
+/// A crashed broker that must not start, on a host with no services and no network.
+struct Host(tempfile::TempDir);
+
+fn write(path: impl AsRef<Path>, text: &str) {
+    fs::create_dir_all(path.as_ref().parent().unwrap()).unwrap();
+    fs::write(&path, text).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+impl Host {
+    fn enter() -> Option<Self> {
+        if !needs_root() || !inside_with(&["--net", "--pid", "--fork", "--mount-proc"]) {
+            return None;
+        }
+        mount_tmpfs(Path::new("/etc"), "");
+        mount_tmpfs(Path::new("/run"), "");
+        let host = Self(tempfile::tempdir().unwrap());
+        broker(host.home(), "");
+        write("/etc/calls", "");
+        for name in ["systemctl", "supervisorctl", "docker"] {
+            let script = format!(
+                "#!/bin/sh\ncase $1 in start|stop) ;; *) exit 1;; esac\nIFS=,\necho \"{name},$*\" >>/etc/calls\n\
+                 if [ -e /etc/fail ]; then echo 'no such luck' >&2; exit 5; fi\n"
+            );
+            write(format!("/etc/bin/{name}"), &script);
+        }
+        Some(host)
+    }
+
+    fn with_unit() -> Option<Self> {
+        Self::enter().inspect(|it| install_unit(it.home(), ""))
+    }
+
+    fn home(&self) -> &Path {
+        self.0.path()
+    }
+
+    fn open(&self, arguments: &[&str]) -> Terminal {
+        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+        command.args(arguments);
+        command.cwd(self.home());
+        command.env("PATH", "/etc/kafka-bin:/etc/bin");
+        command.env("TMPDIR", self.home());
+        command.env("KRESCUE_STATE_DIR", self.home().join("state"));
+        Terminal::open(command, (80, 24))
+    }
+
+    /// Returns the act and the outcome of each audit entry.
+    fn audit(&self) -> Vec<String> {
+        let text = fs::read_to_string(self.home().join("state/audit.jsonl")).unwrap_or_default();
+        let entries = text
+            .lines()
+            .map(|it| serde_json::from_str::<serde_json::Value>(it).unwrap());
+        entries
+            .map(|it| {
+                it["outcome"]
+                    .as_str()
+                    .or(it["act"].as_str())
+                    .unwrap()
+                    .to_owned()
+            })
+            .collect()
+    }
+}
+
+fn calls() -> String {
+    fs::read_to_string("/etc/calls").unwrap()
+}
+
+/// Presses `key` once the broker is checked, and waits for `text`.
+fn press(terminal: &mut Terminal, key: &str, text: &str) {
+    terminal.see("DO NOT START");
+    terminal.type_keys(key);
+    terminal.see_wrapped(text);
+}
+
+#[test]
+fn a_start_against_the_verdict_is_typed_and_audited() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    write("/etc/kafka-bin/systemctl", "#!/bin/sh\nexit 9\n");
+    chown("/etc/kafka-bin", Some(4242), None).unwrap();
+    let mut terminal = host.open(&[]);
+    press(&mut terminal, "B", "$ systemctl start kafka.service");
+    terminal.type_keys("w");
+    assert_eq!(confirmation_phrase(&mut terminal).unwrap(), "start anyway");
+    terminal.type_keys("y\r");
+    terminal.see("That does not match");
+    assert_eq!(calls(), "");
+    terminal.type_keys("\x15start anyway\r");
+    assert!(terminal.see("Ran systemctl start").contains("READ-ONLY"));
+    assert_eq!(calls(), "systemctl,start,kafka.service\n");
+    assert_eq!(
+        host.audit(),
+        ["begun after the verdict DO NOT START", "done"]
+    );
+}
+
+#[test]
+fn a_broker_between_two_restarts_can_be_stopped_and_a_failure_is_shown() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    write("/etc/fail", "");
+    let mut terminal = host.open(&[]);
+    press(&mut terminal, "H", "$ systemctl stop kafka.service");
+    terminal.type_keys("w");
+    assert_eq!(confirmation_phrase(&mut terminal), None);
+    terminal.type_keys("y");
+    terminal.see_wrapped("no such luck");
+    assert_eq!(calls(), "systemctl,stop,kafka.service\n");
+    assert!(host.audit()[1].contains("exit status: 5"));
+}
+
+#[test]
+fn a_stop_shows_what_preflight_prints_and_notices_a_broker_that_stays() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    let log = fs::File::create(host.home().join("server.log")).unwrap();
+    let _broker = FakeBroker::writing(
+        &host.home().join("server.properties"),
+        log.try_clone().unwrap(),
+    );
+    for line in BEGUN {
+        say(&log, line);
+    }
+    say(&log, STARTED);
+    let printed = run(host.home(), &["preflight", "--stop"]).out;
+    assert!(
+        printed.starts_with("DO NOT STOP") && printed.contains(" systemctl stop kafka.service\n"),
+        "{printed}"
+    );
+    let mut terminal = host.open(&[]);
+    terminal.see("RUNNING");
+    terminal.type_keys("H");
+    terminal.see_wrapped(printed.lines().next().unwrap());
+    terminal.see("$ systemctl stop kafka.service");
+    terminal.type_keys("w");
+    assert_eq!(confirmation_phrase(&mut terminal).unwrap(), "stop anyway");
+    terminal.type_keys("stop anyway\r");
+    terminal.see_wrapped("still uses the log dirs");
+}
+
+#[test]
+fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    let mut terminal = host.open(&[]);
+    terminal.see("Next: press R");
+    let log = fs::File::create(host.home().join("server.log")).unwrap();
+    let _broker = FakeBroker::writing(
+        &host.home().join("server.properties"),
+        log.try_clone().unwrap(),
+    );
+    for line in BEGUN {
+        say(&log, line);
+    }
+    terminal.see("Next: press H to stop the broker now");
+    terminal.type_keys("H");
+    terminal.see("w Enable changes");
+    terminal.type_keys("w");
+    assert_eq!(confirmation_phrase(&mut terminal), None);
+    terminal.type_keys("y");
+    terminal.wait_for("stop", |_| calls() == "systemctl,stop,kafka.service\n");
+}
+
+#[test]
+fn the_flag_the_policy_and_a_demo_forbid_both() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    for (arguments, policy, cause) in [
+        (&["--read-only"][..], "", "--read-only"),
+        (&["demo"], "", "A demo has no broker"),
+        (&[], "read_only = true", "read_only in"),
+        (&[], "forbid_start_stop = true", "forbid_start_stop in"),
+    ] {
+        write("/etc/krescue/policy.toml", policy);
+        let mut terminal = host.open(arguments);
+        for key in ["B", "H"] {
+            press(&mut terminal, key, cause);
+            terminal.type_keys("wy");
+            terminal.press_escape();
+            terminal.wait_for("closed dialog", |it| !it.contains("Esc Close"));
+        }
+        terminal.type_keys("\x03\x03");
+        assert!(terminal.end());
+    }
+    assert_eq!(calls(), "");
+    assert_eq!(host.audit(), ["refused"; 4]);
+}
+
+#[test]
+fn a_start_is_refused_if_the_log_dirs_were_locked_while_it_was_asked_for() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    let mut terminal = host.open(&[]);
+    press(&mut terminal, "B", "$ systemctl start kafka.service");
+    terminal.type_keys("w");
+    let phrase = confirmation_phrase(&mut terminal).unwrap();
+    // A job takes this kind of lock.
+    let file = fs::File::create(host.home().join("data1/.lock")).unwrap();
+    let l_type = i16::try_from(nix::libc::F_WRLCK).unwrap();
+    let lock = nix::libc::flock {
+        l_type,
+        l_whence: 0,
+        l_start: 0,
+        l_len: 0,
+        l_pid: 0,
+    };
+    nix::fcntl::fcntl(&file, nix::fcntl::FcntlArg::F_OFD_SETLK(&lock)).unwrap();
+    terminal.type_keys(&format!("{phrase}\r"));
+    terminal.see_wrapped("The log dirs are in use");
+    assert_eq!(calls(), "");
+}
+
+#[test]
+fn a_program_of_supervisord_is_named_only_by_a_protected_file() {
+    let Some(host) = Host::enter() else { return };
+    let home = host.home().display();
+    let _broker = FakeBroker::start(&host.home().join("server.properties"));
+    for (name, more, owner, wanted) in [
+        ("kafka", "", 0, Some("kafka")),
+        (
+            "kafka",
+            "[group:mq]\nprograms=other, kafka",
+            0,
+            Some("mq:kafka"),
+        ),
+        (
+            "kafka",
+            "process_name=one ; the first",
+            0,
+            Some("kafka:one"),
+        ),
+        ("all", "", 0, Some("all:all")),
+        ("kafka", "numprocs=2", 0, None),
+        ("-c", "", 0, None),
+        ("kafka db", "", 0, None),
+        ("kafka", "", 4242, None),
+    ] {
+        let start = "command=/k/bin/kafka-server-start.sh";
+        let text = format!(
+            "[program:other]\n{start} /other.properties\n[program:{name}]\n{start} {home}/server.properties\n{more}\n"
+        );
+        write(PROGRAMS, &text);
+        chown(PROGRAMS, Some(owner), None).unwrap();
+        let printed = run(host.home(), &["preflight", "--stop"]).out;
+        let found = printed
+            .lines()
+            .find_map(|it| it.trim().strip_prefix("supervisorctl stop "));
+        assert_eq!(found, wanted, "{text}{printed}");
+        assert_eq!(
+            printed.contains("10 s (stopwaitsecs"),
+            wanted.is_some(),
+            "{printed}"
+        );
+    }
+}
+
+#[test]
+fn a_container_is_started_by_name_and_gets_time_to_stop() {
+    let Some(host) = Host::enter() else { return };
+    let container = serde_json::json!({"Name": "/broker", "Driver": "vfs", "Config": {"Image": "kafka"},
+        "MountPoints": {host.home().to_str().unwrap(): {"Source": host.home()}}});
+    write("/etc/docker/daemon.json", r#"{"data-root": "/run/d"}"#);
+    write("/run/d/containers/c/config.v2.json", &container.to_string());
+    write("/run/d/image/vfs/layerdb/mounts/c/mount-id", "m");
+    let config = host.home().join("server.properties");
+    write(
+        "/run/d/vfs/dir/m/etc/kafka/kafka.properties",
+        &fs::read_to_string(&config).unwrap(),
+    );
+    fs::remove_file(config).unwrap();
+    let mut terminal = host.open(&[]);
+    for (key, line) in [
+        ("B", "docker start broker"),
+        ("H", "docker stop -t 600 broker"),
+    ] {
+        press(&mut terminal, key, &format!("$ {line}"));
+        confirm(&mut terminal);
+        terminal.see(&format!("Ran {line}"));
+    }
+    assert_eq!(calls(), "docker,start,broker\ndocker,stop,-t,600,broker\n");
+}
