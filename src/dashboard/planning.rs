@@ -10,9 +10,7 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::advice::{Offered, error_text, refused};
 use super::clock::now;
 use super::inspect::{Message, Opened};
-use super::request::{
-    arguments, cleanup_request, partition_of, request_of, rescue_request, unless_default,
-};
+use super::request::{arguments, cleanup_request, partition_of, request_of, rescue_request};
 use crate::app::effect::{PlanRequest, Scope};
 use crate::app::state::advice::{PlanFacts, Refused, RepairChoices};
 use crate::app::state::forms::{FormAnswer, FormReply, FormRequest, PartitionDir};
@@ -115,7 +113,7 @@ impl Worker {
             let decisions = decisions.iter();
             let decisions = decisions.filter_map(|(dir, it)| Some((partition_of(dir)?, *it)));
             recovery.decisions = decisions.collect();
-            recovery.hand_over = unless_default(*hand_over).or(recovery.hand_over);
+            return recovery.preferring(*hand_over);
         }
         recovery
     }

@@ -11,9 +11,9 @@ use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::{Context, OpError};
+use crate::plan::OnLoss;
 use crate::plan::balance::DEFAULT_TOLERANCE;
 use crate::plan::cleanup::{Choices, RowName};
-use crate::plan::{HandOver, OnLoss};
 use crate::present::cleanup::request::CleanupRequest;
 use crate::settings::{Source, Sourced};
 use crate::terms::TopicPartition;
@@ -58,12 +58,14 @@ pub(super) fn request_of(
         });
     }
     let decided = partitions.iter().filter(|_| wanted.on_loss != OnLoss::Ask);
-    Ok(Request::Recover(Recovery {
-        hand_over: unless_default(wanted.hand_over),
-        decisions: decided.map(|it| (it.clone(), wanted.on_loss)).collect(),
-        partitions,
-        ..Recovery::default()
-    }))
+    Ok(Request::Recover(
+        Recovery {
+            decisions: decided.map(|it| (it.clone(), wanted.on_loss)).collect(),
+            partitions,
+            ..Recovery::default()
+        }
+        .preferring(wanted.hand_over),
+    ))
 }
 
 pub(super) fn rescue_request(rescue: &Rescue) -> Result<Request, OpError> {
@@ -104,11 +106,6 @@ pub(super) fn is_beside_broker(inspection: &Inspection, request: &CleanupRequest
     inspection.presence.is_running()
         && dirs_of_volume(inspection, request.on.as_deref())
             .is_ok_and(|dirs| check_dirs_offline(inspection, &dirs).is_ok())
-}
-
-/// A command names only the mode that differs from the default.
-pub(super) fn unless_default(hand_over: HandOver) -> Option<HandOver> {
-    Some(hand_over).filter(|it| *it != HandOver::default())
 }
 
 pub(super) fn partition_of(dir: &PartitionDir) -> Option<TopicPartition> {

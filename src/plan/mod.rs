@@ -14,6 +14,7 @@ pub(crate) mod copy_proof;
 pub(crate) mod election;
 pub(crate) mod evacuation;
 mod follower;
+mod hand_over;
 mod inputs;
 pub(crate) mod loss;
 pub mod metadata;

@@ -219,26 +219,7 @@ fn verify(version: &str) {
     broker.start();
     let log = broker.output();
     broker.kill();
-    let mut read: Vec<_> = log
-        .lines()
-        .filter(|line| {
-            line.contains("Recovering unflushed segment") && !line.contains("__cluster_metadata-0")
-        })
-        .map(|line| {
-            // "... Recovering unflushed segment BASE. K/N recovered for TOPIC-PARTITION. (class)"
-            let rest = line.split("Recovering unflushed segment ").nth(1).unwrap();
-            let base: i64 = rest.split('.').next().unwrap().parse().unwrap();
-            let partition = rest
-                .split("recovered for ")
-                .nth(1)
-                .unwrap()
-                .split(". (")
-                .next()
-                .unwrap();
-            (base, partition.to_owned())
-        })
-        .collect();
-    read.sort();
+    let read = scanned_segments(&log);
     expected.sort();
     assert_eq!(read, expected, "one line for the last segment of each log");
     assert!(!log.contains("Corruption found"), "{log}");
@@ -247,6 +228,21 @@ fn verify(version: &str) {
         read.len()
     );
     fs::remove_dir_all(&folder).unwrap();
+}
+
+/// Returns the base offset and the partition of each segment that a server log reports as recovered, sorted.
+pub(crate) fn scanned_segments(log: &str) -> Vec<(i64, String)> {
+    // "... Recovering unflushed segment BASE. K/N recovered for TOPIC-PARTITION. (class)"
+    let parse = |line: &str| {
+        let (_, rest) = line.split_once("Recovering unflushed segment ")?;
+        let base: i64 = rest.split('.').next().unwrap().parse().unwrap();
+        let (_, partition) = rest.split_once("recovered for ").unwrap();
+        Some((base, partition.split(". (").next().unwrap().to_owned()))
+    };
+    let mut read: Vec<_> = log.lines().filter_map(parse).collect();
+    read.retain(|(_, name)| name != "__cluster_metadata-0");
+    read.sort();
+    read
 }
 
 fn last_segment(partition: &Path) -> i64 {

@@ -9,7 +9,7 @@ use crate::app::{Event, PlanRequest};
 use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, inspect_for_scan, with_current_time};
 use crate::dashboard::planning::{Asked, Task, Worker};
-use crate::dashboard::request::unless_default;
+
 use crate::dashboard::work::RunningScan;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
@@ -67,12 +67,12 @@ impl Dashboard {
         if let Asked::Form(FormRequest::Rescue(rescue)) = &asked {
             context.bootstrap = rescue.bootstrap.clone().or(context.bootstrap);
         }
-        let mut step = step.map(|it| it.request);
-        if let Some(Request::Recover(recovery)) = &mut step
-            && recovery.partitions.is_empty()
-        {
-            recovery.hand_over = unless_default(self.state.view.hand_over.0).or(recovery.hand_over);
-        }
+        let step = step.map(|it| match it.request {
+            Request::Recover(recovery) => {
+                Request::Recover(recovery.preferring(self.state.view.hand_over.0))
+            }
+            other => other,
+        });
         let task = Task::default();
         let worker = Worker {
             asked,

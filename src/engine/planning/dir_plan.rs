@@ -44,6 +44,9 @@ pub(in crate::engine) fn dir_plan(
         trim_new_segments(&mut partitions);
     } else if spec.hand_over == HandOver::Clean {
         reopen_leave_decisions(&mut partitions);
+        if hand_over == HandOver::Verify {
+            roll_finished(&mut partitions, facts.stop);
+        }
     }
     let recovery_points = (hand_over != HandOver::None)
         .then(|| recovery_points(&facts.recovery_points, &partitions))
@@ -105,6 +108,17 @@ fn reopen_leave_decisions(partitions: &mut [PartitionPlan]) {
             )
             .next("Choose a repair for the other partition, or use --hand-over verify."),
         );
+    }
+}
+
+/// Spares Kafka the finished partitions of a log dir that gets no marker.
+fn roll_finished(partitions: &mut [PartitionPlan], stop: StopState) {
+    for plan in partitions {
+        // Under a marker the last segment was not scanned, so Kafka must still see one that may be damaged.
+        let is_checked = stop == StopState::Unclean || plan.findings.iter().all(Finding::is_quiet);
+        if is_checked && plan.verdict.reaches_end() && live_partition(plan).is_some() {
+            plan.roll();
+        }
     }
 }
 

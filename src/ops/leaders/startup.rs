@@ -124,8 +124,12 @@ impl Leadership {
             return this;
         };
         let logs = (facts.dirs.iter()).flat_map(|dir| {
-            dir.logs()
-                .map(|log| (log.dir_name.as_str(), dir.is_clean()))
+            dir.logs().map(|log| {
+                (
+                    log.dir_name.as_str(),
+                    dir.was_closed_by_kafka(facts.version),
+                )
+            })
         });
         let broker = Broker {
             id,

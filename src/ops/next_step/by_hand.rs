@@ -42,7 +42,7 @@ pub(super) fn keeps_more(
     };
     let decision = format!("{}={}", repairs.partition, option_name(OnLoss::LikeKafka));
     let text = format!(
-        "{text} To delete the records instead, run: krescue{options} recover --decide {}",
+        "{text} To delete the records instead, run: krescue{options} recover --hand-over clean --decide {}",
         shell::quote(decision)
     );
     Some(NextStep::outside(Some(&code_name(code)), text))

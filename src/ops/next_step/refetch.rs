@@ -8,8 +8,8 @@ use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::ops::cluster::missing::{OLD_DISK, REMOVED_MIDDLE};
 use crate::ops::offline::request::{Recovery, Request};
+use crate::plan::OnLoss;
 use crate::plan::preflight::LogDirFacts;
-use crate::plan::{HandOver, OnLoss};
 use crate::present::findings::code_name;
 use crate::present::leaders::{REMOVED_HEAD, names};
 
@@ -33,13 +33,15 @@ impl Advisor<'_> {
                 .iter()
                 .map(|it| (it.clone(), OnLoss::SetAside))
                 .collect(),
-            ..Recovery::default()
+            ..Recovery::handing_over_clean()
         };
         let mut dirs = found.facts.dirs.iter().filter(|it| it.has_logs);
-        if others.is_empty() && dirs.all(LogDirFacts::is_clean) {
-            // Without a marker, Kafka would scan the last segment of every other partition.
-            recovery.hand_over = Some(HandOver::Clean);
-        } else {
+        let is_settled = dirs.all(LogDirFacts::is_clean)
+            || (self.scan.as_ref())
+                .is_some_and(|scan| !scan.partitions().any(|it| it.verdict.is_unresolved()));
+        // Other damage gets a step of its own, which then recovers the whole broker.
+        if !others.is_empty() || !is_settled {
+            recovery.hand_over = None;
             recovery.partitions = partitions.into_iter().collect();
         }
         let step = Box::new(self.step(Request::Recover(recovery)));

@@ -13,7 +13,9 @@ use crate::ops::offline::prepare::{Planner, Purpose};
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::plan::loss::{Copies, LossEntry, RecordState};
-use crate::plan::{EvidenceSource, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict};
+use crate::plan::{
+    EvidenceSource, HandOver, OnLoss, PartitionPlan, RecoveryPlan, StopState, Verdict,
+};
 use crate::present::findings::code_name;
 use crate::present::leaders::export_command;
 use crate::present::loss::{decision, names_text};
@@ -113,6 +115,9 @@ impl Advisor<'_> {
                 .iter()
                 .map(|(it, choice)| (it.partition.clone(), *choice)),
         );
+        if base.hand_over.is_none() {
+            base = base.preferring(HandOver::Clean);
+        }
         step.request = Request::Recover(base);
         Ok(RepairStep::Recover(Box::new(step), action))
     }

@@ -17,7 +17,7 @@ use crate::plan::loss::{
     Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes,
 };
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::plan::{PlanKind, RecoveryPlan, StopState};
+use crate::plan::{PlanKind, RecoveryPlan};
 use crate::terms::{Offset, TopicPartition};
 
 use super::cluster_losses::{self, Truncations};
@@ -360,7 +360,7 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
             if segments.any(|it| it.bytes > 0 && it.valid_bytes.is_none()) {
                 limits.insert(Unchecked::FlushedBatches);
             }
-            if dir.stop == StopState::Unclean && log.high_watermark.is_none() {
+            if log.high_watermark.is_none() && !dir.was_closed_by_kafka(plan.kafka_version) {
                 limits.insert(Unchecked::LogEnds);
             }
         }

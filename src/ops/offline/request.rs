@@ -77,6 +77,26 @@ pub(crate) struct Recovery {
     pub(crate) from: Option<PathBuf>,
 }
 
+impl Recovery {
+    /// Returns the recovery of the whole broker after which Kafka rereads nothing.
+    pub(crate) fn handing_over_clean() -> Self {
+        Self::default().preferring(HandOver::Clean)
+    }
+
+    /// Sets the hand-over, or the default one where a marker does not fit.
+    ///
+    /// A marker covers a whole log dir. Under it, a partition whose damage is left in place is not recovered at all.
+    pub(crate) fn preferring(mut self, hand_over: HandOver) -> Self {
+        let leaves_damage = self.decisions.iter().any(|(_, it)| *it == OnLoss::Leave);
+        self.hand_over = match hand_over {
+            HandOver::Clean if leaves_damage || !self.partitions.is_empty() => None,
+            HandOver::Verify => None,
+            other => Some(other),
+        };
+        self
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum MetadataAction {
     /// The repair that fits the node's role. With `refetch`, even an undamaged log is replaced.

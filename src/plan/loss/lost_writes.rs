@@ -8,7 +8,7 @@ use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, StopState, Verdict};
 /// Returns the partitions that look as they do after a power cut.
 pub(crate) fn signs_of_lost_writes(plan: &RecoveryPlan) -> impl Iterator<Item = &PartitionPlan> {
     let dirs = plan.log_dirs.iter();
-    let unclean = dirs.filter(|dir| dir.stop == StopState::Unclean);
+    let unclean = dirs.filter(|dir| !dir.was_closed_by_kafka(plan.kafka_version));
     let logs = unclean.flat_map(|dir| &dir.partitions);
     logs.filter(|it| has_sign(it) && matches!(DirName::parse(&it.dir_name), DirName::Normal(_)))
 }

@@ -28,9 +28,8 @@ pub(super) fn zeros_under_marker(scan: &SegmentScan, file: &str) -> Option<Findi
         .file(file)
         .at(scan.valid_up_to)
         .next(
-            "Run krescue recover --distrust-marker --apply to delete .kafka_cleanshutdown and \
-             then trim the zeros. No record is lost. Without the marker, Kafka rescans the last \
-             segment of each partition in the log dir.",
+            "Run krescue recover --distrust-marker --hand-over clean --apply to check the log dir as \
+             after a crash and trim the zeros. No record is lost.",
         ),
     )
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::salvage::{repairs_text, salvaged};
 use super::{has_work, is_changed, metadata, misses_clean_marker, summary};
-use crate::format::file_name::PartitionFile;
+use crate::format::file_name::{DirName, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::{HandOver, PartitionPlan, PlanKind, RecoveryPlan, StepAction, Verdict};
 use crate::present::balance::move_text;
@@ -271,19 +271,43 @@ pub(super) fn next_startup(plan: &RecoveryPlan) -> Vec<PlanLine> {
     if plan.undoes.is_some() || !plan.act.always_needs_kafka_version() {
         return Vec::new();
     }
-    let unmarked = plan
-        .log_dirs
-        .iter()
-        .filter(|dir| misses_clean_marker(plan, dir));
-    let unmarked = unmarked.map(|dir| {
-        let dir = dir_label(plan, &dir.path);
+    let dirs = plan.log_dirs.iter();
+    let unmarked = dirs.filter(|dir| misses_clean_marker(plan, dir));
+    let unmarked: Vec<_> = unmarked.map(|dir| dir_label(plan, &dir.path)).collect();
+    let reread = reread_bytes(plan);
+    let size = text::bytes(reread);
+    let (tone, text) = if !unmarked.is_empty() {
+        let dirs = unmarked.join(" or ");
+        let others = if reread == 0 {
+            String::new()
+        } else {
+            format!(", and {size} of the others")
+        };
         let text = format!(
-            "{dir} is not marked as clean, because one of its partitions stays unrecovered."
+            "Kafka scans only the partitions that stay unrecovered{others}. They rule out a clean shutdown marker in \
+             {dirs}, so the others there get a new, empty segment."
         );
-        line("", Tone::Warn, text)
-    });
-    let effect = line("Next startup", Tone::Plain, startup_text(plan.hand_over));
-    std::iter::once(effect).chain(unmarked).collect()
+        (Tone::Warn, text)
+    } else if reread > 0 {
+        let text = format!("Kafka rereads {size}: the last segment of each recovered partition.");
+        (Tone::Plain, text)
+    } else {
+        (Tone::Plain, startup_text(plan.hand_over).to_owned())
+    };
+    vec![line("Next startup", tone, text)]
+}
+
+/// Returns the bytes of the recovered partitions that Kafka scans again despite their new recovery points.
+pub(crate) fn reread_bytes(plan: &RecoveryPlan) -> u64 {
+    let dirs = plan.log_dirs.iter();
+    let unmarked =
+        dirs.filter(|dir| plan.act == PlanKind::Recover && dir.hand_over == HandOver::Verify);
+    let logs = unmarked.flat_map(|dir| &dir.partitions);
+    logs.filter(|log| {
+        log.verdict.reaches_end() && !matches!(DirName::parse(&log.dir_name), DirName::Delete(_))
+    })
+    .filter_map(|log| Some(log.final_segment()?.1))
+    .sum()
 }
 
 /// Describes how much Kafka reads at the next startup.

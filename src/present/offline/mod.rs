@@ -54,6 +54,15 @@ pub(crate) fn misses_clean_marker(plan: &RecoveryPlan, dir: &LogDirPlan) -> bool
     plan.hand_over == HandOver::Clean && dir.hand_over == HandOver::Verify
 }
 
+/// Returns the requested hand-over, or the weaker one that a log dir gets in its place.
+pub(crate) fn reached_hand_over(plan: &RecoveryPlan) -> HandOver {
+    let weaker = plan
+        .log_dirs
+        .iter()
+        .find(|dir| misses_clean_marker(plan, dir));
+    weaker.map_or(plan.hand_over, |dir| dir.hand_over)
+}
+
 /// Checks whether an apply changes files of this partition.
 pub(crate) fn is_changed(log: &PartitionPlan) -> bool {
     log.verdict.is_applied() && !log.steps.is_empty()

@@ -94,7 +94,7 @@ fn an_acknowledged_batch_that_cannot_be_corrected_needs_a_decision() {
         assert!(damaged.bytes() == before);
         assert_eq!(broker.verdict()["verdict"], "do_not_start");
         let step = broker.step(&undecided).unwrap();
-        assert_eq!(step, "recover --decide plain-0=salvage");
+        assert_eq!(step, "recover --hand-over clean --decide plain-0=salvage");
         let decided = broker.follow(&undecided);
         let [entry] = losses(&decided) else {
             panic!("{decided}")

@@ -34,7 +34,8 @@ enum Next {
 }
 
 const FIX: &str = "preflight --fix";
-const SALVAGE: &str = "recover --decide plain-0=salvage";
+const RECOVER: &str = "recover --hand-over clean";
+const SALVAGE: &str = "recover --hand-over clean --decide plain-0=salvage";
 
 const OF_A_PLAN: Next = Next::Harmless("It describes a plan, and is no problem of the broker.");
 const OF_A_CHECK: Next = Next::Harmless(
@@ -63,28 +64,28 @@ macro_rules! table {
 }
 
 table! {
-    TornTail => Step(states::tear_tail, "recover"),
-    ZeroTail => Step(states::append_zeros, "recover"),
+    TornTail => Step(states::tear_tail, RECOVER),
+    ZeroTail => Step(states::append_zeros, RECOVER),
     PreallocatedTail => HarmlessIn(preallocate, "Kafka trims the zeros at every startup."),
     CrcMismatch | SegmentDropped => Step(states::flip_bit, SALVAGE),
     LengthTooSmall => Step(|it| set_length(it, 3), SALVAGE),
     LengthPastEnd => Step(|it| set_length(it, 1 << 20), SALVAGE),
     ControlRecordInvalid => UnloadableIn(break_marker, "Its checksum matches, so the batch was written that way and no repair applies."),
     OffsetsGoBack => Step(repeat_batches, "salvage plain-0 --drop-ambiguous"),
-    OffsetOverflow => Step(|it| states::append_batch_at(it, 3_000_000_000), "recover"),
+    OffsetOverflow => Step(|it| states::append_batch_at(it, 3_000_000_000), RECOVER),
     BaseOffsetCorrupt => AfterVerify(|it| edit_batch(it, 47, |batch| batch[5] ^= 1), SALVAGE),
     LogStartBeyondEnd => OutsideIn(states::start_beyond_end, "Correcting the checkpoint keeps every record, but only the operator knows the right offset."),
     SwapIncomplete => OutsideIn(leave_broken_swap, "Moving the .swap file away keeps every record, and no plan does that."),
-    Refused => Step(zeros_under_marker, "recover --distrust-marker"),
+    Refused => Step(zeros_under_marker, "recover --distrust-marker --hand-over clean"),
     EndBelowHighWatermark => Step(states::lose_tail, "accept-loss"),
     SegmentEmptied => Step(states::empty_segment, "accept-loss"),
     LogDir => Step(states::lose_partition, "accept-loss"),
     IndexCorrupt => AfterVerify(|it| break_index(it, 47), "verify --fix"),
-    IndexMissing => Step(|it| remove(it, 47, "index"), "recover"),
-    TimeIndexMissing => Step(|it| remove(it, 47, "timeindex"), "recover"),
-    TxnIndexCorrupt => Step(|it| write(it, 47, "txnindex", &[0; 34]), "recover"),
-    IndexOrphaned => Step(|it| write(it, 50, "index", &[]), "recover"),
-    SnapshotCorrupt => Step(|it| write(it, 130, "snapshot", b"garbage"), "recover"),
+    IndexMissing => Step(|it| remove(it, 47, "index"), RECOVER),
+    TimeIndexMissing => Step(|it| remove(it, 47, "timeindex"), RECOVER),
+    TxnIndexCorrupt => Step(|it| write(it, 47, "txnindex", &[0; 34]), RECOVER),
+    IndexOrphaned => Step(|it| write(it, 50, "index", &[]), RECOVER),
+    SnapshotCorrupt => Step(|it| write(it, 130, "snapshot", b"garbage"), RECOVER),
     IndexRebuilt | SnapshotRebuilt | UncleanStop => Harmless("It follows every crash, and Kafka's startup handles it."),
     Leftover => HarmlessIn(|it| write(it, 47, "log.deleted", b"old"), "Kafka deletes stale files at startup."),
     LeaderEpochsChanged => HarmlessIn(|it| remove_file(it, "data1/plain-0/leader-epoch-checkpoint"), "Kafka writes the file again at startup."),

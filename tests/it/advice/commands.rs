@@ -39,14 +39,14 @@ fn each_check_prints_the_command_that_makes_progress() {
         (
             "preflight",
             states::flip_bit as fn(&Broker),
-            "recover --decide plain-0=salvage",
+            "recover --hand-over clean --decide plain-0=salvage",
         ),
         ("status", checkpoint, "preflight --fix"),
         ("status", states::damage_metadata, "metadata repair"),
         (
             "verify",
             states::flip_flushed_bit,
-            "recover --decide plain-0=salvage",
+            "recover --hand-over clean --decide plain-0=salvage",
         ),
         ("verify", index, "verify --fix"),
         ("verify", epoch, "salvage plain-0"),

@@ -10,6 +10,7 @@ mod codes;
 mod commands;
 mod damage;
 mod free_list;
+mod hand_over;
 mod judge;
 mod logs;
 mod replicas;

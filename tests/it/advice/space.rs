@@ -8,7 +8,7 @@ use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::inside;
 use crate::support::volumes::remount_tmpfs;
 
-const RECOVERY: &str = "recover --decide plain-0=salvage";
+const RECOVERY: &str = "recover --hand-over clean --decide plain-0=salvage";
 
 /// Returns a broker that needs a salvage, on a volume without room for the repaired segment.
 fn full() -> Broker {

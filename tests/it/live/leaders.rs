@@ -312,6 +312,18 @@ fn preflight_says_what_is_unknown_if_no_broker_answers() {
 }
 
 #[test]
+fn a_clean_hand_over_does_not_vouch_for_the_last_in_sync_replica() {
+    let cluster = leaderless([100, 5000]);
+    assign(&cluster, &[1]);
+    cluster.script().cluster_id = "AAAAAAAAAAAAAAAAAAA77A";
+    cluster
+        .run("recover --hand-over clean --apply --yes-to-all")
+        .exits(0);
+    let findings = cluster.run("preflight --json").kind("finding");
+    assert!(findings.iter().any(|it| it["rule"] == "leader_unknown"));
+}
+
+#[test]
 fn replicas_notices_a_broker_with_a_new_id() {
     let cluster = leaderless([0, 0]);
     cluster.script().replicas = vec![1];

@@ -109,7 +109,7 @@ fn a_replica_without_its_oldest_segment_is_set_aside() {
         assert_eq!(json!(lost), json!([0, 999, "none"]));
         follow(&cluster, "recover");
         assert!(!cluster.tree.t0(1000, "log").exists());
-        assert_eq!(cluster.tree.path(MARKER).exists(), is_clean);
+        assert_eq!(fs::read(cluster.tree.path(MARKER)).unwrap(), b"");
     }
 }
 

@@ -32,7 +32,7 @@ fn the_broker_will_not_start() {
     book.json("--fix --apply").exits(3);
     assert!(!unknown_dir.exists());
     book.json("recover").exits(3);
-    let recovered = book.json("recover --apply").exits(3);
+    let recovered = book.json("recover --apply --yes").exits(3);
     assert_eq!(partition(&recovered, "orders-2")["log_end_offset"], 1888);
     assert_eq!(partition(&recovered, "payments-1")["verdict"], "ask");
     let undecided = book.json("preflight").exits(3);
@@ -213,7 +213,7 @@ fn containers() {
     book.json("--fix --apply").exits(3);
     assert!(!unknown_dir.exists());
     // One partition of the demo needs a decision.
-    let recovered = book.json("recover --apply").exits(3);
+    let recovered = book.json("recover --hand-over clean --apply").exits(3);
     assert_eq!(partition(&recovered, "orders-2")["log_end_offset"], 1888);
     assert!(home.path().join("data-0/krescue/quarantine").is_dir());
     book.finish();

@@ -29,7 +29,15 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
         .find(|it| it.contains("› Salvage the damaged batches (best)"));
     assert!(best.unwrap().contains(" 0 "), "{screen}");
     terminal.type_keys("\r");
-    terminal.see("file operations in plan");
+    terminal.see("the shutdown is marked as clean");
+    for startup in [
+        "Kafka repeats the whole recovery",
+        "Kafka rereads ",
+        "the shutdown is marked as clean",
+    ] {
+        terminal.type_keys("A");
+        terminal.see(startup);
+    }
     terminal.type_keys("\r");
     terminal.see("This session is read-only. Press w to enable changes.");
     confirm(&mut terminal);
@@ -50,10 +58,6 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     );
     terminal.press_escape();
     terminal.wait_for("the overview", |it| !it.contains("Review the undo"));
-    // A clean shutdown marker lets Kafka skip its own recovery.
-    terminal.type_keys(":hand-over clean\r");
-    terminal.see("the shutdown is marked as clean");
-    confirm(&mut terminal);
     terminal.wait_for("a clean stop", |it| {
         it.contains("SAFE TO START") && !it.contains("(crashed)")
     });
@@ -89,7 +93,13 @@ fn the_plan_with_choices_equals_the_plan_of_the_command_line() {
     ));
     terminal.type_keys(":q\r");
     assert!(terminal.end());
-    let recover = ["recover", "--decide", "payments-1=cut-here"];
+    let recover = [
+        "recover",
+        "--hand-over",
+        "clean",
+        "--decide",
+        "payments-1=cut-here",
+    ];
     let output = run(temp.path(), &[&words[..], &recover].concat()).out;
     assert!(
         output.contains(&format!("--yes {hash}")),

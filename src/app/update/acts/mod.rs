@@ -28,7 +28,10 @@ pub(super) fn on_operation(state: &mut State, act: Operation, effects: &mut Effe
         return;
     }
     match act {
-        Operation::Scan => scan(state, PlanRequest::default(), effects),
+        Operation::Scan => {
+            let request = recovery_request(state, Scope::All);
+            scan(state, request, effects);
+        }
         Operation::Verify(target) => verify(state, &target, effects),
         Operation::Preflight => {
             state.view.pane = PaneId::Recovery;

@@ -17,6 +17,7 @@ use crate::plan::{PlanKind, RecoveryPlan};
 use crate::present::command_line::short_hash;
 use crate::present::confirm::PlanSummary;
 use crate::present::facts::Presence;
+use crate::present::offline::reached_hand_over;
 use crate::terms::Timestamp;
 
 use super::{acts, notify, segments, volumes};
@@ -236,7 +237,7 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
         job,
         outcome: outcome.clone(),
         did: applied.map(|shown| shown.sum),
-        hand_over: applied.map(|shown| shown.plan.hand_over),
+        hand_over: applied.map(|shown| reached_hand_over(&shown.plan)),
         quarantine: applied.and_then(|shown| shown.plan.quarantine.clone()),
         at: state.now,
     });

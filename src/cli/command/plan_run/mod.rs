@@ -162,6 +162,10 @@ impl<'a> PlanRun<'a> {
     }
 
     /// Prints a plan, and applies it if `--apply` was given.
+    #[expect(
+        clippy::redundant_closure_for_method_calls,
+        reason = "the method is not generic over the lifetime"
+    )]
     pub(super) fn show(
         &mut self,
         inspection: &Inspection,
@@ -175,6 +179,10 @@ impl<'a> PlanRun<'a> {
             loss: &prepared.loss,
         };
         self.print_plan(shown)?;
+        // With open decisions, the next step is that command.
+        if start_warning(plan, &inspection.holders()).is_none() {
+            self.with_text(shown, |text| text.faster_command())?;
+        }
         let exit = match kept {
             PreparedPlan::Stored(stored) if self.answers.apply && has_work(plan) => {
                 return self.apply(shown, stored);

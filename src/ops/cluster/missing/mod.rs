@@ -299,7 +299,7 @@ impl<'a> Host<'a> {
         let (options, partition) = (repeated_options(self.context), replica.partition);
         match self.inspection.cluster() {
 _ if self.inspection.presence.is_running() => format!("Stop the broker before it becomes leader, then run krescue{options} preflight."),
-Some(it) if it.proof(partition).is_some() => format!("Refetch the replica: krescue{options} recover --decide {partition}=set-aside"),
+Some(it) if it.proof(partition).is_some() => format!("Refetch the replica: krescue{options} recover --hand-over clean --decide {partition}=set-aside"),
 Some(it) if it.leaders.contains_key(partition) => "Check again once this broker is out of the ISR, or copy the missing segments from another replica.".to_owned(),
 _ => format!("Start {} first, then check with krescue{options} preflight whether the leader has the missing records.",
 brokers(replica.assigned.iter().copied().filter(|id| *id != self.id))),

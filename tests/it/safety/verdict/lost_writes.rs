@@ -18,7 +18,10 @@ fn an_empty_newest_segment_after_a_crash_is_a_sign_of_lost_writes() {
     }
     assert!(warns(&tree, &["preflight"]));
     assert!(run_on(&tree, &["preflight"]).out.contains("power cut"));
-    tree.write("d1/.kafka_cleanshutdown", "");
+    tree.write(
+        "d1/.kafka_cleanshutdown",
+        r#"{"version":0,"brokerEpoch":7}"#,
+    );
     assert!(!warns(&tree, &["preflight"]));
 }
 
@@ -53,8 +56,35 @@ fn a_deliberate_cut_is_no_sign_but_a_later_loss_is() {
 
 #[test]
 fn a_recovery_does_not_erase_the_warning() {
+    for mode in ["verify", "clean"] {
+        let tree = Tree::t4();
+        tree.edit(&tree.t0(3000, "log"), |bytes| bytes[BATCH..].fill(0));
+        apply(&tree, &["recover", "--like-kafka", "--hand-over", mode]);
+        assert!(warns(&tree, &["preflight"]), "{mode}");
+    }
+}
+
+#[test]
+fn before_kafka_3_7_an_empty_marker_is_kafkas_only_right_after_its_checkpoints() {
     let tree = Tree::t4();
-    tree.edit(&tree.t0(3000, "log"), |bytes| bytes[BATCH..].fill(0));
-    apply(&tree, &["recover", "--like-kafka"]);
-    assert!(warns(&tree, &["preflight"]));
+    fs::write(tree.t0(4000, "log"), "").unwrap();
+    tree.write("d1/log-start-offset-checkpoint", "0\n0\n");
+    tree.write("d1/.kafka_cleanshutdown", "");
+    let marker = fs::metadata(tree.path("d1/.kafka_cleanshutdown")).unwrap();
+    let checkpoint = fs::File::open(tree.path("d1/log-start-offset-checkpoint")).unwrap();
+    for (seconds, is_warned) in [(1, false), (90, true)] {
+        let written = marker.modified().unwrap() - std::time::Duration::from_secs(seconds);
+        checkpoint.set_modified(written).unwrap();
+        let words = [
+            "--log-dirs",
+            "d1",
+            "--kafka-version",
+            "3.6.2",
+            "preflight",
+            "--json",
+        ];
+        let summary = run(&tree.path("."), &words).summary();
+        let unchecked = summary["loss_account"]["unchecked"].as_array().unwrap();
+        assert_eq!(unchecked.contains(&json!("lost_writes")), is_warned);
+    }
 }

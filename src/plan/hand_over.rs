@@ -1,0 +1,111 @@
+//! What a recovery leaves for Kafka to read, and whose clean shutdown marker a log dir has.
+
+use std::collections::BTreeMap;
+
+use super::preflight::LogDirFacts;
+use super::{Content, LogDirPlan, PartitionPlan, Quarantine, Step, StepAction, StopState, Verdict};
+use crate::format::file_name::{
+    CLEAN_SHUTDOWN_MARKER, FileKind, LOG_START_CHECKPOINT, PartitionFile, segment_file_name,
+};
+use crate::terms::{KafkaVersion, Offset};
+
+/// The first release that never writes an empty marker.
+const MARKER_HAS_EPOCH: KafkaVersion = KafkaVersion::new(3, 7, 0);
+/// How long Kafka may take from its last checkpoint to the marker, in ns.
+const MARKER_DELAY_NS: i64 = 10_000_000_000;
+
+impl PartitionPlan {
+    /// Returns the base offset and the length of the last segment after the steps.
+    pub(crate) fn final_segment(&self) -> Option<(Offset, u64)> {
+        let stamps = self.stamps.iter();
+        let mut files: BTreeMap<&str, u64> = stamps.map(|it| (it.name.as_str(), it.len)).collect();
+        for Step { file, action, .. } in &self.steps {
+            match action {
+                StepAction::Remove { .. } => files.remove(file.as_str()),
+                StepAction::Rename { to } => {
+                    let len = files.remove(file.as_str());
+                    len.and_then(|len| files.insert(to, len))
+                }
+                StepAction::SetLen { to: len, .. }
+                | StepAction::Write {
+                    content: Content { len, .. },
+                    ..
+                }
+                | StepAction::CopyPart { len, .. }
+                | StepAction::Allocate { len, .. } => files.insert(file, *len),
+                _ => None,
+            };
+        }
+        let mut newest_first = files.into_iter().rev();
+        newest_first.find_map(|(name, len)| match PartitionFile::parse(name) {
+            PartitionFile::Segment {
+                offset,
+                kind: FileKind::Log,
+            } => Some((offset, len)),
+            _ => None,
+        })
+    }
+
+    /// Ends a recovered log with an empty segment. With the recovery point there, Kafka scans nothing else.
+    ///
+    /// The earlier steps have trimmed the indexes and written the snapshot at the log end. They are synced first, and
+    /// the recovery point is written last, so a startup on any subset of the new files gives the same log.
+    pub(crate) fn roll(&mut self) {
+        let Some((end, (base, _))) = self.log_end_offset.zip(self.final_segment()) else {
+            return;
+        };
+        let kinds = [FileKind::Log, FileKind::Index, FileKind::TimeIndex];
+        let names = kinds.map(|kind| segment_file_name(end, kind));
+        // A job tells its progress from the files, which it cannot if one is deleted and created again.
+        if base >= end || self.stamps.iter().any(|it| names.contains(&it.name)) {
+            return;
+        }
+        let mut after_sync = !self.steps.is_empty();
+        self.steps.extend(names.map(|file| Step {
+            file,
+            action: StepAction::Write {
+                content: Content::new(Vec::new()),
+                replaces: None,
+            },
+            quarantine: Quarantine::Regenerable,
+            after_sync: std::mem::take(&mut after_sync),
+            reason: "Kafka scans only this empty segment".to_owned(),
+        }));
+        if self.verdict == Verdict::Nothing {
+            self.verdict = Verdict::Recover;
+        }
+    }
+}
+
+impl LogDirPlan {
+    /// Checks whether Kafka itself marked the last shutdown as clean. krescue's marker says nothing about lost writes.
+    pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
+        self.stop == StopState::Clean
+            && !has_own_marker(version, |name| {
+                let stamp = self.stamps.iter().find(|it| it.name == name)?;
+                Some((stamp.len, stamp.mtime_ns))
+            })
+    }
+}
+
+impl LogDirFacts {
+    /// Works like [`LogDirPlan::was_closed_by_kafka`].
+    pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
+        self.is_clean()
+            && !has_own_marker(version, |name| {
+                self.entry(name).map(|it| (it.len, it.mtime_ns))
+            })
+    }
+}
+
+/// Checks whether krescue wrote or emptied the marker. `stat` returns a file's length and modification time.
+///
+/// Older releases write an empty marker too, but right after the log start offsets, which a recovery does not write.
+fn has_own_marker(version: KafkaVersion, stat: impl Fn(&str) -> Option<(u64, i64)>) -> bool {
+    let Some((0, marked_ns)) = stat(CLEAN_SHUTDOWN_MARKER) else {
+        return false;
+    };
+    version >= MARKER_HAS_EPOCH
+        || stat(LOG_START_CHECKPOINT)
+            .is_some_and(|(_, ns)| marked_ns.saturating_sub(ns) > MARKER_DELAY_NS)
+}

@@ -1,0 +1,103 @@
+//! Kafka does not read again what krescue has recovered.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::PathBuf;
+
+use super::broker::{Broker, edit};
+use super::logs::read_logs;
+use super::states::{PLAIN, flip_bit, tear_tail};
+
+const CLEAN: &str = "recover --hand-over clean --apply --yes-to-all";
+
+fn files(broker: &Broker) -> BTreeMap<PathBuf, u64> {
+    let dirs = read_logs(broker)
+        .into_keys()
+        .map(|it| broker.partition(&it));
+    let entries = dirs.flat_map(|it| fs::read_dir(it).unwrap().map(Result::unwrap));
+    entries
+        .map(|it| (it.path(), it.metadata().unwrap().len()))
+        .collect()
+}
+
+#[test]
+fn the_partitions_beside_an_undecided_one_end_in_an_empty_segment_until_the_undo() {
+    let broker = Broker::sole();
+    flip_bit(&broker);
+    let before = files(&broker);
+    let applied = broker.result(CLEAN);
+    let undecided = broker.partition(PLAIN);
+    assert!(!undecided.with_file_name(".kafka_cleanshutdown").exists());
+    let mut logs = read_logs(&broker);
+    logs.retain(|name, _| name != PLAIN && undecided.with_file_name(name).exists());
+    assert!(logs.len() > 5);
+    for (name, log) in logs {
+        let last = log.segments.last().unwrap();
+        assert_eq!((last.base, last.len), (log.recovery_point, 0), "{name}");
+    }
+    let plan = applied["plan"].as_str().unwrap();
+    broker
+        .run(&format!("undo {plan} --apply --yes-to-all"))
+        .exits(0);
+    assert_eq!(files(&broker), before);
+}
+
+#[test]
+fn those_segments_are_no_sign_of_a_power_cut_and_the_decision_brings_the_marker() {
+    let broker = Broker::sole();
+    flip_bit(&broker);
+    broker.run(CLEAN).exits(3);
+    let open = broker.verdict();
+    broker.follow(&open);
+    assert!(
+        broker
+            .partition(PLAIN)
+            .with_file_name(".kafka_cleanshutdown")
+            .exists()
+    );
+    for summary in [open, broker.verdict()] {
+        let unchecked = summary["loss_account"]["unchecked"].as_array().unwrap();
+        assert!(!unchecked.contains(&"lost_writes".into()), "{summary}");
+    }
+}
+
+#[test]
+fn a_step_keeps_the_operators_mode_and_has_no_marker_for_a_selection() {
+    let broker = Broker::sole();
+    flip_bit(&broker);
+    for (command, step) in [
+        ("recover", "recover --hand-over clean"),
+        ("recover --hand-over verify", "recover --hand-over verify"),
+        ("recover --partition plain-0", "recover --partition plain-0"),
+    ] {
+        let expected = format!("{step} --decide plain-0=salvage");
+        assert_eq!(broker.step(&broker.result(command)), Some(expected));
+    }
+}
+
+#[test]
+fn the_default_plan_says_what_kafka_rereads_and_names_the_faster_command() {
+    let broker = Broker::sole();
+    let logs = read_logs(&broker);
+    let last = logs.values().filter_map(|it| it.segments.last());
+    let bytes = last.map(|it| it.used_len() as u64).sum();
+    tear_tail(&broker);
+    let plan = broker.run("recover").out;
+    let size = krescue::plan::size_text(bytes);
+    assert!(
+        plan.contains(&format!("Kafka rereads {size}")),
+        "{size}: {plan}"
+    );
+    assert!(plan.contains(" recover --hand-over clean\n"), "{plan}");
+    flip_bit(&broker);
+    let plan = broker.run("recover --decide plain-0=leave").out;
+    assert!(!plan.contains("--hand-over clean"), "{plan}");
+}
+
+#[test]
+fn a_recovery_point_and_a_snapshot_at_the_log_end_skip_nothing() {
+    let broker = Broker::sole();
+    broker.run("recover --apply --yes-to-all").exits(0);
+    edit(&broker.file(PLAIN, 179, "log"), |bytes| bytes[70] ^= 1);
+    assert_eq!(broker.verdict()["verdict"], "do_not_start");
+}
