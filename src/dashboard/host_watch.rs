@@ -14,6 +14,7 @@ use crate::ops::preflight::Ports;
 use crate::ops::preflight::ports::controllers;
 use crate::plan::preflight::Problem;
 use crate::present::startup::last_stop::LastStop;
+use crate::present::startup::unit_failure::UNIT_RULE;
 
 /// What is cheap to read of the configuration and the log dirs.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,7 +80,12 @@ impl RuleDigest {
                 it.finding.code,
                 it.finding.severity,
                 it.dir.clone(),
-                it.partition.clone(),
+                // The problems of a unit share their code.
+                if it.rule == UNIT_RULE {
+                    Some(it.finding.text.clone())
+                } else {
+                    it.partition.clone()
+                },
             )
         };
         Self {

@@ -19,6 +19,7 @@
 pub mod archive;
 pub mod argument;
 pub mod batch;
+pub(crate) mod bolt;
 pub mod checkpoint;
 pub mod checksum;
 pub mod clean_shutdown;

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::account;
 use super::startup::last_stop::LAST_STOP;
+use super::startup::unit_failure::UNIT_RULE;
 use super::text::{bytes, capitalized, count, plural};
 use crate::log::{Damage, Finding, FindingCode, Severity, is_stray_dir};
 use crate::plan::LossDecision;
@@ -197,6 +198,7 @@ pub(crate) fn subject(problem: &Problem) -> Option<String> {
 /// Describes what startup does about a fatal problem.
 pub(crate) fn failure_text(problem: &Problem) -> &'static str {
     match problem.at_boot {
+        _ if problem.rule == UNIT_RULE => "the systemd unit would fail to start",
         _ if problem.rule == HALF_SPLIT => "Kafka's recovery could go wrong",
         StartupEffect::EmptiesSegments => "Kafka would empty segments",
         StartupEffect::DirOffline => "Kafka would take a log dir offline",

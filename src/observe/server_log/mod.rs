@@ -11,6 +11,7 @@ mod event;
 mod excerpt;
 mod failed_start;
 mod failure;
+pub(super) mod journal;
 mod last_run;
 mod layout;
 mod line;

@@ -3,6 +3,8 @@
 mod cgroup;
 mod kernel;
 mod systemd;
+pub(super) mod unit_history;
+pub(super) mod unit_state;
 
 use std::path::Path;
 

@@ -71,7 +71,9 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
         name: unit.to_owned(),
         ..UnitLimits::default()
     };
-    let shown = (root == Path::new("/")).then(|| ask(unit)).flatten();
+    let shown = (root == Path::new("/"))
+        .then(|| ask(PROPERTIES, &[unit.to_owned()]))
+        .flatten();
     let from_systemctl = shown.is_some();
     if let Some(text) = shown {
         for (key, value) in text.lines().filter_map(|line| line.split_once('=')) {
@@ -89,9 +91,11 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
     limits
 }
 
-fn ask(unit: &str) -> Option<String> {
+/// Returns these properties of `units`, with an empty line between two units.
+pub(super) fn ask(properties: &str, units: &[String]) -> Option<String> {
     let output = Command::new("systemctl")
-        .args(["show", "--no-pager", "-p", PROPERTIES, "--", unit])
+        .args(["show", "--no-pager", "-p", properties, "--"])
+        .args(units)
         .env("LC_ALL", "C")
         .stdin(Stdio::null())
         .stderr(Stdio::null())

@@ -13,7 +13,7 @@ use super::script::Environment;
 use super::{Script, StartCommand};
 pub(crate) use files::read_text;
 pub(super) use files::{UNIT_DIRS, assignments, list};
-pub(super) use service::Service;
+pub(super) use service::{Service, is_missing};
 
 /// The usual locations of a broker's configuration, most likely first.
 pub const USUAL_CONFIGS: [&str; 11] = [
@@ -168,6 +168,16 @@ fn unit(root: &Path, name: String) -> Option<UnitStart> {
         }
         is_hidden = !script.unreadable.is_empty();
         service.unreadable.extend(script.unreadable);
+    }
+    // A missing environment file may have named the configuration.
+    if commands
+        .iter()
+        .any(|it| it.config.as_ref().is_none_or(|file| is_missing(root, file)))
+    {
+        let missing = service.missing.drain(..);
+        service
+            .unreadable
+            .extend(missing.map(|file| (file, io::Error::from(nix::errno::Errno::ENOENT))));
     }
     if service.is_uncertain() {
         for command in &mut commands {

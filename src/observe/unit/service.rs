@@ -25,6 +25,8 @@ pub(in crate::observe) struct Service {
     /// The value of each `ExecStartPre=`.
     pub(super) preparations: Vec<String>,
     pub(super) working_directory: Option<PathBuf>,
+    /// The required environment files that do not exist.
+    pub(in crate::observe) missing: Vec<PathBuf>,
     pub(in crate::observe) environment: BTreeMap<String, Variable>,
     /// The drop-ins and environment files that exist but cannot be read, each with the error.
     pub(in crate::observe) unreadable: Vec<(PathBuf, io::Error)>,
@@ -62,12 +64,18 @@ impl Service {
                     }
                 }
                 ("EnvironmentFile", true) => patterns.clear(),
-                ("EnvironmentFile", false) => patterns.push(PathBuf::from(value)),
+                ("EnvironmentFile", false) => {
+                    patterns.push((PathBuf::from(value), value == assignment.value))
+                }
                 _ => {}
             }
         }
+        let missing = patterns
+            .iter()
+            .filter(|(file, is_required)| *is_required && is_missing(root, file));
+        service.missing = missing.map(|it| it.0.clone()).collect();
         // The files override `Environment=`, wherever their lines are.
-        for file in patterns.iter().flat_map(|it| matching_files(root, it)) {
+        for file in patterns.iter().flat_map(|it| matching_files(root, &it.0)) {
             match read_text(&open_under(root, &file)) {
                 Ok(text) => {
                     for (name, value) in environment_file(&text) {
@@ -166,6 +174,24 @@ fn is_name_char(c: char) -> bool {
 
 fn is_name(text: &str) -> bool {
     !text.is_empty() && text.chars().all(is_name_char)
+}
+
+/// Checks whether it is certain that no file matches an `EnvironmentFile=`.
+pub(in crate::observe) fn is_missing(root: &Path, pattern: &Path) -> bool {
+    let text = pattern.to_string_lossy();
+    let (dir, name) = text.rsplit_once('/').unwrap_or_default();
+    if text.contains(['?', '[', '%']) || dir.contains('*') || name.matches('*').count() > 1 {
+        return false;
+    }
+    if !name.contains('*') {
+        return open_under(root, pattern)
+            .try_exists()
+            .is_ok_and(|exists| !exists);
+    }
+    match open_under(root, Path::new(dir)).read_dir() {
+        Ok(_) => matching_files(root, pattern).is_empty(),
+        Err(error) => error.kind() == io::ErrorKind::NotFound,
+    }
 }
 
 /// Expands one `*` in the file name of an `EnvironmentFile=`.

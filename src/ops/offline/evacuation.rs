@@ -17,7 +17,7 @@ use crate::ops::broker::identity::read_meta;
 use crate::ops::preflight::facts::is_dynamic_controller;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::evacuation::{command_words, unsalvaged};
-use crate::plan::preflight::{METADATA_LOG_DIR, config_change};
+use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::plan::{HandOver, OnLoss, RecoveryPlan, Verdict};
 use crate::present::offline::has_work;
 use crate::settings::{Source, Sourced};
@@ -375,8 +375,9 @@ fn add_config_change(
     metadata_dir: Option<&PathBuf>,
 ) {
     let file = inspection.candidate.broker.path.as_deref();
-    let change = config_change(
-        (file, None),
+    let view = inspection.launch.view();
+    let change = view.config_change(
+        (file.map(|it| view.path(it)).as_deref(), None),
         log_dirs.iter().map(PathBuf::as_path),
         metadata_dir.map(PathBuf::as_path),
     );

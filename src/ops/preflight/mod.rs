@@ -1,6 +1,7 @@
 //! Collects the facts that the preflight rules need, and runs the rules.
 
 pub(crate) mod config;
+mod container;
 pub(crate) mod facts;
 pub(crate) mod failing_disk;
 pub(crate) mod ports;

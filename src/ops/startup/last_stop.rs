@@ -1,5 +1,6 @@
 //! Finds why a stopped broker stopped, and whether the cause of a failure is still there.
 
+use super::unit_failures::UnitFailures;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -49,8 +50,10 @@ pub(crate) fn problems_and_last_stop(
     if !has_log || !inspection.presence.is_down() {
         return (problems, None);
     }
-    let stop = match last_run(inspection) {
+    let mut logged_at = None;
+    let mut stop = match last_run(inspection) {
         Ok(Some((mut run, source))) => {
+            logged_at = Path::new(&source).is_file().then_some(run.written_at);
             let written_at = written_by_kafka(context, facts, &run);
             if run.end == RunEnd::Silent && run.failed_startups == 0 {
                 // An idle broker logs nothing for hours.
@@ -62,7 +65,12 @@ pub(crate) fn problems_and_last_stop(
         Ok(None) => LastStop::without_log(),
         Err((file, error)) => LastStop::unreadable(file.display().to_string(), &error),
     };
-    if let Some(problem) = stop.problem.clone() {
+    let mut found = Vec::from_iter(stop.problem.clone());
+    if let Some(unit) = UnitFailures::read(inspection) {
+        found.extend(unit.timeout(facts, logged_at, &mut stop));
+        found.extend(unit.obstacles());
+    }
+    for problem in found.into_iter().rev() {
         let severity = problem.finding.severity;
         let at = problems
             .iter()
@@ -129,7 +137,7 @@ fn last_run(
     Ok(failed.map(|it| (it.run, journal_of(unit))).or(logged))
 }
 
-fn journal_of(unit: &str) -> String {
+pub(super) fn journal_of(unit: &str) -> String {
     format!("the journal of {unit}")
 }
 
@@ -229,7 +237,9 @@ fn error_now(
 ) -> CauseNow {
     let is_changed = |path: &Path| changed_at(path) > Some(since);
     let in_log_dir = |path: &&Path| facts.dirs.iter().any(|dir| path.starts_with(&dir.path));
-    let named = || paths_in(cause).filter(in_log_dir);
+    let paths: Vec<PathBuf> = paths_in(cause).map(|it| launch.on_host(it)).collect();
+    let config = facts.config.file.as_ref().map(|it| launch.on_host(it));
+    let named = || paths.iter().map(PathBuf::as_path).filter(in_log_dir);
     let is_gone = match CauseKind::of(cause) {
         CauseKind::Heap => {
             let heap = facts.host.heap.as_ref();
@@ -238,12 +248,7 @@ fn error_now(
             });
         }
         CauseKind::Config => {
-            let mut files = facts
-                .config
-                .file
-                .as_deref()
-                .into_iter()
-                .chain(paths_in(cause));
+            let mut files = config.iter().chain(&paths).map(PathBuf::as_path);
             return CauseNow::Config(files.find(|file| is_changed(file)).map(Path::to_owned));
         }
         // The port of JMX or of a metrics agent is in no listener.
@@ -252,7 +257,7 @@ fn error_now(
             let is_named = cause
                 .split([':', ' ', '.'])
                 .any(|word| Some(word) == number);
-            let is_moved = facts.config.file.as_deref().is_some_and(is_changed);
+            let is_moved = config.as_deref().is_some_and(is_changed);
             // With JMX or an agent on a listener's port, the broker itself takes the port first.
             let is_own = number.is_some_and(|it| launch.has_in_environment(it));
             port.refused.is_none() && !is_own && (is_named || is_moved)
@@ -285,7 +290,7 @@ fn error_now(
     }
 }
 
-fn modified_at(path: &Path) -> Option<Timestamp> {
+pub(super) fn modified_at(path: &Path) -> Option<Timestamp> {
     let meta = path.metadata().ok()?;
     Some(Timestamp(
         meta.mtime() * 1000 + meta.mtime_nsec() / 1_000_000,

@@ -15,3 +15,4 @@ pub(crate) mod lifecycle;
 mod logs;
 pub(crate) mod probe;
 mod setup;
+mod unit_failures;

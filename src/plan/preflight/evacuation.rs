@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 
+use super::BrokerView;
 use super::facts::{LogDirFacts, PartitionFacts, StartupFacts};
 use super::fixes::stamp;
 use super::problem::{Problem, StartupEffect, offline};
@@ -73,26 +74,33 @@ fn progress<'a>(facts: &'a StartupFacts, source: &'a LogDirFacts) -> Option<Evac
     (!found.copied.is_empty()).then_some(found)
 }
 
-/// Returns the instruction that makes the broker use `log_dirs`, and the metadata log in `metadata_dir` if that moved.
-pub(crate) fn config_change<'a>(
-    (file, line): (Option<&Path>, Option<usize>),
-    log_dirs: impl IntoIterator<Item = &'a Path>,
-    metadata_dir: Option<&Path>,
-) -> String {
-    let file = file.map_or_else(|| "server.properties".to_owned(), shell::quote);
-    let line = line.map_or_else(String::new, |line| format!(" (line {line})"));
-    let dirs = log_dirs.into_iter().map(|it| it.display().to_string());
-    let metadata = metadata_dir.map_or_else(String::new, |it| {
-        format!("metadata.log.dir={} and ", it.display())
-    });
-    let dirs = dirs.collect::<Vec<_>>().join(",");
-    format!("In {file}{line}, set {metadata}log.dirs={dirs} before you start the broker.")
+/// Gives the step for each evacuated log dir in the broker's own paths, which a rule does not know.
+pub(crate) fn advise_evacuated_in(
+    facts: &StartupFacts,
+    view: &BrokerView,
+    problems: &mut [Problem],
+) {
+    for problem in problems
+        .iter_mut()
+        .filter(|it| it.rule == EVACUATION && it.partition.is_none())
+    {
+        let sources = evacuated(facts);
+        if let Some(found) = sources
+            .iter()
+            .find(|it| Some(&it.source.path) == problem.dir.as_ref())
+        {
+            problem.finding = still_in_use(facts, found, view).finding;
+        }
+    }
 }
 
 /// Reports each evacuated log dir that is still in use, and each copy that waits for its salvage.
 pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
     let sources = evacuated(facts);
-    let mut problems: Vec<_> = sources.iter().map(|it| still_in_use(facts, it)).collect();
+    let mut problems: Vec<_> = sources
+        .iter()
+        .map(|it| still_in_use(facts, it, &BrokerView::default()))
+        .collect();
     for dir in &facts.dirs {
         let has_map =
             |log: &&PartitionFacts| log.entries.iter().any(|it| it.name.ends_with(MAP_SUFFIX));
@@ -116,13 +124,13 @@ pub(super) fn evacuation(facts: &StartupFacts) -> Vec<Problem> {
     problems
 }
 
-fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>) -> Problem {
+fn still_in_use(facts: &StartupFacts, found: &Evacuated<'_>, view: &BrokerView) -> Problem {
     let (source, config) = (&found.source.path, &facts.config);
     let others = facts
         .dirs
         .iter()
         .filter(|it| it.has_logs && it.path != *source);
-    let change = config_change(
+    let change = view.config_change(
         (config.file.as_deref(), config.log_dirs_line),
         others.map(|it| it.path.as_path()),
         found.metadata_dir,

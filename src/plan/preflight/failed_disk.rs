@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::path::Path;
 
+use super::BrokerView;
 use super::access::chown_owner;
 use super::facts::{LogDirFacts, StartupFacts};
 use super::identity::format_command;
@@ -65,6 +66,15 @@ fn failed_id(facts: &StartupFacts, failed: &LogDirFacts, node: i32) -> Option<Uu
 ///
 /// Returns a message if `path` is not a log dir or the node id is unknown.
 pub fn check_failed(facts: &StartupFacts, path: &Path) -> Result<Vec<Problem>, String> {
+    check_failed_in(facts, path, &BrokerView::default())
+}
+
+/// Works like [`check_failed`], and gives the settings in the broker's own paths.
+pub(crate) fn check_failed_in(
+    facts: &StartupFacts,
+    path: &Path,
+    view: &BrokerView,
+) -> Result<Vec<Problem>, String> {
     let failed = facts
         .dirs
         .iter()
@@ -77,8 +87,8 @@ pub fn check_failed(facts: &StartupFacts, path: &Path) -> Result<Vec<Problem>, S
     let mut problems = Vec::new();
     let lost = on_dir(facts, failed, node);
     problems.extend(report_lost(facts, failed, lost.as_deref()));
-    problems.push(remove_from_config(facts, failed));
-    problems.push(replacement(facts, failed));
+    problems.push(remove_from_config(facts, failed, view));
+    problems.push(replacement(facts, failed, view));
     problems.extend(recreated_partitions(facts, failed, lost.as_deref()));
     for problem in &mut problems {
         problem.rule = "failed_disk";
@@ -241,7 +251,7 @@ fn sizes_command(shared: &[&Lost]) -> String {
 }
 
 /// Returns the configuration change that removes the dir before startup.
-fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
+fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
     let left: Vec<String> = facts
         .dirs
         .iter()
@@ -262,8 +272,7 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
         (
             "The disk also held the metadata log. The broker will not start without it.".to_owned(),
             format!(
-                "In {file}, set metadata.log.dir={} and log.dirs={}. A controller refetches its \
-                 log from the other controllers. A sole controller needs a backup.",
+                "In {file}, set metadata.log.dir={} and log.dirs={}.",
                 left.first().map_or("ANOTHER_DIR", String::as_str),
                 left.join(",")
             ),
@@ -280,6 +289,24 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
             ),
         )
     };
+    let next = if view.mounts.is_empty() {
+        next
+    } else {
+        let dirs = left.iter().map(Path::new);
+        let home = dirs.clone().next().filter(|_| is_home);
+        view.config_change(
+            (facts.config.file.as_deref(), facts.config.log_dirs_line),
+            dirs,
+            home,
+        )
+    };
+    let next = if is_home {
+        format!(
+            "{next} A controller refetches its log from the other controllers. A sole controller needs a backup."
+        )
+    } else {
+        next
+    };
     Problem::new(FindingCode::FailedDisk, at_boot, text)
         .severity(Severity::Warning)
         .dir(&failed.path)
@@ -287,19 +314,20 @@ fn remove_from_config(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
 }
 
 /// Returns the steps that add a replacement disk to the broker.
-fn replacement(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
+fn replacement(facts: &StartupFacts, failed: &LogDirFacts, view: &BrokerView) -> Problem {
     let user = facts
         .user
         .as_ref()
         .map_or_else(|| "BROKER_USER".to_owned(), |user| shell::quote(&user.name));
     let owner = chown_owner(facts.user.as_ref());
     let path = shell::quote(&failed.path);
+    let setting = shell::quote(view.path(&failed.path));
     if !facts.config.is_kraft() {
         let text = "To replace the disk, make a file system and mount it at the same place. ZooKeeper mode has no format step.";
         return Problem::new(FindingCode::FailedDisk, StartupEffect::Nothing, text)
             .dir(&failed.path)
             .next(format!(
-                "Run mkdir -p {path} && chown {owner} {path}, put {path} back into log.dirs and start the broker. \
+                "Run mkdir -p {path} && chown {owner} {path}, put {setting} back into log.dirs and start the broker. \
                  It fetches the partitions that are assigned to it."
             ));
     }
@@ -311,7 +339,7 @@ fn replacement(facts: &StartupFacts, failed: &LogDirFacts) -> Problem {
         .severity(Severity::Routine)
         .dir(&failed.path)
         .next(format!(
-            "Run mkdir -p {path} && chown {owner} {path}, and put {path} back into log.dirs. \
+            "Run mkdir -p {path} && chown {owner} {path}, and put {setting} back into log.dirs. \
              Format as {user}; dirs that are already formatted are not changed. Mount by UUID in \
              fstab and start the broker. It fetches the partitions that are assigned to it."
         ))

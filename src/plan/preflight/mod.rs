@@ -6,6 +6,7 @@
 //! facts.
 
 mod access;
+mod broker_view;
 mod checkpoints;
 mod duplicates;
 mod evacuation;
@@ -31,13 +32,17 @@ mod testing;
 pub(crate) mod verdict;
 mod volumes;
 
+pub(crate) use broker_view::BrokerView;
 pub(crate) use checkpoints::rewrite_unreadable_checkpoint;
-pub(crate) use evacuation::{EVACUATION, config_change, drop_evacuated_duplicates, evacuated};
+pub(crate) use evacuation::{
+    EVACUATION, advise_evacuated_in, drop_evacuated_duplicates, evacuated,
+};
 pub use facts::{
     Access, CheckpointFacts, ConfigFacts, ControllerFacts, DirState, EntryFacts, ExpectedMount,
     HostFacts, Limit, LockFacts, LogDirFacts, MetadataStore, PartitionFacts, PortFacts,
     SegmentFacts, SmallFile, StartupFacts, StartupUser, VolumeBacking, VolumeFacts,
 };
+pub(crate) use failed_disk::check_failed_in;
 pub use failed_disk::{check_failed, failed_verdict};
 pub use fixes::{FixInputs, plan_fixes};
 pub(crate) use fixes::{dir_plan, stamp};

@@ -7,7 +7,9 @@ use serde::Serialize;
 
 use super::remedy::remedy;
 use crate::log::{FindingCode, Severity};
+use crate::observe::Attempt;
 use crate::observe::server_log::{CauseKind, LastRun, RunEnd};
+use crate::observe::{TimedPhase, UnitTimeout};
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::text::{bytes, date_time, sentence};
 use crate::terms::Timestamp;
@@ -63,6 +65,20 @@ pub struct LastStop {
     /// because brokers that share an installation also share that file.
     #[serde(skip)]
     pub(crate) served_until: Option<Timestamp>,
+    #[serde(skip)]
+    pub(crate) series: FailureSeries,
+}
+
+/// The startups that have failed in a row.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct FailureSeries {
+    pub(crate) failed: Vec<Attempt>,
+    /// When their log was last written.
+    pub(crate) written_at: Option<Timestamp>,
+    /// Whether a supervisor is about to start the broker again.
+    pub(crate) is_restarting: bool,
+    /// Whether a limit keeps ending the log recovery.
+    pub(crate) is_recovery_killed: bool,
 }
 
 impl LastStop {
@@ -101,7 +117,13 @@ impl LastStop {
             next,
             problem,
             brief: (!is_outdated).then(|| format!("{}{more}", sentence(&short))),
-            is_cause_gone: *now == CauseNow::Gone,
+            is_cause_gone: *now == CauseNow::Gone
+                || *now == CauseNow::NoFailure && run.failed_startups > 1,
+            series: FailureSeries {
+                failed: run.failed.clone(),
+                written_at: Some(run.written_at),
+                ..FailureSeries::default()
+            },
             is_error,
             // A line that is newer than its file has the time of another zone.
             served_until: Some(run.at).filter(|at| {
@@ -126,6 +148,7 @@ impl LastStop {
             problem: None,
             brief: None,
             is_cause_gone: false,
+            series: FailureSeries::default(),
             is_error: false, served_until: None,
         }
     }
@@ -145,6 +168,33 @@ impl LastStop {
             text,
             ..Self::without_log()
         }
+    }
+
+    /// Makes a timeout of systemd the last stop. `problem` describes it, and counts only if the cause `remains`.
+    pub(crate) fn set_timeout(
+        &mut self,
+        timeout: UnitTimeout,
+        source: String,
+        problem: &Problem,
+        remains: bool,
+    ) {
+        let change = if remains {
+            ""
+        } else {
+            " That limit no longer applies."
+        };
+        self.at = Some(timeout.at.rfc3339());
+        self.outcome = match timeout.phase {
+            TimedPhase::StartPre => "startup_failed",
+            TimedPhase::Stop => "killed",
+        };
+        self.source = Some(source);
+        self.text = format!("{}{change}", problem.finding.text);
+        // The banner quotes a problem of another rule itself.
+        self.brief = (!remains || problem.rule == LAST_STOP).then(|| self.text.clone());
+        self.next = remains.then(|| problem.finding.next.clone());
+        self.problem = remains.then(|| problem.clone());
+        self.is_cause_gone = !remains;
     }
 
     /// Checks whether a signal asked the broker to stop.

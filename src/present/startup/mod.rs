@@ -8,3 +8,4 @@ pub(crate) mod progress;
 pub mod remedy;
 pub mod status;
 pub(crate) mod summary;
+pub(crate) mod unit_failure;

@@ -32,6 +32,7 @@ pub(crate) mod shipped;
 pub(crate) mod skip;
 pub(crate) mod source;
 pub(crate) mod startup_load;
+pub(crate) mod systemd;
 #[expect(dead_code, reason = "no terminal is resized here")]
 #[path = "../../it/support/terminal.rs"]
 pub(crate) mod terminal;

@@ -13,6 +13,7 @@ macro_rules! layout {
 }
 
 mod choices;
+mod containerd;
 mod host;
 mod layouts;
 mod roles;

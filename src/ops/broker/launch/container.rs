@@ -6,6 +6,7 @@ use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
+use super::containerd::snapshot_dirs;
 use super::installation::expand;
 use super::{Launch, in_dir};
 use crate::disk::mounts_seen_from_here;
@@ -84,19 +85,13 @@ impl ContainerFiles {
         self.place(&done).components().collect()
     }
 
-    /// Returns the container's path of a path on this host.
-    pub(super) fn inside(&self, path: &Path) -> Option<PathBuf> {
-        let mounts = self
-            .mounts
+    /// Returns each directory of the container with its place on this host.
+    pub(super) fn places(&self) -> Vec<(PathBuf, PathBuf)> {
+        let layers = self
+            .layers
             .iter()
-            .filter(|(_, host)| path.starts_with(host));
-        let (point, host) = mounts.max_by_key(|(_, host)| host.components().count())?;
-        Some(
-            point
-                .join(path.strip_prefix(host).ok()?)
-                .components()
-                .collect(),
-        )
+            .map(|it| (PathBuf::from("/"), it.clone()));
+        self.mounts.iter().cloned().chain(layers).collect()
     }
 
     /// Returns where a path without symbolic links is.
@@ -174,8 +169,38 @@ pub(super) fn stopped_containers(root: &Path, notes: &mut Vec<String>) -> Vec<La
         .collect()
 }
 
+/// Adds what Docker knows about the container of a running broker.
+pub(super) fn add_running_container(root: &Path, launch: &mut Launch) -> Option<()> {
+    let inside = launch.as_seen_by_broker(&launch.config);
+    let files = launch.container.as_mut()?;
+    let namespace = |pid: u32| root.join(format!("proc/{pid}/ns/mnt")).read_link().ok();
+    let (ours, docker) = (namespace(launch.pid?)?, docker_dir(root));
+    let mut all = expand(&docker, "/containers/*/config.v2.json", &mut Vec::new()).into_iter();
+    let (found, file) = all.find_map(|file| {
+        let found: DockerContainer = serde_json::from_str(&read_text(&file).ok()?).ok()?;
+        (found.state.running && namespace(found.state.pid)? == ours).then_some((found, file))
+    })?;
+    launch.docker_name = Some(found.name.trim_start_matches('/').to_owned());
+    // Docker unmounts the container's root at a stop. The file in the writable layer stays, so the broker is found again.
+    let mut layers = layers_of(root, &docker, &found.driver, file.parent()?.file_name()?)?;
+    layers.truncate(1);
+    let writable = ContainerFiles {
+        mounts: Vec::new(),
+        layers,
+    };
+    let lasting = writable.on_host(&inside);
+    if read_text(&lasting).ok()? == read_text(&launch.config).ok()? {
+        launch.config = lasting;
+        files.layers.extend(writable.layers);
+    }
+    Some(())
+}
+
 /// Returns the directories that hold a container's files, the writable one first. Only some storage drivers keep them as such.
-fn layers_of(docker: &Path, driver: &str, id: &OsStr) -> Option<Vec<PathBuf>> {
+fn layers_of(root: &Path, docker: &Path, driver: &str, id: &OsStr) -> Option<Vec<PathBuf>> {
+    if matches!(driver, "overlayfs" | "native") {
+        return snapshot_dirs(root, docker, driver, id.to_str()?);
+    }
     let mount = docker
         .join("image")
         .join(driver)
@@ -214,7 +239,7 @@ fn stopped_container(root: &Path, docker: &Path, file: &Path) -> Option<Launch> 
     if is_running || !is_kafka {
         return None;
     }
-    let layers = layers_of(docker, &found.driver, file.parent()?.file_name()?)?;
+    let layers = layers_of(root, docker, &found.driver, file.parent()?.file_name()?)?;
     let mounts = found
         .mount_points
         .into_iter()

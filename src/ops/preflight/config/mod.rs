@@ -42,7 +42,7 @@ pub(crate) fn check_config(
     problems: &mut Vec<Problem>,
 ) {
     replace_problems_of_mounts(inspection, problems);
-    protect_nested_log_dirs(problems);
+    protect_nested_log_dirs(inspection, problems);
     problems.extend(kraft_files_in_zookeeper_mode(inspection, facts));
     problems.extend(other_log_dirs_in_use(inspection));
     // With --log-dirs the operator may have left a log dir out on purpose.
@@ -213,7 +213,28 @@ pub(crate) fn refuse_mount_points(dirs: &[PathBuf], flag: &'static str) -> Resul
 
 /// Replaces all problems of a directory that is not the log dir. Their advice and fixes would move or format the broker's data.
 fn replace_problems_of_mounts(inspection: &Inspection, problems: &mut Vec<Problem>) {
-    for (mount, finding) in inspection.broken.iter().filter_map(subfolder_finding) {
+    for error in &inspection.broken {
+        let Some((mount, mut finding)) = subfolder_finding(error) else {
+            continue;
+        };
+        if let SettingsError::LogDirInSubfolder { inside, .. } = error
+            && inspection.launch.is_in_container()
+            && inspection.candidate.has_configured_log_dirs()
+        {
+            let (broker, view) = (&inspection.candidate.broker, inspection.launch.view());
+            let dirs = broker.log_dirs.value.iter().flat_map(|dir| {
+                if *dir == mount {
+                    inside.as_slice()
+                } else {
+                    std::slice::from_ref(dir)
+                }
+            });
+            let file = broker.path.as_ref().map(|it| view.path(it));
+            if broker.log_dirs.value.contains(&mount) {
+                finding.next =
+                    view.config_change((file.as_deref(), None), dirs.map(PathBuf::as_path), None);
+            }
+        }
         problems.retain(|problem| problem.dir.as_ref() != Some(&mount));
         let problem = Problem::new(finding.code, StartupEffect::Exits, "").dir(&mount);
         problems.insert(
@@ -228,7 +249,7 @@ fn replace_problems_of_mounts(inspection: &Inspection, problems: &mut Vec<Proble
 }
 
 /// Changes the advice for an unexpected folder that is a log dir itself, as after someone formatted the mount point.
-fn protect_nested_log_dirs(problems: &mut [Problem]) {
+fn protect_nested_log_dirs(inspection: &Inspection, problems: &mut [Problem]) {
     for problem in problems {
         let (Some(dir), Some(name)) = (&problem.dir, &problem.finding.file) else {
             continue;
@@ -238,8 +259,8 @@ fn protect_nested_log_dirs(problems: &mut [Problem]) {
         {
             problem.finding.next = format!(
                 "{} has a meta.properties of its own and may hold the broker's data. If so, name it as the log dir instead of {}.",
-                inner.display(),
-                dir.display()
+                inspection.launch.as_seen_by_broker(&inner).display(),
+                inspection.launch.as_seen_by_broker(dir).display()
             );
         }
     }

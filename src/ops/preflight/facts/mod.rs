@@ -23,6 +23,7 @@ use crate::ops::preflight::facts::metadata::configured_metadata_dir;
 pub(crate) use crate::ops::preflight::facts::metadata::{WhileRunning, metadata_log_facts};
 use crate::ops::preflight::ports::{controllers, has_role, listeners};
 use crate::ops::preflight::zookeeper::zookeeper_problem;
+use crate::plan::preflight::advise_evacuated_in;
 use crate::plan::preflight::{
     ConfigFacts, ExpectedMount, Grace, HostFacts, Limit, LogDirFacts, MetadataStore,
     PartitionFacts, Problem, StartupEffect, StartupFacts, StartupUser, StopFacts,
@@ -112,13 +113,20 @@ pub(crate) fn startup_facts_of_dirs(
     StartupFacts {
         version: inspection.version.version,
         now: context.now,
-        config: config_facts(
-            broker,
-            metadata_dir,
-            inspection.identity.node_id,
-            is_kraft,
-            ports,
-        ),
+        config: ConfigFacts {
+            // The rules name this file in their advice.
+            file: broker
+                .path
+                .as_ref()
+                .map(|it| inspection.launch.as_seen_by_broker(it)),
+            ..config_facts(
+                broker,
+                metadata_dir,
+                inspection.identity.node_id,
+                is_kraft,
+                ports,
+            )
+        },
         user: user(root, unit, inspection.candidate.pid, &dirs),
         host: HostFacts {
             open_files: open_files(root, unit, inspection.candidate.pid),
@@ -333,6 +341,7 @@ pub fn startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Pr
 pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFacts) -> Vec<Problem> {
     let metadata = metadata_log_facts(inspection, facts, WhileRunning::Skip);
     let mut problems = check_startup_with_metadata(facts, &metadata);
+    advise_evacuated_in(facts, &inspection.launch.view(), &mut problems);
     add_catch_up(inspection, facts, &mut problems);
     problems.extend(metadata::retention_problem(facts));
     problems.extend(zookeeper_problem(inspection));
@@ -341,6 +350,7 @@ pub(crate) fn next_startup_problems(inspection: &Inspection, facts: &StartupFact
     Acceptances::settle(facts, &mut problems);
     super::failing_disk::add_checkpoint_fixes(facts, &mut problems);
     super::failing_disk::summarize(facts, &mut problems);
+    super::container::add_container_advice(inspection, &mut problems);
     let holders = inspection.holders();
     for problem in problems.iter_mut().filter(|it| it.fixes.is_empty()) {
         let name = problem.partition.as_deref().map(DirName::parse);

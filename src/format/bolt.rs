@@ -1,0 +1,90 @@
+//! Reads the buckets of a bbolt database, in which containerd lists its snapshots. Numbers are little-endian.
+//!
+//! ```text
+//! page            id u64, flags u16, count u16, overflow u32, then `count` elements or the meta
+//! meta            magic u32, version u32, page size u32, flags u32, bucket, 2 x u64, transaction u64, FNV-1a of all that u64
+//! branch element  key position u32, key length u32, page u64
+//! leaf element    flags u32, key position u32 (from the element), key length u32, value length u32
+//! bucket          root page u64, sequence u64, and a leaf page if the root is 0
+//! ```
+
+use std::collections::BTreeSet;
+
+const MAGIC: u64 = 0xED0C_DAED;
+/// The length of a page header, of an element and of a bucket.
+const UNIT: usize = 16;
+const BRANCH: usize = 1;
+const LEAF: usize = 2;
+
+/// The bytes of a database.
+#[derive(Debug)]
+pub(crate) struct BoltFile<'a> {
+    bytes: &'a [u8],
+    page_size: usize,
+    /// The bucket that holds all others.
+    pub(crate) root: &'a [u8],
+}
+
+impl<'a> BoltFile<'a> {
+    /// Opens the newest complete transaction.
+    pub(crate) fn open(bytes: &'a [u8]) -> Option<Self> {
+        let page_size = size(bytes, UNIT + 8, 4)?;
+        let metas = [0, page_size].into_iter().filter_map(|at| {
+            let meta = bytes.get(at..)?.get(UNIT..)?;
+            let hash = (meta.get(..56)?.iter()).fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
+                (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3)
+            });
+            (number(meta, 0, 4)? == MAGIC && number(meta, 56, 8)? == hash).then_some(meta)
+        });
+        let root = metas.max_by_key(|it| number(it, 48, 8))?.get(16..32)?;
+        Some(Self {
+            bytes,
+            page_size,
+            root,
+        })
+    }
+
+    /// Returns the keys and values of `bucket`, or `None` if it is damaged. A value can be a bucket.
+    pub(crate) fn entries(&self, bucket: &'a [u8]) -> Option<Vec<(&'a [u8], &'a [u8])>> {
+        let mut seen = BTreeSet::new();
+        let mut page_at = |id: usize| {
+            let page = self.bytes.get(id.checked_mul(self.page_size)?..)?;
+            seen.insert(id).then_some(page)
+        };
+        let mut pages = vec![match size(bucket, 0, 8)? {
+            0 => bucket.get(UNIT..)?,
+            id => page_at(id)?,
+        }];
+        let mut entries = Vec::new();
+        while let Some(page) = pages.pop() {
+            for index in 1..=size(page, 10, 2)? {
+                let element = page.get(index * UNIT..)?;
+                match size(page, 8, 2)? {
+                    BRANCH => pages.push(page_at(size(element, 8, 8)?)?),
+                    LEAF if entries.len() < self.bytes.len() / UNIT => {
+                        let data = element.get(size(element, 4, 4)?..)?;
+                        let (key, rest) = data.split_at_checked(size(element, 8, 4)?)?;
+                        entries.push((key, rest.get(..size(element, 12, 4)?)?));
+                    }
+                    _ => return None,
+                }
+            }
+        }
+        Some(entries)
+    }
+
+    /// Returns the value of `key` in `bucket`.
+    pub(crate) fn get(&self, bucket: &'a [u8], key: &str) -> Option<&'a [u8]> {
+        let mut entries = self.entries(bucket)?.into_iter();
+        Some(entries.find(|it| it.0 == key.as_bytes())?.1)
+    }
+}
+
+fn number(bytes: &[u8], at: usize, len: usize) -> Option<u64> {
+    let digits = bytes.get(at..at + len)?.iter().rev();
+    Some(digits.fold(0, |sum, byte| (sum << 8) | u64::from(*byte)))
+}
+
+fn size(bytes: &[u8], at: usize, len: usize) -> Option<usize> {
+    usize::try_from(number(bytes, at, len)?).ok()
+}

@@ -1,0 +1,38 @@
+//! Reads entries of systemd's journal with their fields.
+
+use std::process::{Command, Stdio};
+
+use serde_json::Value;
+
+use crate::terms::Timestamp;
+
+/// The id of systemd's message that a unit is starting.
+pub(crate) const STARTING_ID: &str = "7d4958e842da4a758f6c1cdc7b36dcc5";
+/// The id of systemd's message that a unit has started.
+pub(crate) const STARTED_ID: &str = "39f53479d3a045ac8e11786248231fbf";
+
+/// Returns the last entries that `filters` select, oldest first. There are none if the journal cannot be read.
+pub(crate) fn entries(filters: &[&str]) -> Vec<Value> {
+    let output = Command::new("journalctl")
+        .args(["--no-pager", "--quiet", "--output=json", "--lines=300"])
+        .args(filters)
+        .stdin(Stdio::null())
+        .stderr(Stdio::null())
+        .output();
+    let text = output.map(|it| it.stdout).unwrap_or_default();
+    let lines = text.split(|byte| *byte == b'\n');
+    lines
+        .filter_map(|it| serde_json::from_slice(it).ok())
+        .collect()
+}
+
+pub(crate) fn field<'a>(entry: &'a Value, name: &str) -> &'a str {
+    entry.get(name).and_then(Value::as_str).unwrap_or_default()
+}
+
+/// Returns when the entry was sent, or else when the journal received it.
+pub(crate) fn time(entry: &Value) -> Option<Timestamp> {
+    let names = ["_SOURCE_REALTIME_TIMESTAMP", "__REALTIME_TIMESTAMP"];
+    let microseconds: i64 = names.iter().find_map(|it| field(entry, it).parse().ok())?;
+    Some(Timestamp(microseconds / 1000))
+}

@@ -1,0 +1,40 @@
+//! Completes the advice for a broker in a container, whose settings do not use this host's paths.
+
+use crate::log::FindingCode;
+use crate::ops::broker::Inspection;
+use crate::plan::preflight::Problem;
+
+/// Adds to each step about the configuration what the container calls the log dir, and where its settings come from.
+pub(super) fn add_container_advice(inspection: &Inspection, problems: &mut [Problem]) {
+    let launch = &inspection.launch;
+    if !launch.is_in_container() {
+        return;
+    }
+    for problem in problems
+        .iter_mut()
+        .filter(|it| it.fixes.is_empty() && !it.finding.next.is_empty())
+    {
+        let inside = problem
+            .dir
+            .as_ref()
+            .map(|dir| launch.as_seen_by_broker(dir));
+        let advice = match (problem.finding.code, inside) {
+            (
+                FindingCode::LogDir | FindingCode::MetaProperties | FindingCode::IdentityMismatch,
+                Some(dir),
+            ) => {
+                format!(
+                    "In the container, this log dir is {}. Kafka's settings and tools need its paths. ",
+                    dir.display()
+                )
+            }
+            (FindingCode::ConfigInvalid, _) if launch.settings_prefix().is_some() => format!(
+                "The container writes this file at each start, so make the change in its KAFKA_ variables.{} ",
+                launch.view().recreation_warning(&inspection.log_dirs),
+            ),
+            _ => continue,
+        };
+        // A step can end with a command, which must stay last.
+        problem.finding.next.insert_str(0, &advice);
+    }
+}
