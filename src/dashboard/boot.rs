@@ -1,5 +1,6 @@
 //! Watches the broker's startup and shutdown in threads, and sends their progress to the dashboard.
 
+use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,9 +12,11 @@ use super::clock::now;
 use super::inspect::Message;
 use crate::app::state::lifecycle::{Lifecycle, Phase};
 use crate::app::{AppEvent, Event, Level};
+use crate::observe::server_log::BootPhase;
 use crate::observe::{BootReport, ProcessIdentity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
+use crate::ops::check::{Bans, StartupChecker};
 use crate::ops::startup::background::{BackgroundWatch, broker_process, launched_at};
 use crate::ops::startup::lifecycle::ShutdownWatch;
 
@@ -32,6 +35,7 @@ impl BootObserver {
     pub(super) fn start(
         context: &Arc<Context>,
         inspection: &Arc<Inspection>,
+        bans: Option<Bans>,
         messages: &UnboundedSender<Message>,
     ) -> Option<Self> {
         let process = broker_process(inspection.presence.pid())?;
@@ -55,12 +59,23 @@ impl BootObserver {
         std::thread::spawn(move || {
             // The receiver is dropped when the dashboard ends.
             let send = |event: Event| drop(messages.send(Message::of(event)));
+            let checks = messages.clone();
+            let checker = Cell::new(launched_at(&inspection, process).map(|_| {
+                StartupChecker::start(&context, &inspection, bans, move |it| {
+                    drop(checks.send(Message::of(AppEvent::StartupChecked(it))))
+                })
+            }));
             let watch = BackgroundWatch {
                 context: &context,
                 inspection: &inspection.unshared(),
                 process,
                 stop: &stop,
-                emit: &|report: &BootReport| send(Event::Boot(Box::new(report.clone()))),
+                emit: &|report: &BootReport| {
+                    if report.phase > BootPhase::Loading {
+                        checker.set(None);
+                    }
+                    send(Event::Boot(Box::new(report.clone())));
+                },
             };
             if let Err(error) = watch.run() {
                 let text = format!("Cannot read the broker's server log: {error}");

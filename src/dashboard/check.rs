@@ -18,7 +18,7 @@ use crate::app::state::advice::Advice;
 use crate::engine::{DraftPlan, EngineError, PlanHandle};
 use crate::log::Finding;
 use crate::ops::broker::{Inspection, presence_of};
-use crate::ops::check::{CheckObserver, Checked, Depth, HostFacts, check};
+use crate::ops::check::{Bans, CheckObserver, Checked, Depth, HostFacts, check};
 use crate::ops::offline::prepare::Observer;
 use crate::ops::preflight::Ports;
 use crate::ops::preflight::facts::startup_facts_of_dirs;
@@ -52,6 +52,7 @@ pub(super) struct Reported {
     pub(super) advice: Option<Arc<Advice>>,
     pub(super) offered: Option<Box<Offered>>,
     pub(super) plan: Option<Arc<RecoveryPlan>>,
+    pub(super) bans: Option<Bans>,
 }
 
 /// The handle of the thread. Dropping it cancels the check.
@@ -227,6 +228,7 @@ impl CheckObserver for CheckWorker {
             advice: advice(&self.inspection, checked).map(Arc::new),
             offered: next.and_then(|it| Offered::of(it, checked.step.clone())),
             plan: checked.plan.clone(),
+            bans: checked.bans.clone(),
         }));
         Ok(())
     }

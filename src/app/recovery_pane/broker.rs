@@ -77,7 +77,14 @@ fn risks(state: &State, boot: &Boot) -> Vec<Note> {
         notes.push(Note::new("Danger", text).with(urgency));
         notes.push(Note::new("Fix", format!("Raise {}.", kill.raise)));
     }
-    notes.extend(forecast.advice.map(|it| Note::new("Advice", sentence(&it))));
+    let check = state.shown().logs.startup_check();
+    let is_allowed = check.is_none_or(|it| it.hazard_at(&boot.report).is_none());
+    notes.extend(
+        forecast
+            .advice
+            .filter(|_| is_allowed)
+            .map(|it| Note::new("Advice", sentence(&it))),
+    );
     let looping = forecast
         .crash_loop
         .map(|it| Note::new("Startups", sentence(&it)));

@@ -16,6 +16,7 @@ use crate::dashboard::clock::now;
 use crate::dashboard::inspect::{Purpose, with_current_time};
 use crate::log::{FindingCode, Severity};
 use crate::ops::broker::Inspection;
+use crate::ops::check::Bans;
 use crate::ops::preflight::Ports;
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::Problem;
@@ -40,6 +41,8 @@ pub(in crate::dashboard) struct AutoCheck {
     listed_problems: Option<Vec<Problem>>,
     /// The result of the last scan, until the host may have changed.
     pub(super) scanned: Option<Arc<RecoveryPlan>>,
+    /// What that scan held against a start. It outlasts the scan, for the check of a startup.
+    pub(super) bans: Option<Bans>,
     /// The next step that the screen names.
     pub(super) advised: Option<Box<Offered>>,
     /// The request that is planned when the check has ended.
@@ -144,6 +147,7 @@ impl Dashboard {
         self.check.advised = reported.offered;
         self.update(AppEvent::Report(reported.report, reported.advice));
         if let Some(plan) = scan {
+            self.check.bans = reported.bans;
             self.check.scanned = Some(Arc::clone(&plan));
             self.update(Event::Check(CheckEvent::Scanned(plan)));
         }

@@ -13,9 +13,13 @@ use crate::dashboard::inspect::{Message, Purpose, inspect, poll_presence};
 use crate::dashboard::work::WatchedJob;
 use crate::engine::JobId;
 use crate::ops::broker::{Inspection, Presence};
+use crate::present::start_verdict::StartVerdict;
 
 /// The time between two checks of whether the broker is running.
 const PRESENCE_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The same while a start is forbidden. Such a startup does harm within seconds.
+const GUARD_INTERVAL: Duration = Duration::from_millis(700);
 
 /// The inspections of the broker. Only the newest one counts, because an older one may have seen older files.
 #[derive(Debug, Default)]
@@ -120,7 +124,12 @@ impl Dashboard {
         }
         let pid = inspection.presence.pid();
         if self.boot.as_ref().is_none_or(|boot| !boot.watches(pid)) {
-            self.boot = BootObserver::start(&self.context, &inspection, &self.messages);
+            self.boot = BootObserver::start(
+                &self.context,
+                &inspection,
+                self.check.bans.clone(),
+                &self.messages,
+            );
         }
         self.inspection = Some(inspection);
         self.forget_space();
@@ -163,7 +172,19 @@ impl Dashboard {
 
     /// Starts a poll if one is due. A running job holds the locks, and would be mistaken for a broker.
     pub(super) fn poll_presence(&mut self) {
-        if self.polled_at.elapsed() >= PRESENCE_INTERVAL
+        let verdict = self
+            .state
+            .world
+            .logs
+            .report()
+            .map(|it| it.assessment.verdict);
+        let is_forbidden = self.is_broker_down() && verdict == Some(StartVerdict::DoNotStart);
+        let interval = if is_forbidden {
+            GUARD_INTERVAL
+        } else {
+            PRESENCE_INTERVAL
+        };
+        if self.polled_at.elapsed() >= interval
             && !self.is_job_running()
             && self.changes.modified.is_some()
             && let Some(candidate) = self.candidates.get(self.chosen)

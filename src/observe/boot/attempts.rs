@@ -42,6 +42,15 @@ pub(super) fn failed_before(boots: &Boots, present: &Boot) -> Vec<Attempt> {
 }
 
 impl History {
+    /// Adds the limits of a stopped broker's `unit` to its failed startups.
+    pub(crate) fn of_stopped(failed: Vec<Attempt>, unit: Option<&str>) -> Self {
+        let supervision = supervision_by(Path::new("/"), unit);
+        Self {
+            failed,
+            supervision,
+        }
+    }
+
     /// Reads the history of a `unit` whose broker is down. `root` is `/`, except in tests.
     pub fn of_unit(root: &Path, unit: &str) -> Self {
         let mut supervision = supervision_by(root, Some(unit));
@@ -92,6 +101,11 @@ fn failed_of<'a>(over: impl Iterator<Item = &'a Boot>) -> Vec<Attempt> {
 }
 
 impl Attempt {
+    /// Returns the failed startups at the end of a stopped broker's log, oldest first.
+    pub(crate) fn last_of(boots: &Boots) -> Vec<Self> {
+        failed_of(boots.all().iter())
+    }
+
     /// Returns whether a signal or a kill ended the startup.
     pub fn was_killed(&self) -> bool {
         matches!(self.end, BootEnd::Killed | BootEnd::Stopped { .. })

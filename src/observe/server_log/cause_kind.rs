@@ -24,7 +24,7 @@ pub(crate) enum CauseKind {
 }
 
 /// Parts of errors, each with its kind. The first match is used.
-const KINDS: [(&str, CauseKind); 32] = [
+const KINDS: [(&str, CauseKind); 33] = [
     ("Map failed", CauseKind::MapCount),
     ("Too many open files", CauseKind::OpenFiles),
     ("Direct buffer memory", CauseKind::Other),
@@ -34,6 +34,8 @@ const KINDS: [(&str, CauseKind); 32] = [
     ("OutOfMemoryError", CauseKind::Heap),
     ("Input/output error", CauseKind::Other),
     ("No space left on device", CauseKind::Volume),
+    // A write to a mapped index found no free block.
+    ("unsafe memory access", CauseKind::Volume),
     // The broker's unit or container can have a read-only view of a volume that krescue can write.
     ("Read-only file system", CauseKind::Other),
     ("keystore", CauseKind::Config),

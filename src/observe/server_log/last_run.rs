@@ -9,6 +9,7 @@ use super::boot::{Boot, BootEnd, BootPhase, Boots};
 use super::line::LineTime;
 use super::reader::LogReader;
 use super::rotated;
+use crate::observe::Attempt;
 use crate::terms::{Timestamp, limits};
 
 /// The number of lines that are read from the end of a journal.
@@ -39,6 +40,8 @@ pub(crate) struct LastRun {
     pub(crate) written_at: Timestamp,
     /// The number of startups in a row that did not finish, this one included. It is 0 if the broker was up.
     pub(crate) failed_startups: u64,
+    /// Those startups, as far as the log shows them, oldest first.
+    pub(crate) failed: Vec<Attempt>,
     /// The log dirs that the newest startup with any names, as the broker sees them.
     pub(crate) log_dirs: Vec<String>,
 }
@@ -103,6 +106,7 @@ impl LastRun {
             at: to_utc(time.unwrap_or(last))?,
             written_at: written_at.or_else(|| to_utc(last))?,
             failed_startups: failed.count() as u64,
+            failed: Attempt::last_of(&boots),
             log_dirs: named.map_or_else(Vec::new, |boot| {
                 boot.dirs.iter().map(|dir| dir.path.clone()).collect()
             }),

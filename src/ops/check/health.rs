@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::HostFacts;
 use crate::engine::LiveStore;
-use crate::observe::{CatchUp, ProcessIdentity};
+use crate::observe::{CatchUp, History, ProcessIdentity};
 use crate::ops::broker::Inspection;
 use crate::ops::cleanup::OFFLINE_RULE;
 use crate::ops::clock;
@@ -13,14 +13,19 @@ use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::StartupProbe;
 use crate::plan::preflight::LogDirFacts;
 use crate::plan::volumes::DirState;
-use crate::present::health::{Activity, DirHealth, Health, HealthFacts};
+use crate::present::health::startup::StartupCheck;
+use crate::present::health::{Activity, DirHealth, Health, HealthFacts, Startup};
 use crate::present::host_report::HostReport;
 use crate::present::start_verdict::known_damage;
-use crate::present::startup::crash_loop::forecast_report;
 use crate::present::text::age;
 use crate::terms::Timestamp;
 
-pub(super) fn health(host: &HostFacts<'_>, report: &HostReport, probe: &StartupProbe) -> Health {
+pub(super) fn health(
+    host: &HostFacts<'_>,
+    report: &HostReport,
+    probe: &StartupProbe,
+    check: Option<&StartupCheck>,
+) -> Health {
     let (inspection, presence) = (host.inspection, &host.inspection.presence);
     let state_dir = host.context.settings.state_dir.iter();
     let cluster_id = inspection.identity.cluster_id.as_deref();
@@ -34,7 +39,9 @@ pub(super) fn health(host: &HostFacts<'_>, report: &HostReport, probe: &StartupP
                 it.plan.description(),
             )
         });
+    let no_history = History::default();
     let mut facts = HealthFacts {
+        check,
         dirs: host.startup.dirs.iter().map(|it| dir(it, report)).collect(),
         emergency_settings: settings.collect(),
         damage: known_damage(&report.problems),
@@ -47,9 +54,16 @@ pub(super) fn health(host: &HostFacts<'_>, report: &HostReport, probe: &StartupP
     } else if shutdown.is_some_and(|mut it| it.poll()) {
         facts.activity = Activity::Stopping;
     } else if let StartupProbe::Starting(startup) = probe {
-        let forecast = forecast_report(startup, &startup.history.clone().unwrap_or_default(), None);
-        facts.activity = Activity::Starting(startup, forecast.into(), jiff::tz::TimeZone::system());
+        facts.activity = Activity::Starting(Startup {
+            report: startup,
+            history: startup.history.as_ref().unwrap_or(&no_history),
+            zone: jiff::tz::TimeZone::system(),
+        });
         facts.startup_losses = startup.troubles.iter().filter(|it| it.is_loss()).count() as u64;
+    } else if matches!(probe, StartupProbe::Unknown)
+        && check.is_some_and(|it| !it.hazards.is_empty())
+    {
+        facts.activity = Activity::Launching;
     } else if probe.is_starting() == Some(false) && report.full_dir().is_none() {
         // A node that is only a controller never registers.
         facts.catch_up = catch_up(inspection).filter(|it| it.fenced.is_some());

@@ -3,16 +3,16 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use super::last_stop::problems_and_last_stop;
 use super::setup::{NoLog, PROC, list_log_dirs, open_server_log};
 use crate::observe::server_log::LogSource;
 use crate::observe::{ProcessIdentity, log_file_of};
 use crate::ops::broker::facts::{broker_facts, listed_facts};
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning, presence_of};
-use crate::ops::preflight::{Ports, startup_facts};
+use crate::ops::check::{HostFacts, check_rules};
+use crate::ops::preflight::Ports;
 use crate::ops::{Context, OpError, clock};
+use crate::present::host_report::HostReport;
 use crate::present::recording::Fact;
-use crate::present::startup::last_stop::LastStop;
 
 /// A broker of this host.
 #[derive(Debug)]
@@ -50,11 +50,14 @@ impl Broker {
         }
     }
 
-    /// Returns why the broker stopped, if it is stopped.
-    pub(super) fn last_stop(&self, context: &Context) -> Option<LastStop> {
+    /// Runs the preflight rules, if the broker is stopped.
+    pub(super) fn check_if_stopped(&self, context: &Context) -> Option<HostReport> {
         let inspection = Some(&self.inspection).filter(|it| it.presence.is_down())?;
-        let facts = startup_facts(context, inspection, Ports::Look);
-        problems_and_last_stop(context, inspection, &facts).1
+        Some(check_rules(&HostFacts::read(
+            context,
+            inspection,
+            Ports::Look,
+        )))
     }
 
     /// Returns the facts that a recording starts with.

@@ -36,22 +36,37 @@ impl StartupProbe {
     }
 }
 
-/// Samples the startup of the running broker. `plan` provides the names and sizes of its segments.
-pub(crate) fn probe_startup(inspection: &Inspection, plan: &RecoveryPlan) -> StartupProbe {
+/// Returns the broker's process while it has not opened a client port, and else what is known without a sample.
+pub(crate) fn starting_process(inspection: &Inspection) -> Result<ProcessIdentity, StartupProbe> {
     let proc = Path::new(PROC);
     let pid = match &inspection.presence {
-        Presence::Down => return StartupProbe::NotStarting,
+        Presence::Down => return Err(StartupProbe::NotStarting),
         presence => presence.pid().filter(|pid| is_broker(proc, *pid)),
     };
     let ports = client_ports(&inspection.candidate.broker);
     let process = pid.and_then(|pid| ProcessIdentity::of(proc, pid));
-    let Some(process) = process.filter(|_| !ports.is_empty()) else {
-        return StartupProbe::Unknown;
-    };
+    let process = process
+        .filter(|_| !ports.is_empty())
+        .ok_or(StartupProbe::Unknown)?;
     // Do not read the server log of a broker that is up, because it may be long.
     if is_listening(proc, process.pid, &ports) {
-        return StartupProbe::NotStarting;
+        return Err(StartupProbe::NotStarting);
     }
+    Ok(process)
+}
+
+/// Samples the startup of the running broker. `plan` provides the names and sizes of its segments. A startup that
+/// `is_forbidden` gets one poll, because its rate does not matter.
+pub(crate) fn probe_startup(
+    inspection: &Inspection,
+    plan: &RecoveryPlan,
+    is_forbidden: bool,
+) -> StartupProbe {
+    let process = match starting_process(inspection) {
+        Ok(process) => process,
+        Err(known) => return known,
+    };
+    let ports = client_ports(&inspection.candidate.broker);
     let Ok(mut watch) = start_watch(WatchSetup {
         process: Some(process),
         log: open_server_log(process),
@@ -80,6 +95,9 @@ pub(crate) fn probe_startup(inspection: &Inspection, plan: &RecoveryPlan) -> Sta
             new.troubles.splice(0..0, old.troubles.drain(..));
         }
         last = report.or(last);
+        if is_forbidden {
+            break;
+        }
     }
     last.map_or(StartupProbe::Unknown, |report| {
         StartupProbe::Starting(Box::new(report))

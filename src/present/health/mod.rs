@@ -2,16 +2,21 @@
 
 pub(crate) mod cluster;
 mod rules;
+pub(crate) mod startup;
 
 use jiff::tz::TimeZone;
 
 use self::cluster::ClusterHealth;
+use self::startup::StartupCheck;
 use super::start_verdict::StartVerdict;
-use super::startup::crash_loop::Forecast;
+
 use super::text::capitalized;
 use super::urgency::Urgency;
-use crate::observe::{BootReport, CatchUp};
+use crate::observe::{BootReport, CatchUp, History};
 use crate::plan::volumes::DirState;
+
+/// The `next_code` of the step that stops a startup, or a supervisor's restarts.
+pub(crate) const STOP_BROKER: &str = "stop_broker";
 
 /// The verdicts on a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,12 +98,20 @@ impl Label {
 pub(crate) enum Activity<'a> {
     /// The JVM has shown nothing of its startup yet.
     Launching,
-    Starting(&'a BootReport, Box<Forecast>, TimeZone),
+    Starting(Startup<'a>),
     #[default]
     Serving,
     Stopping,
     /// A job of the krescue with this process id changes the log dirs.
     OtherKrescue(u32),
+}
+
+/// The progress of a startup, and the failed ones before it.
+#[derive(Debug)]
+pub(crate) struct Startup<'a> {
+    pub(crate) report: &'a BootReport,
+    pub(crate) history: &'a History,
+    pub(crate) zone: TimeZone,
 }
 
 /// What the cluster says about the replicas.
@@ -128,6 +141,7 @@ pub(crate) struct DirHealth {
 #[derive(Debug, Default)]
 pub(crate) struct HealthFacts<'a> {
     pub(crate) activity: Activity<'a>,
+    pub(crate) check: Option<&'a StartupCheck>,
     /// How many data losses Kafka reported in this startup.
     pub(crate) startup_losses: u64,
     pub(crate) dirs: Vec<DirHealth>,
@@ -154,8 +168,10 @@ pub(crate) enum HealthStep {
     /// Why to look at the replicas, and what to do then.
     Replicas(String, String),
     FollowStartup,
-    /// The words that come before the offline recovery.
-    RecoverOffline(String),
+    /// The words that stop a forbidden startup.
+    StopNow(String),
+    /// A stop, with this command of the service, and then the offline recovery.
+    RecoverOffline(Option<String>),
     Balance,
     OtherFiles,
     LowerRetention,
@@ -167,16 +183,29 @@ pub(crate) enum HealthStep {
 }
 
 impl HealthStep {
+    /// Returns the `next_code` of a step that ends a startup. Such a step comes before any other.
+    pub(crate) fn stop_code(&self) -> Option<&'static str> {
+        matches!(self, Self::StopNow(_) | Self::RecoverOffline(_)).then_some(STOP_BROKER)
+    }
+
     /// Words the step for a command. `krescue` is the program with the options that name this broker.
     pub(crate) fn text(&self, krescue: &str) -> Option<String> {
         let (what, command) = match self {
             // The list of problems or of unfinished work has the step.
             Self::Nothing | Self::RestoreSetting | Self::SeeDamage => return None,
-            Self::Plain(text) | Self::Replicas(_, text) => return Some(capitalized(text)),
-            Self::FollowStartup | Self::SeeLosses => ("Follow the startup", "watch"),
-            Self::RecoverOffline(first) => {
-                let first = capitalized(first);
-                return Some(format!("{first} recover it offline: {krescue} recover"));
+            Self::Plain(text) | Self::StopNow(text) | Self::Replicas(_, text) => {
+                return Some(capitalized(text));
+            }
+            Self::FollowStartup => ("Wait, and follow the startup", "watch"),
+            Self::SeeLosses => ("Follow the startup", "watch"),
+            Self::RecoverOffline(stop) => {
+                let stop = stop.as_ref().map_or_else(
+                    || " and whatever restarts it".to_owned(),
+                    |it| format!(" ({it})"),
+                );
+                return Some(format!(
+                    "Stop the broker{stop}, then recover it offline: {krescue} recover --hand-over clean"
+                ));
             }
             Self::LowerRetention => ("Enlarge the volume, or lower retention", "retention"),
             Self::RepairDisk(_) => ("Repair or replace the disk. See the cause", "volumes"),

@@ -1,11 +1,12 @@
 //! Decides the verdict on a starting or running broker.
 
 use super::cluster::{ClusterHealth, Membership, partitions_are};
-use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label};
+use super::startup::{is_overcome, may_recover, stop_now};
+use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label, Startup};
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::DirState;
-use crate::present::startup::crash_loop::without_label;
+use crate::present::startup::crash_loop::{forecast_report, recovery_killer, without_label};
 use crate::present::text::{
     bytes, clock, count, duration, first_sentence, percent, plural, progress, sentence,
 };
@@ -27,7 +28,9 @@ type Rule = fn(&HealthFacts<'_>) -> Option<Health>;
 
 /// The rules, worst first. The first that applies gives the verdict.
 const RULES: &[(Area, Rule)] = &[
-    (Area::Process, doomed_startup),
+    (Area::Process, forbidden_startup),
+    (Area::Process, doomed_recovery),
+    (Area::Process, after_failures),
     (Area::Process, not_serving),
     (Area::Space, full_volume),
     (Area::Disk, failed_volume),
@@ -93,27 +96,78 @@ fn see_replicas(then: &str) -> HealthStep {
     HealthStep::Replicas("to see the replicas.".to_owned(), then.to_owned())
 }
 
-fn doomed_startup(facts: &HealthFacts<'_>) -> Option<Health> {
-    let Activity::Starting(report, forecast, zone) = &facts.activity else {
-        return None;
-    };
-    if let Some(text) = &forecast.crash_loop {
-        let (reason, first) = (sentence(without_label(text)), "stop the broker, then");
-        let step = HealthStep::RecoverOffline(first.to_owned());
-        return Some(verdict(Label::CrashLoop, reason, step));
-    }
-    let kill = forecast.killed.as_ref()?;
-    let (at, now) = (clock(kill.at, zone), activity(report));
-    let reason = format!("The broker will be killed at {at} by {}. {now}", kill.who);
-    let step =
-        HealthStep::RecoverOffline(format!("raise {}, or stop the broker, then", kill.raise));
+fn forbidden_startup(facts: &HealthFacts<'_>) -> Option<Health> {
+    let check = facts.check?;
+    let reason = format!(
+        "This startup is not safe. {}",
+        check.hazard(&facts.activity)?.reason
+    );
+    let step = HealthStep::StopNow(stop_now(check.stop_command.as_deref(), check.pid));
     Some(danger(Label::Starting, reason, step))
 }
 
+/// A timeout or a probe ends the recovery before it is done. Each startup begins it again.
+fn doomed_recovery(facts: &HealthFacts<'_>) -> Option<Health> {
+    let Activity::Starting(Startup {
+        report,
+        history,
+        zone,
+    }) = &facts.activity
+    else {
+        return None;
+    };
+    let forecast =
+        may_recover(report, facts.check).then(|| forecast_report(report, history, None))?;
+    let (label, reason) = match (forecast.killed, forecast.crash_loop) {
+        (Some(_), Some(text)) => (Label::CrashLoop, sentence(without_label(&text))),
+        (Some(kill), None) => {
+            let (at, now) = (clock(kill.at, zone), activity(report));
+            (
+                Label::Starting,
+                format!("The broker will be killed at {at} by {}. {now}", kill.who),
+            )
+        }
+        // The end of this startup is unknown, and its limit is still ahead.
+        (None, _) => (
+            Label::CrashLoop,
+            forecast.limit.and(recovery_killer(history))?,
+        ),
+    };
+    let stop = facts.check.and_then(|it| it.stop_command.clone());
+    Some(danger(label, reason, HealthStep::RecoverOffline(stop)))
+}
+
+/// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.
+fn after_failures(facts: &HealthFacts<'_>) -> Option<Health> {
+    let Activity::Starting(Startup {
+        report, history, ..
+    }) = &facts.activity
+    else {
+        return None;
+    };
+    let text = forecast_report(report, history, None).crash_loop?;
+    let mut latest = history.failed.iter().rev().take(2);
+    let (label, reason) = if latest.all(|it| is_overcome(it, report, facts.check)) {
+        let (now, failed) = (activity(report), history.failed.len());
+        (
+            Label::Starting,
+            format!("{now} The cause of the {failed} failed startups before it is gone."),
+        )
+    } else {
+        let text = sentence(without_label(&text));
+        (Label::CrashLoop, format!("{text} This one may succeed."))
+    };
+    Some(verdict(label, reason, HealthStep::FollowStartup))
+}
+
 fn not_serving(facts: &HealthFacts<'_>) -> Option<Health> {
-    let (label, reason, step) = match facts.activity {
+    let (label, reason, step) = match &facts.activity {
         Activity::Serving => return None,
-        Activity::Starting(it, ..) => (Label::Starting, activity(it), HealthStep::FollowStartup),
+        Activity::Starting(it) => (
+            Label::Starting,
+            activity(it.report),
+            HealthStep::FollowStartup,
+        ),
         Activity::Launching => {
             let reason = "The JVM is running. Kafka has not begun to load its partitions.";
             (Label::Starting, reason.into(), HealthStep::FollowStartup)

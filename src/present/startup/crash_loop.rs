@@ -15,6 +15,8 @@ const MARGIN: u64 = 2;
 const RESTART_S: u64 = 60;
 /// Startups whose durations differ by at most this percentage were killed by the same limit.
 const TOLERANCE_PERCENT: i64 = 25;
+/// The ms that a JVM may take to log its first line.
+const JVM_START_MS: u64 = 10_000;
 /// What to raise if the kernel kills the broker.
 const MORE_MEMORY: &str =
     "the memory limit (MemoryMax=, resources.limits.memory), or lower the heap (KAFKA_HEAP_OPTS)";
@@ -148,7 +150,35 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
     let age = prospect.now.0.saturating_sub(began.0);
     let needs = u64::try_from(age.saturating_add(prospect.left?.likely_ms)).ok()?;
     let limit = limit(prospect.history, 2).filter(|(ms, ..)| *ms < needs)?;
-    Some(kill_by(limit, began, needs))
+    // A startup that has outlived the earlier ones shows that their limit was raised.
+    let is_ahead = matches!(limit.2, Setting::Unit(..))
+        || killed_recoveries(prospect.history).is_some_and(|it| {
+            age.saturating_mul(100) <= it.saturating_mul(100 + TOLERANCE_PERCENT)
+        });
+    is_ahead.then(|| kill_by(limit, began, needs))
+}
+
+/// Returns the most ms that the last startups can have lived, if both were killed while they loaded partitions.
+fn killed_recoveries(history: &History) -> Option<i64> {
+    let [first, last] = history.failed.last_chunk()?;
+    let was_loading = |it: &Attempt| it.was_killed() && it.logs.0 < it.logs.1;
+    match last.end {
+        _ if !was_loading(first) || !was_loading(last) => None,
+        BootEnd::Stopped { .. } => last.lasted_ms,
+        // SIGKILL leaves no line in the log.
+        _ => Some(last.began?.0.saturating_sub(first.began?.0)),
+    }
+}
+
+/// Names what keeps killing the log recovery, in full sentences.
+pub(crate) fn recovery_killer(history: &History) -> Option<String> {
+    let lived = u64::try_from(killed_recoveries(history)?).ok()?;
+    // A limit that is much longer has been raised since, or did not end them.
+    let (_, who, _) =
+        limit(history, 2).filter(|(ms, ..)| *ms > 0 && *ms <= lived + lived / 4 + JVM_START_MS)?;
+    Some(format!(
+        "Log recovery keeps being killed by {who}. Each startup begins it again."
+    ))
 }
 
 /// Returns the next limit of a startup whose end is unknown. One earlier startup is enough, because a pod keeps no more.
@@ -221,12 +251,15 @@ fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
         return Some((ms, who, Setting::Unit(&unit.name, key)));
     }
     let ends = history.failed.iter().filter(|attempt| attempt.was_killed());
-    let ages: Vec<i64> = ends.filter_map(|attempt| attempt.lasted_ms).collect();
-    let (least, most) = (*ages.iter().min()?, *ages.iter().max()?);
-    let alike = ages.len() >= at_least && (most - least) * 100 <= most * TOLERANCE_PERCENT;
-    if !alike {
+    let mut ages: Vec<i64> = ends.filter_map(|attempt| attempt.lasted_ms).rev().collect();
+    let (newest, killed) = (*ages.first()?, ages.len());
+    // Older startups may have ended for another reason.
+    let differs = |it: &i64| (it - newest).abs() * 100 > newest.max(*it) * TOLERANCE_PERCENT;
+    ages.truncate(ages.iter().position(differs).unwrap_or(killed));
+    if ages.len() < at_least.max(killed.min(2)) {
         return None;
     }
+    let most = *ages.iter().max()?;
     let ms = u64::try_from(most).ok()?;
     let age = text::duration(ms / 1000);
     let (who, setting) = if lacks_memory(history) {
@@ -234,7 +267,7 @@ fn limit(history: &History, at_least: usize) -> Option<Limit<'_>> {
     } else if supervision.in_pod {
         ("a probe, which", Setting::Probe)
     } else {
-        ("an unknown limit, which", Setting::Unknown)
+        ("a probe or a timeout, which", Setting::Unknown)
     };
     let startups = match ages.len() {
         1 => "startup".to_owned(),
@@ -371,12 +404,12 @@ fn faster_option(prospect: &ForecastInput<'_>, kill: Option<&Kill>) -> Option<St
     let stop = "Stopping discards all progress";
     if kill.is_some() {
         return Some(format!(
-            "this startup will not finish: raise the limit, or stop the broker, run krescue recover and start it again ({offline_text} in total)"
+            "this startup will not finish: raise the limit, or stop the broker, run krescue recover --hand-over clean and start it again ({offline_text} in total)"
         ));
     }
     Some(match offline {
         Some(offline) if offline < left => format!(
-            "recovering offline is faster: {offline_text} instead of {}. Stop the broker, run krescue recover and start it again. {stop}",
+            "recovering offline is faster: {offline_text} instead of {}. Stop the broker, run krescue recover --hand-over clean and start it again. {stop}",
             text::duration(left)
         ),
         _ => format!(

@@ -20,6 +20,7 @@ mod refusals;
 mod segments;
 mod shapes;
 mod space_text;
+pub(crate) mod startup_advice;
 pub(crate) mod stopping;
 mod stored_flags;
 mod truncating;

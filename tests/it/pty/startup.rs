@@ -1,6 +1,11 @@
 //! A broker that starts.
 
 use super::*;
+use crate::cli::startup_advice::{DISK_FULL, full_host, log_startups, start};
+use crate::support::volumes::remount_tmpfs;
+
+/// The release that wrote the log dirs. An older one could not start on them.
+const VERSION: [&str; 2] = ["--kafka-version", "4.4.0"];
 
 #[test]
 fn a_dashboard_opened_after_loading_shows_the_catch_up() {
@@ -55,7 +60,7 @@ fn assert_one_verdict(lines: &[&str], label: &str, name: &str) {
     for line in lines {
         say(&log, line);
     }
-    let mut terminal = dashboard_of(temp.path(), &[]);
+    let mut terminal = dashboard_of(temp.path(), &VERSION);
     terminal.wait_for(label, |it| {
         it.lines().nth(1).is_some_and(|it| it.contains(label))
     });
@@ -66,7 +71,8 @@ fn assert_one_verdict(lines: &[&str], label: &str, name: &str) {
         &["verify"],
     ] {
         let words = [
-            &["--config", config.to_str().unwrap()],
+            &["--config", config.to_str().unwrap()][..],
+            &VERSION,
             command,
             &["--json"],
         ]
@@ -91,4 +97,36 @@ fn the_banner_and_the_commands_agree_on_a_startup() {
 #[test]
 fn the_banner_and_the_commands_agree_on_a_crash_loop() {
     assert_one_verdict(&BEGUN.repeat(3), "CRASH LOOP", "crash_loop");
+}
+
+#[test]
+fn the_banner_stops_restarts_on_a_full_volume_and_waits_once_there_is_space() {
+    if !inside() {
+        return;
+    }
+    let host = full_host();
+    log_startups(host.home(), DISK_FULL, &[160, 90, 20]);
+    let mut terminal = dashboard_of(host.home(), &VERSION);
+    terminal.see("press H to stop the broker now");
+    let _broker = start(host.home(), &BEGUN);
+    terminal.see("This startup is not safe.");
+    terminal.see("the broker now");
+    remount_tmpfs(&host.path("data1"), "size=64m");
+    terminal.see_wrapped("before it is gone.");
+    terminal.see("Next: wait");
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
+}
+
+#[test]
+fn a_read_only_dashboard_remembers_what_forbade_the_start() {
+    let temp = tempfile::tempdir().unwrap();
+    broker(temp.path(), "");
+    let mut terminal = dashboard_of(temp.path(), &["--read-only", "--kafka-version", "4.4.0"]);
+    terminal.see("Next: press R");
+    let process = start(temp.path(), &BEGUN);
+    terminal.see("The last check found");
+    terminal.see(&format!("kill {}", process.id()));
+    terminal.type_keys(":quit\r");
+    assert!(terminal.end());
 }

@@ -23,6 +23,8 @@ use crate::terms::Timestamp;
 pub(super) struct StartupJson {
     /// The earlier startups, which only the first report has.
     history: Option<History>,
+    /// The step of the newest verdict, if that is to stop the broker.
+    stop: Option<String>,
 }
 
 impl StartupJson {
@@ -41,7 +43,8 @@ impl StartupJson {
             Update::Progress(report) => {
                 let history = self.history.as_ref();
                 let forecast = history.map(|it| forecast_report(report, it, None));
-                let line = boot_line(report, history, forecast.unwrap_or_default());
+                let mut line = boot_line(report, history, forecast.unwrap_or_default());
+                line.advice = self.stop.clone().or(line.advice);
                 JsonReport::new(out).line(&Line::Boot(Box::new(line)))
             }
             Update::LastStop(stop) => {
@@ -57,6 +60,19 @@ impl StartupJson {
                     lost_bytes: None,
                     text: &stop.text,
                     next: stop.next.as_deref().unwrap_or_default(),
+                }))
+            }
+            Update::Verdict { text, stop } => {
+                self.stop = stop.map(str::to_owned);
+                JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
+                    code: "startup_verdict",
+                    severity: stop.map_or(Severity::Routine, |_| Severity::Fatal),
+                    dir: None,
+                    partition: None,
+                    base_offset: None,
+                    lost_bytes: None,
+                    text,
+                    next: stop.unwrap_or("Wait."),
                 }))
             }
             Update::WaitingForProcess

@@ -34,6 +34,8 @@ pub(in crate::cli::command) struct StartupText {
     history: Option<History>,
     forecast: Forecast,
     has_first_pass: bool,
+    /// Whether the newest verdict says to stop. It is `None` until there is one.
+    must_stop: Option<bool>,
     /// The state of the sources when they were last printed.
     sources: Option<String>,
     details_at: Option<Timestamp>,
@@ -47,6 +49,7 @@ impl StartupText {
             history: None,
             forecast: Forecast::default(),
             has_first_pass: false,
+            must_stop: None,
             sources: None,
             details_at: None,
             next_steps: HashSet::new(),
@@ -63,6 +66,12 @@ impl StartupText {
                 labelled(out, "Last stop", printable(&stop.text))?;
                 let next = stop.next.as_deref();
                 next.map_or(Ok(()), |next| labelled(out, "Next", printable(next)))
+            }
+            Update::Verdict { text, stop } => {
+                self.must_stop = Some(stop.is_some());
+                let style = stop.map_or(Style::Heading, |_| Style::Danger);
+                labelled(out, style.paint("Verdict"), printable(text))?;
+                labelled(out, "Next", printable(stop.unwrap_or("Wait.")))
             }
             Update::WaitingForProcess => writeln!(out, "Waiting for the broker to start."),
             Update::WaitingForLog => writeln!(out, "Waiting for the server log to show a startup."),
@@ -176,7 +185,7 @@ impl StartupText {
             .map(|it| forecast_report(report, it, None))
             .unwrap_or_default();
         let before = &self.forecast;
-        if let (Some(text), None) = (&now.crash_loop, &before.crash_loop) {
+        if let (Some(text), None, None) = (&now.crash_loop, &before.crash_loop, self.must_stop) {
             labelled(out, output::danger("Warning"), sentence(text))?;
         }
         if let (Some(kill), None) = (&now.killed, &before.killed) {
@@ -199,6 +208,7 @@ impl StartupText {
         let kind = |it: &Forecast| Some(it.advice.as_ref()?.split([':', ',']).next()?.to_owned());
         if let Some(text) = &now.advice
             && kind(&now) != kind(before)
+            && self.must_stop != Some(true)
         {
             labelled(out, output::heading("Advice"), sentence(text))?;
         }

@@ -1,7 +1,9 @@
 //! Follows a startup until it ends, from the broker's process, a log file or standard input.
 
 mod outcome;
+mod verdict;
 
+use self::verdict::VerdictWatch;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -13,6 +15,7 @@ use super::setup::{CannotWatch, NoLog, WatchSetup, dirs_to_load, metrics_agents,
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, LogSource};
 use crate::observe::{BootReport, BootWatch, CatchUp, MetricsAgent, Origin, PollInterval, SETTLE};
 use crate::ops::broker::{Candidate, Presence, presence_of};
+use crate::ops::check::stop_first;
 use crate::ops::preflight::ports::client_ports;
 use crate::ops::recording::Recorder;
 use crate::ops::{Context, ErrorCode, Exit, OpError, clock};
@@ -50,6 +53,11 @@ pub(crate) struct WatchRequest<'a> {
 pub(crate) enum Update<'a> {
     /// The broker is stopped, for this reason.
     LastStop(&'a LastStop),
+    /// The verdict has changed. Without a step that stops the broker, the step is to wait.
+    Verdict {
+        text: &'a str,
+        stop: Option<&'a str>,
+    },
     WaitingForProcess,
     /// The server log has no line about this startup yet.
     WaitingForLog,
@@ -80,6 +88,7 @@ pub(crate) fn follow_startup(
     // After a failure, the configured broker is checked even if the log file does not belong to its process.
     let mut candidate = None;
     let mut origin = Origin::Own;
+    let mut verdict = VerdictWatch::default();
     let (broker, log) = match request.log {
         // A piped log may come from another host. It is the local broker's if it names the same log dirs.
         Some(path) if path == Path::new("-") => {
@@ -96,12 +105,15 @@ pub(crate) fn follow_startup(
             (broker.filter(|broker| broker.logs_to(path)), Ok(log))
         }
         None => {
-            let (broker, log) = wait_for_log(context, &mut *listener)?;
+            let (broker, log) = wait_for_log(context, &mut verdict, &mut *listener)?;
             (Some(broker), log)
         }
     };
     let inspection = broker.as_ref().map(|broker| &broker.inspection);
     let process = broker.as_ref().and_then(|broker| broker.process);
+    if let Some(inspection) = inspection {
+        verdict.attach(context, inspection);
+    }
     let dirs = match inspection.map(|inspection| dirs_to_load(context, inspection)) {
         // A log that was given explicitly is still watched, without byte counts.
         Some(Err(_)) if request.log.is_some() => None,
@@ -135,6 +147,7 @@ pub(crate) fn follow_startup(
             .map(|inspection| inspection.candidate.clone())
             .or(candidate),
         saw_locks_released: false,
+        verdict,
         until_in_sync: request.until_in_sync,
         watch,
         interval: PollInterval::default(),
@@ -179,14 +192,23 @@ fn cannot_watch(why: CannotWatch) -> OpError {
 /// Waits until the broker's process exists and has opened its log, if it has one.
 fn wait_for_log(
     context: &Context,
+    verdict: &mut VerdictWatch,
     listener: Listener<'_>,
 ) -> Result<(Broker, Result<LogSource, NoLog>), OpError> {
     let mut broker = Broker::find(context)?;
     let mut log = broker.try_open_log();
     let mut failures = FailureWatch::start(&broker.inspection);
     if log.is_none() {
-        if let Some(stop) = broker.last_stop(context) {
-            listener(Update::LastStop(&stop))?;
+        if let Some(report) = broker.check_if_stopped(context) {
+            if let Some(stop) = &report.last_stop {
+                listener(Update::LastStop(stop))?;
+            }
+            if let Some(step) = stop_first(&broker.inspection, &report) {
+                listener(Update::Verdict {
+                    text: &report.assessment.headline(),
+                    stop: step.text().as_deref(),
+                })?;
+            }
         }
         listener(Update::WaitingForProcess)?;
     }
@@ -194,6 +216,8 @@ fn wait_for_log(
         if let Some(log) = log {
             return Ok((broker, log));
         }
+        verdict.attach(context, &broker.inspection);
+        verdict.poll(context, None, true, &mut *listener)?;
         std::thread::sleep(SEARCH_INTERVAL);
         broker.refresh();
         log = broker.try_open_log();
@@ -234,6 +258,7 @@ struct Follower<'a, 'l> {
     saw_locks_released: bool,
     until_in_sync: bool,
     watch: BootWatch,
+    verdict: VerdictWatch,
     interval: PollInterval,
     listener: Listener<'l>,
     recorder: Option<Recorder>,
@@ -254,6 +279,12 @@ impl Follower<'_, '_> {
                 PROGRESS_INTERVAL
             };
             let report = self.poll(interval)?;
+            self.verdict.poll(
+                self.context,
+                report.as_ref(),
+                self.watch.is_ours(),
+                &mut *self.listener,
+            )?;
             let is_due = last.is_none_or(|last| last.elapsed() >= PROGRESS_INTERVAL);
             let Some(mut report) = report else {
                 foreign_polls += u64::from(self.watch.is_foreign());

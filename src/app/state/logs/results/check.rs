@@ -16,6 +16,7 @@ use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::{HostReport, Stage};
 use crate::present::start_verdict::{
     Assessment, PartitionFindings, known_damage, partition_problems, problem_of,
@@ -38,6 +39,7 @@ pub(super) struct Check {
     failures_dismissed_at: Option<Timestamp>,
     last_stop: Option<LastStop>,
     lifecycle: Option<Lifecycle>,
+    startup: Option<StartupCheck>,
     /// When the last watched startup succeeded.
     up_at: Option<Timestamp>,
     /// When the last scan of the check ended.
@@ -244,6 +246,20 @@ impl Logs {
     /// Returns the last known phase of a process that held the log dirs.
     pub(crate) fn lifecycle(&self) -> Option<Lifecycle> {
         self.results.check.lifecycle
+    }
+
+    /// Returns the newest check of the current process's startup.
+    pub(crate) fn startup_check(&self) -> Option<&StartupCheck> {
+        let pid = self.lifecycle()?.pid;
+        self.results
+            .check
+            .startup
+            .as_ref()
+            .filter(|it| it.pid == pid)
+    }
+
+    pub(crate) fn on_startup_checked(&mut self, check: StartupCheck) {
+        self.results.check.startup = Some(check);
     }
 
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {

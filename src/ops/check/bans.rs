@@ -1,0 +1,190 @@
+//! Remembers which partitions forbade the start. A startup leaves no time to read their batches again.
+
+use std::collections::BTreeMap;
+use std::io::Read as _;
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+
+use super::HostFacts;
+use crate::disk::{files, unless_hung};
+use crate::format::checksum::crc32c;
+use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
+use crate::ops::broker::Presence;
+use crate::plan::loss::Copies;
+use crate::plan::preflight::{METADATA_LOG_DIR, Problem};
+use crate::present::health::startup::Hazard;
+use crate::present::host_report::HostReport;
+use crate::present::start_verdict::{Assessment, Impact, LOG_RULE};
+use crate::terms::{Offset, limits};
+
+/// How many partitions are remembered. One is reason enough to stop a startup.
+const MAX_BANS: usize = 64;
+
+/// What the last scan of the stopped broker held against a start.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(crate) struct Bans {
+    /// The last job before the scan. A later one may have repaired or accepted any loss.
+    job: Option<String>,
+    partitions: Vec<Ban>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Ban {
+    name: String,
+    dir: PathBuf,
+    /// The file that the problem is about.
+    file: Option<String>,
+    reason: String,
+    stamp: Option<u32>,
+    /// A leader that did not answer then lifts the ban if it has the records before this offset.
+    copy_until: Option<Offset>,
+}
+
+impl Bans {
+    /// Takes the bans from the report of a scan, and stores them if that is possible.
+    pub(super) fn record(host: &HostFacts<'_>, report: &HostReport) -> Option<Self> {
+        let mut problems: BTreeMap<&str, Vec<Problem>> = BTreeMap::new();
+        for problem in &report.problems {
+            let Some(name) = problem.partition.as_deref() else {
+                continue;
+            };
+            // The rules find the other fatal problems during the startup too.
+            let is_in_batches = problem.rule == LOG_RULE || name == METADATA_LOG_DIR;
+            let impact = Impact::of(problem);
+            if impact == Impact::DataLoss || impact == Impact::Fatal && is_in_batches {
+                problems.entry(name).or_default().push(problem.clone());
+            }
+        }
+        let bans = problems.values().filter_map(|it| Ban::of(host, it, report));
+        let partitions: Vec<_> = bans.take(MAX_BANS).collect();
+        let bans = (!partitions.is_empty()).then(|| Self {
+            job: last_job(host),
+            partitions,
+        });
+        if let Some(file) = file(host).filter(|_| host.context.forbidden().is_none()) {
+            // Without the file, only the preflight rules judge a startup.
+            let _ = files::remove_file(&file);
+            if let Some(Ok(bytes)) = bans.as_ref().map(serde_json::to_vec) {
+                let _ = file.parent().map(|dir| files::create_dir_all(dir, 0o700));
+                let _ = files::replace(&file, &bytes, 0o600);
+            }
+        }
+        bans
+    }
+
+    pub(super) fn load(host: &HostFacts<'_>) -> Option<Self> {
+        let file = files::open(&file(host)?).ok()?;
+        let mut bytes = Vec::new();
+        file.take(limits::SMALL_FILE.bytes())
+            .read_to_end(&mut bytes)
+            .ok()?;
+        serde_json::from_slice(&bytes).ok()
+    }
+
+    /// Returns a ban that still holds. Neither Kafka nor the operator has changed its partition.
+    pub(super) fn remaining(&self, host: &HostFacts<'_>) -> Option<Hazard> {
+        let bans = (self.job == last_job(host)).then_some(&self.partitions)?;
+        let unchanged: Vec<_> = bans
+            .iter()
+            .filter(|it| it.stamp.is_some() && it.stamp == it.read_stamp())
+            .collect();
+        unchanged.first()?;
+        let ban = unchanged
+            .iter()
+            .find(|it| it.copy_until.is_none())
+            .or_else(|| {
+                // The cluster sees a broker that is still loading as down.
+                let mut inspection = host.inspection.sharing();
+                inspection.presence = Presence::Down;
+                let cluster = inspection
+                    .query_cluster(host.context, inspection.disk())
+                    .ok()
+                    .flatten();
+                let has_copy = |ban: &Ban| {
+                    let proof = cluster
+                        .as_ref()?
+                        .proof(DirName::parse(&ban.name).partition()?)?;
+                    Some(proof.covers(ban.copy_until?))
+                };
+                unchanged.iter().find(|it| has_copy(it) != Some(true))
+            })?;
+        Some(Hazard {
+            reason: format!("The last check found that {}.", ban.reason),
+            needs_recovery: false,
+        })
+    }
+}
+
+impl Ban {
+    /// Sums up the `problems` of one partition.
+    fn of(host: &HostFacts<'_>, problems: &[Problem], report: &HostReport) -> Option<Self> {
+        let first = problems.first()?;
+        let name = first.partition.clone()?;
+        let mut dirs = host.inspection.log_dirs.iter();
+        let dir = first
+            .dir
+            .as_ref()
+            .or_else(|| dirs.find(|it| it.join(&name).exists()))?;
+        let lost = || report.loss.entries.iter().filter(|it| it.partition == name);
+        let may_have_copy = lost().all(|it| it.other_copies != Copies::None)
+            && problems.iter().all(|it| Impact::of(it) == Impact::DataLoss);
+        let ends =
+            lost().filter_map(|it| it.last_offset.map(|last| last.plus(1)).or(it.first_offset));
+        let mut ban = Self {
+            copy_until: ends.max().filter(|_| may_have_copy),
+            reason: Assessment::of(problems).reason,
+            file: first.finding.file.clone(),
+            dir: dir.clone(),
+            stamp: None,
+            name,
+        };
+        ban.stamp = ban.read_stamp();
+        Some(ban)
+    }
+
+    /// Returns a checksum of the sizes and times of the partition's segments. It includes the high watermarks, which a
+    /// broker rewrites once it is up.
+    fn read_stamp(&self) -> Option<u32> {
+        let (name, file) = (self.name.clone(), self.file.clone());
+        unless_hung(&self.dir, move |dir: &Path| {
+            let entries = std::fs::read_dir(dir.join(&name))
+                .into_iter()
+                .flatten()
+                .flatten();
+            let counts =
+                |name: &str| PartitionFile::parse(name).is_log() || file.as_deref() == Some(name);
+            let paths = entries
+                .filter(|it| it.file_name().to_str().is_some_and(counts))
+                .map(|it| it.path());
+            let stats = paths
+                .chain([dir.join(HIGH_WATERMARK_CHECKPOINT)])
+                .filter_map(|it| it.metadata().ok());
+            stats.fold(0_u32, |sum, it| {
+                let stat = format!(
+                    "{} {} {} {}",
+                    it.ino(),
+                    it.len(),
+                    it.ctime(),
+                    it.ctime_nsec()
+                );
+                sum.wrapping_add(crc32c(stat.as_bytes()))
+            })
+        })
+    }
+}
+
+fn last_job(host: &HostFacts<'_>) -> Option<String> {
+    Some(host.inspection.last_job(host.context)?.id.to_string())
+}
+
+/// Returns the file of this broker in the state dir.
+fn file(host: &HostFacts<'_>) -> Option<PathBuf> {
+    let state_dir = &host.context.settings.state_dir.as_ref()?.value;
+    let dirs = &host.inspection.log_dirs;
+    let id = crc32c(dirs.first()?.as_os_str().as_bytes());
+    let is_outside = dirs.iter().all(|it| !state_dir.starts_with(it));
+    is_outside.then(|| state_dir.join(format!("do-not-start-{id:08x}.json")))
+}

@@ -1,0 +1,117 @@
+//! Judges a broker that is down between failed startups: whether another one is coming, and what kills them.
+
+use std::process::{Command, Stdio};
+
+use crate::observe::server_log::BootEnd;
+use crate::observe::{Attempt, History};
+use crate::ops::broker::Inspection;
+use crate::ops::clock;
+use crate::ops::next_step::{Advisor, Proposal};
+use crate::ops::offline::request::{Recovery, Request};
+use crate::ops::service::command_line;
+use crate::plan::preflight::Problem;
+use crate::present::health::STOP_BROKER;
+use crate::present::health::startup::stop_now;
+use crate::present::host_report::HostReport;
+use crate::present::next_step::NextStep;
+use crate::present::service::ServiceAction;
+use crate::present::start_verdict::StartVerdict;
+use crate::present::startup::crash_loop::recovery_killer;
+use crate::present::startup::last_stop::{LAST_STOP, LastStop};
+use crate::present::text::capitalized;
+
+/// The ms from the last line of a startup to the first line of the next that suggest a supervisor.
+const RESTART_PAUSE_MS: std::ops::RangeInclusive<i64> = 300..=60_000;
+
+/// Adds what the series of failed startups shows to `stop` and to its problem.
+pub(super) fn judge(inspection: &Inspection, stop: &mut LastStop, problems: &mut [Problem]) {
+    let unit = inspection.candidate.unit.as_deref();
+    let by_rhythm = || {
+        is_next_due(
+            &stop.series.failed,
+            clock::now().0 - stop.series.written_at?.0,
+        )
+    };
+    stop.series.is_restarting = unit.and_then(is_restart_pending).or_else(by_rhythm) == Some(true);
+    let problem = problems.iter_mut().find(|it| it.rule == LAST_STOP);
+    let Some(problem) = problem.filter(|_| stop.series.failed.len() > 1) else {
+        return;
+    };
+    let mut history = History::of_stopped(stop.series.failed.clone(), unit);
+    // The operator may have ended the last startup early, to get out of the loop.
+    let killer = recovery_killer(&history).or_else(|| {
+        history.failed.pop().filter(Attempt::was_killed)?;
+        recovery_killer(&history)
+    });
+    if let Some(killer) = killer {
+        let next = "Raise that limit, or recover offline with krescue recover --hand-over clean.";
+        stop.text = format!("{killer} {}", stop.text);
+        (stop.brief, stop.next) = (Some(killer), Some(next.to_owned()));
+        stop.series.is_recovery_killed = true;
+        problem.finding.text.clone_from(&stop.text);
+        next.clone_into(&mut problem.finding.next);
+    }
+}
+
+/// Asks systemd whether it is about to restart `unit`.
+fn is_restart_pending(unit: &str) -> Option<bool> {
+    let output = Command::new("systemctl")
+        .args(["show", "--value", "-p", "SubState", "--", unit])
+        .stdin(Stdio::null())
+        .output()
+        .ok()?;
+    output
+        .status
+        .success()
+        .then(|| output.stdout.starts_with(b"auto-restart"))
+}
+
+/// Checks whether the last three startups came at regular pauses, and the next is not overdue after `quiet_ms`.
+fn is_next_due(failed: &[Attempt], quiet_ms: i64) -> Option<bool> {
+    let [first, second, last] = failed.last_chunk()?;
+    let pause = |from: &Attempt, to: &Attempt| {
+        Some(to.began?.0 - from.began?.0 - from.lasted_ms?)
+            .filter(|it| RESTART_PAUSE_MS.contains(it))
+    };
+    let (earlier, later) = (pause(first, second)?, pause(second, last)?);
+    let has_signal = |it: &Attempt| matches!(it.end, BootEnd::Stopped { .. });
+    // A signal out of turn is the operator's.
+    let was_stopped =
+        has_signal(last) && (!has_signal(second) || last.lasted_ms? * 4 < second.lasted_ms? * 3);
+    // Supervisors that back off double the pause.
+    Some(!was_stopped && earlier.max(later) <= 3 * earlier.min(later) && quiet_ms < 2 * later)
+}
+
+/// Returns the step that comes before any repair, if a supervisor is about to begin a startup that must not run.
+pub(crate) fn stop_first(inspection: &Inspection, report: &HostReport) -> Option<NextStep> {
+    let series = &report.last_stop.as_ref()?.series;
+    let is_futile = series.is_recovery_killed || report.verdict() == Some(StartVerdict::DoNotStart);
+    (series.is_restarting && is_futile).then(|| {
+        let stop = stop_now(
+            command_line(inspection, ServiceAction::Stop).as_deref(),
+            None,
+        );
+        NextStep::outside(
+            Some(STOP_BROKER),
+            format!("A restart is coming. {}", capitalized(&stop)),
+        )
+    })
+}
+
+/// Returns the offline recovery, if nothing but a limit on Kafka's own recovery keeps the broker down.
+pub(super) fn way_out(
+    advisor: &mut Advisor<'_>,
+    report: &HostReport,
+    chosen: &Proposal,
+) -> Option<Proposal> {
+    let is_killed = report.last_stop.as_ref()?.series.is_recovery_killed;
+    if !is_killed || chosen.step.is_some() || report.verdict() == Some(StartVerdict::DoNotStart) {
+        return None;
+    }
+    let action = "recover the broker offline, so that its startup skips the recovery";
+    advisor.propose(
+        Request::Recover(Recovery::handing_over_clean()),
+        action,
+        chosen.shown.code.clone(),
+    )
+}

@@ -1,0 +1,118 @@
+//! Checks whether a startup that is under way must be stopped. It reads no batch.
+
+use std::sync::mpsc::{self, RecvTimeoutError, Sender};
+use std::time::{Duration, Instant};
+
+use super::bans::Bans;
+use super::{HostFacts, check_rules};
+use crate::log::FindingCode;
+use crate::ops::Context;
+use crate::ops::broker::{Candidate, Inspection, ReadWhileRunning};
+use crate::ops::preflight::Ports;
+use crate::ops::service::command_line;
+use crate::plan::preflight::{LogDirFacts, Problem};
+use crate::present::health::startup::{Hazard, StartupCheck};
+use crate::present::service::ServiceAction;
+use crate::present::start_verdict::{Assessment, Impact, is_unreadable};
+use crate::present::text::{finding_sentence, first_sentence, sentence};
+
+/// The shortest pause between two checks of one startup.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+/// The pause is also this many times as long as the last check, which leaves the disk to Kafka.
+const PAUSE_PER_CHECK: u32 = 30;
+
+/// Judges a startup by what the preflight rules find now, and by what only a check of the stopped broker could find.
+pub(super) fn check_startup(
+    host: &HostFacts<'_>,
+    by_rules: &[Problem],
+    bans: Option<&Bans>,
+) -> StartupCheck {
+    // Kafka deletes and renames files while they are read.
+    let fatal = by_rules
+        .iter()
+        .filter(|it| Impact::of(it) == Impact::Fatal && !is_unreadable(it));
+    let mut hazards: Vec<_> = fatal.map(|it| hazard(host, it)).collect();
+    hazards.dedup_by_key(|it| it.needs_recovery);
+    if hazards.iter().all(|it| it.needs_recovery) {
+        let stored = Bans::load(host);
+        hazards.extend(stored.as_ref().or(bans).and_then(|it| it.remaining(host)));
+    }
+    StartupCheck {
+        hazards,
+        is_clean: host
+            .startup
+            .dirs
+            .iter()
+            .filter(|it| it.has_logs)
+            .all(LogDirFacts::is_clean),
+        stop_command: command_line(host.inspection, ServiceAction::Stop),
+        pid: host.inspection.presence.pid(),
+    }
+}
+
+fn hazard(host: &HostFacts<'_>, problem: &Problem) -> Hazard {
+    let harm = sentence(&Assessment::of(std::slice::from_ref(problem)).reason);
+    let cause = finding_sentence(first_sentence(&problem.finding.text));
+    let dir = host
+        .startup
+        .dirs
+        .iter()
+        .find(|it| problem.dir.as_ref() == Some(&it.path));
+    let volume = dir
+        .filter(|it| !it.is_clean())
+        .and_then(|it| it.volume.as_ref());
+    Hazard {
+        reason: format!("{harm} {cause}"),
+        needs_recovery: matches!(
+            problem.finding.code,
+            FindingCode::NoSpace | FindingCode::NoInodes
+        ) && volume.is_some_and(|it| it.available > 0 && it.free_inodes != Some(0)),
+    }
+}
+
+/// Repeats the check of a startup in a thread, until it is dropped.
+#[derive(Debug)]
+pub(crate) struct StartupChecker {
+    _alive: Sender<()>,
+}
+
+impl StartupChecker {
+    /// `bans` are those of a check in this process, which may not have been stored.
+    pub(crate) fn start(
+        context: &Context,
+        inspection: &Inspection,
+        bans: Option<Bans>,
+        emit: impl Fn(StartupCheck) + Send + 'static,
+    ) -> Self {
+        let (context, mut candidate) = (context.clone(), inspection.candidate.clone());
+        // The limits that count are those of the new process.
+        candidate.pid = inspection.presence.pid().or(candidate.pid);
+        let (alive, dropped) = mpsc::channel();
+        std::thread::spawn(move || {
+            loop {
+                let begin = Instant::now();
+                if let Some(check) = check_once(&context, candidate.clone(), bans.as_ref()) {
+                    emit(check);
+                }
+                let pause = MIN_PAUSE.max(begin.elapsed() * PAUSE_PER_CHECK);
+                if dropped.recv_timeout(pause) != Err(RecvTimeoutError::Timeout) {
+                    return;
+                }
+            }
+        });
+        Self { _alive: alive }
+    }
+}
+
+fn check_once(
+    context: &Context,
+    candidate: Candidate,
+    bans: Option<&Bans>,
+) -> Option<StartupCheck> {
+    let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly);
+    let mut inspection = inspection.ok().filter(|it| it.presence.is_running())?;
+    inspection.take_snapshot();
+    inspection.skip_batches();
+    let host = HostFacts::read(context, &inspection, Ports::Look);
+    Some(check_startup(&host, &check_rules(&host).problems, bans))
+}

@@ -1,0 +1,91 @@
+//! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
+
+use super::Activity;
+use crate::observe::server_log::{BootEnd, BootPhase, CauseKind};
+use crate::observe::{Attempt, BootReport};
+
+/// A reason why the check forbids a startup that is under way.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Hazard {
+    /// The harm and its cause, in full sentences.
+    pub(crate) reason: String,
+    /// Whether only a recovery meets it. Kafka deletes the clean shutdown marker first, so the files do not show that.
+    pub(crate) needs_recovery: bool,
+}
+
+/// What the check has found on a starting broker.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct StartupCheck {
+    /// The worst is first.
+    pub(crate) hazards: Vec<Hazard>,
+    /// Whether every log dir still has its clean shutdown marker.
+    pub(crate) is_clean: bool,
+    /// The command that stops the broker's service.
+    pub(crate) stop_command: Option<String>,
+    pub(crate) pid: Option<u32>,
+}
+
+impl StartupCheck {
+    /// Returns the worst harm that a stop can still prevent.
+    pub(crate) fn hazard(&self, activity: &Activity<'_>) -> Option<&Hazard> {
+        match activity {
+            Activity::Launching => self.hazards.first(),
+            Activity::Starting(it) => self.hazard_at(it.report),
+            _ => None,
+        }
+    }
+
+    /// Works like [`Self::hazard`] for a startup whose progress is known.
+    pub(crate) fn hazard_at(&self, report: &BootReport) -> Option<&Hazard> {
+        let mut hazards = self
+            .hazards
+            .iter()
+            .filter(|_| report.phase <= BootPhase::Loading);
+        hazards.find(|it| !it.needs_recovery || may_recover(report, Some(self)))
+    }
+}
+
+/// Checks whether a log recovery may be ahead or under way.
+pub(super) fn may_recover(report: &BootReport, check: Option<&StartupCheck>) -> bool {
+    let mut logged = report.dirs.iter().filter_map(|it| it.unclean).peekable();
+    match logged.peek() {
+        _ if report.phase > BootPhase::Loading => false,
+        Some(_) => logged.any(|is_unclean| is_unclean),
+        None => !check.is_some_and(|it| it.is_clean),
+    }
+}
+
+/// Checks for evidence that the startup of `report` will not end as `earlier` did. Nothing forbids that startup.
+pub(super) fn is_overcome(
+    earlier: &Attempt,
+    report: &BootReport,
+    check: Option<&StartupCheck>,
+) -> bool {
+    let (done, total) = earlier.logs;
+    let was_loaded = total > 0 && done >= total;
+    let is_further =
+        !was_loaded && (report.phase > BootPhase::Loading || total == 0 && report.logs().0 > 0);
+    is_further
+        || match &earlier.end {
+            // The preflight rules see each of these causes while it lasts.
+            BootEnd::Died { cause } => {
+                use CauseKind::{Access, Files, Lock, MapCount, OpenFiles, Volume};
+                check.is_some()
+                    && matches!(
+                        CauseKind::of(cause),
+                        Volume | Lock | Access | Files | OpenFiles | MapCount
+                    )
+            }
+            BootEnd::Stopped { .. } if total == 0 => true,
+            _ => done < total && !may_recover(report, check),
+        }
+}
+
+/// Words the step that stops the broker. `command` is that of its service.
+pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
+    match (command, pid) {
+        (Some(command), _) => format!("stop the broker now: {command}"),
+        (None, Some(pid)) => format!("stop the broker now, and whatever restarts it: kill {pid}"),
+        (None, None) => "stop the broker now, and whatever restarts it.".to_owned(),
+    }
+}

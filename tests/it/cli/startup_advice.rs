@@ -1,0 +1,317 @@
+//! The verdict and the step of each command on a broker that starts, restarts or stops. The logs are those of Kafka 4.4.0.
+
+use std::fs::{self, File};
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use jiff::civil::DateTime;
+use jiff::{SignedDuration, Timestamp};
+use serde_json::Value;
+
+use super::last_stop::{Host, SIGTERM};
+use super::stopping::{broker, install_unit};
+use super::watch::{BEGUN, STARTED, say};
+use crate::support::fake_broker::FakeBroker;
+use crate::support::golden_archive::unpack;
+use crate::support::jobs::simulate_kill;
+use crate::support::lock::hold_lock_as_broker;
+use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::{program, run};
+use crate::support::volumes::remount_tmpfs;
+
+const OPTIONS: [&str; 4] = ["--config", "server.properties", "--kafka-version", "4.4.0"];
+/// A startup that fails after 17 s.
+pub(crate) const DISK_FULL: &str = "4.4.0-fatal-disk-full.log";
+/// A startup that is ended after 11 s.
+const TERMINATED: &str = "4.4.0-sigterm-during-recovery.log";
+
+fn server_log(home: &Path) -> File {
+    fs::create_dir_all(home.join("logs")).unwrap();
+    File::options()
+        .create(true)
+        .append(true)
+        .open(home.join("logs/server.log"))
+        .unwrap()
+}
+
+/// Logs the recorded startup `name` once for each of `ages`, which are the seconds since it began.
+pub(crate) fn log_startups(home: &Path, name: &str, ages: &[i64]) {
+    let logs = unpack(include_bytes!("../../golden/server-logs/logs.tar.zst"));
+    let text =
+        String::from_utf8_lossy(&logs[name]).replace("/var/lib/kafka", home.to_str().unwrap());
+    let time = |line: &str| line.get(1..24)?.parse::<DateTime>().ok();
+    let (first, mut log) = (text.lines().find_map(time).unwrap(), server_log(home));
+    let mut last = Timestamp::now();
+    for age in ages {
+        let began = Timestamp::now() - SignedDuration::from_secs(*age);
+        for line in text.lines().filter(|it| !it.starts_with('#')) {
+            if let Some(at) = time(line) {
+                last = began + at.duration_since(first);
+                writeln!(
+                    log,
+                    "[{}{}",
+                    last.strftime("%Y-%m-%d %H:%M:%S,%3f"),
+                    &line[24..]
+                )
+                .unwrap();
+            } else {
+                writeln!(log, "{line}").unwrap();
+            }
+        }
+    }
+    log.set_modified(last.into()).unwrap();
+}
+
+/// Starts a broker that logs `lines`.
+pub(crate) fn start(home: &Path, lines: &[&str]) -> FakeBroker {
+    let process = FakeBroker::writing(&home.join("server.properties"), server_log(home));
+    for line in lines {
+        say(
+            &server_log(home),
+            &line.replace("/data", home.join("data1").to_str().unwrap()),
+        );
+    }
+    process
+}
+
+/// Returns a host with a unit, whose `data1` has no free block.
+pub(crate) fn full_host() -> Host {
+    let host = Host::new();
+    install_unit(host.home(), "");
+    let dir = host.path("data1");
+    fs::rename(&dir, host.path("old")).unwrap();
+    mount_tmpfs(&dir, "size=64m");
+    assert!(
+        Command::new("cp")
+            .arg("-aT")
+            .arg(host.path("old"))
+            .arg(&dir)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let stat = nix::sys::statvfs::statvfs(&dir).unwrap();
+    remount_tmpfs(
+        &dir,
+        &format!(
+            "size={}",
+            (stat.blocks() - stat.blocks_free()) * stat.block_size()
+        ),
+    );
+    host
+}
+
+fn result(home: &Path, command: &str) -> Value {
+    let words: Vec<_> = OPTIONS
+        .into_iter()
+        .chain(command.split(' '))
+        .chain(["--json"])
+        .collect();
+    run(home, &words).lines().pop().unwrap()
+}
+
+/// Checks the health and a part of the step in `status` and `preflight`, and returns the result of `status`.
+#[track_caller]
+fn assert_advice(home: &Path, health: Option<&str>, step: &str) -> Value {
+    let [status, preflight] = ["status", "preflight"].map(|it| result(home, it));
+    for line in [&status, &preflight] {
+        assert_eq!(line["health"].as_str(), health, "{line}");
+        assert!(has(&line["next_text"], step), "{line}");
+    }
+    assert_eq!(status["next_code"], preflight["next_code"]);
+    status
+}
+
+fn has(text: &Value, part: &str) -> bool {
+    text.as_str().is_some_and(|it| it.contains(part))
+}
+
+/// Returns the first verdict of `watch`.
+fn watched(home: &Path) -> Value {
+    let mut child = program(home)
+        .args(OPTIONS)
+        .args(["watch", "--json"])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let lines = BufReader::new(child.stdout.take().unwrap())
+        .lines()
+        .take(20);
+    let mut lines = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
+    let verdict = lines.find(|it| it["code"] == "startup_verdict");
+    child.kill().unwrap();
+    child.wait().unwrap();
+    verdict.unwrap()
+}
+
+#[test]
+fn a_startup_on_a_full_volume_is_stopped_until_there_is_space() {
+    if !inside() {
+        return;
+    }
+    let host = full_host();
+    log_startups(host.home(), DISK_FULL, &[60, 40]);
+    let _broker = start(host.home(), &BEGUN);
+    let status = assert_advice(host.home(), Some("starting"), "Stop the broker now");
+    assert_eq!(status["next_code"], "stop_broker");
+    assert_eq!(watched(host.home())["next"], status["next_text"]);
+
+    remount_tmpfs(&host.path("data1"), "size=64m");
+    let status = assert_advice(host.home(), Some("starting"), "Wait");
+    assert!(has(&status["health_text"], "is gone"), "{status}");
+    assert_eq!(watched(host.home())["next"], "Wait.");
+}
+
+#[test]
+fn a_forbidden_startup_is_stopped_before_its_first_log_line() {
+    let host = Host::new();
+    fs::create_dir(host.path("data1/lost+found")).unwrap();
+    let process = start(host.home(), &[]);
+    assert_advice(
+        host.home(),
+        Some("starting"),
+        &format!("kill {}", process.id()),
+    );
+}
+
+#[test]
+fn restarts_are_stopped_before_the_repair() {
+    if !inside() {
+        return;
+    }
+    let host = full_host();
+    log_startups(host.home(), DISK_FULL, &[960, 890, 820]);
+    assert_ne!(result(host.home(), "status")["next_code"], "stop_broker");
+    log_startups(host.home(), DISK_FULL, &[160, 90, 20]);
+    let status = assert_advice(host.home(), None, "now: systemctl stop kafka.service");
+    assert_eq!(watched(host.home())["next"], status["next_text"]);
+}
+
+#[test]
+fn the_damage_that_a_scan_found_forbids_a_startup_until_it_is_repaired() {
+    let folder = tempfile::tempdir().unwrap();
+    let home = folder.path();
+    broker(home, "");
+    assert_eq!(result(home, "preflight")["verdict"], "do_not_start");
+    let process = start(home, &BEGUN);
+    let status = assert_advice(home, Some("starting"), "Stop the broker now");
+    assert_eq!(watched(home)["text"], status["health_text"]);
+    drop(process);
+
+    result(home, "recover --like-kafka --apply --yes-to-all");
+    result(home, "accept-loss --apply --yes-to-all");
+    let _broker = start(home, &BEGUN);
+    assert_advice(home, Some("starting"), "Wait");
+}
+
+#[test]
+fn a_recovery_that_keeps_being_killed_is_done_offline() {
+    let host = Host::new();
+    let home = host.home();
+    log_startups(home, TERMINATED, &[55, 35]);
+    let process = start(home, &BEGUN);
+    let status = result(home, "status");
+    assert!(
+        has(&status["health_text"], "a probe or a timeout"),
+        "{status}"
+    );
+    assert!(
+        has(&status["next_text"], "recover --hand-over clean"),
+        "{status}"
+    );
+    assert_eq!(watched(home)["next"], status["next_text"]);
+    say(&server_log(home), SIGTERM);
+    drop(process);
+
+    let command = result(home, "preflight")["next_command"].to_string();
+    assert!(command.contains(r#""--hand-over","clean""#), "{command}");
+    result(home, "recover --hand-over clean --apply --yes-to-all");
+    let _broker = start(home, &BEGUN[..1]);
+    assert_advice(home, Some("starting"), "Wait");
+}
+
+#[test]
+fn a_unit_s_timeout_is_named_only_if_the_startups_reached_it() {
+    if !inside() {
+        return;
+    }
+    let host = Host::new();
+    log_startups(host.home(), TERMINATED, &[55, 35]);
+    for (timeout, is_named) in [("12s", true), ("1h", false)] {
+        install_unit(
+            host.home(),
+            &format!("Type=notify\nTimeoutStartSec={timeout}\n"),
+        );
+        let stop = &result(host.home(), "preflight")["last_stop"];
+        assert_eq!(has(&stop["text"], "TimeoutStartSec="), is_named, "{stop}");
+    }
+}
+
+#[test]
+fn a_broker_that_shuts_down_is_left_to_finish() {
+    let host = Host::new();
+    let _broker = start(host.home(), &[BEGUN[0], STARTED]);
+    assert_eq!(result(host.home(), "status")["booting"], false);
+    say(&server_log(host.home()), SIGTERM);
+    assert_advice(
+        host.home(),
+        Some("stopping"),
+        "until the process has exited",
+    );
+}
+
+#[test]
+fn a_broker_that_is_still_fenced_is_catching_up() {
+    let folder = tempfile::tempdir().unwrap();
+    // The controller fenced this node when it shut down.
+    let node = include_bytes!("../../golden/retention/node-4.4.0-clean.tar.zst");
+    krescue::disk::unpack(node, folder.path()).unwrap();
+    let config = format!(
+        "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:9093\n\
+         controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n\
+         log.dirs={0}/data1,{0}/data2,{0}/data3\n",
+        folder.path().display()
+    );
+    fs::write(folder.path().join("server.properties"), config).unwrap();
+    let _broker = start(folder.path(), &[BEGUN[0], STARTED]);
+    assert_advice(
+        folder.path(),
+        Some("catching_up"),
+        "Do not stop another broker",
+    );
+}
+
+#[test]
+fn a_broker_with_an_offline_log_dir_is_degraded() {
+    let host = Host::new();
+    let _served = hold_lock_as_broker(&host.path("data1"));
+    let status = assert_advice(host.home(), Some("degraded"), "data2");
+    assert_eq!(status["next_code"], "dir_offline");
+}
+
+#[test]
+fn an_unfinished_job_is_finished_before_the_start() {
+    let host = Host::new();
+    result(
+        host.home(),
+        "recover --hand-over clean --apply --yes-to-all",
+    );
+    let applied = result(
+        host.home(),
+        "truncate orders-0 --to-offset 10 --apply --yes-to-all",
+    );
+    let job = applied["job"]
+        .as_str()
+        .unwrap_or_else(|| panic!("{applied}"));
+    simulate_kill(&host.path("state/krescue/jobs").join(job));
+    let summary = result(host.home(), "preflight");
+    assert_eq!(summary["verdict"], "start_with_care", "{summary}");
+    let (_, resume) = summary["next_text"]
+        .as_str()
+        .unwrap()
+        .split_once("Finish the job: krescue ")
+        .unwrap();
+    run(host.home(), &resume.split(' ').collect::<Vec<_>>()).exits(0);
+    assert_eq!(result(host.home(), "preflight")["verdict"], "safe_to_start");
+}
