@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
+use super::plan_spec::{BrokerActivity, PlanSpec};
 use super::reuse::EarlierScan;
 use super::scan_cache::{ScanCache, lock};
 use super::scan_job;
@@ -102,8 +102,7 @@ pub(crate) fn start_plan_from(
     spec: PlanSpec,
     mut sources: PlanSources,
 ) -> Result<PlanHandle, EngineError> {
-    let may_reuse = spec.reading == Reading::AsBoot && spec.beside == BrokerActivity::Nobody;
-    if !may_reuse || sources.stored.is_none() {
+    if spec.beside != BrokerActivity::Nobody || sources.stored.is_none() {
         let state_dir = spec
             .damage_state_dir
             .as_deref()

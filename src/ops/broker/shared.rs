@@ -79,21 +79,25 @@ impl Inspection {
     }
 
     /// Returns the stored scans for one plan, unless this session may not write to the state dir.
-    pub(crate) fn scan_store(&self, context: &Context) -> Option<Arc<ScanStore>> {
+    pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<Arc<ScanStore>> {
         let dir = context.settings.state_dir.as_ref()?;
         let is_usable =
             context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
-        is_usable.then(|| Arc::new(ScanStore::new(&dir.value, |it| !has_disk_errors(it))))
+        is_usable.then(|| {
+            Arc::new(ScanStore::new(&dir.value, spec.reading, |it| {
+                !has_disk_errors(it)
+            }))
+        })
     }
 
-    /// Starts the scan of a check, which continues the stored scans.
+    /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.
     pub(crate) fn start_check(
         &self,
         context: &Context,
         spec: PlanSpec,
     ) -> Result<PlanHandle, EngineError> {
         let mut sources = self.plan_sources(PlanUse::Report);
-        sources.stored = self.scan_store(context);
+        sources.stored = self.scan_store(context, &spec);
         lock(&self.shared.checked_with).clone_from(&sources.stored);
         start_plan_from(spec, sources)
     }

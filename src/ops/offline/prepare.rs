@@ -414,7 +414,7 @@ impl Planner<'_> {
         };
         let mut sources = self.inspection.plan_sources(usage);
         sources.earlier = self.earlier.take();
-        sources.stored = self.inspection.scan_store(self.context);
+        sources.stored = self.inspection.scan_store(self.context, &spec);
         self.observer.follow(start_plan_from(spec, sources)?)
     }
 }

@@ -134,7 +134,7 @@ impl<'a> Verification<'a> {
             spec.state_dir = overflow_dir(self.context);
             let names = self.pending.values();
             spec.selection = Some(names.filter_map(|it| it.topic_partition.clone()).collect());
-            let handle = self.inspection.start_plan(spec)?;
+            let handle = self.inspection.start_check(self.context, spec)?;
             self.follow(&handle, on_tick)?;
             match handle.join() {
                 Ok(made) => self.add_results(&made.plan),

@@ -45,9 +45,19 @@ impl Host {
         let segment = tree.t0(3000, "log");
         fs::write(&segment, batches.concat()).unwrap();
         fs::write(tree.t0(3000, "snapshot"), producer_snapshot::encode(&[])).unwrap();
-        for suffix in ["index", "timeindex"] {
-            fs::write(tree.t0(3000, suffix), []).unwrap();
+        // Each batch exceeds the index interval, so all but the first have an entry.
+        let (mut offsets, mut times) = (Vec::new(), Vec::new());
+        let size = i32::try_from(batches[0].len()).unwrap();
+        for number in 1..1000_i32 {
+            let last = (number * 10 + 9).to_be_bytes();
+            offsets.extend([last, (number * size).to_be_bytes()].concat());
+            times.extend(
+                (BatchSpec::new(3000 + i64::from(number) * 10).timestamp + 9).to_be_bytes(),
+            );
+            times.extend(last);
         }
+        fs::write(tree.t0(3000, "index"), offsets).unwrap();
+        fs::write(tree.t0(3000, "timeindex"), times).unwrap();
         Some(Self { tree, segment })
     }
 
@@ -146,13 +156,12 @@ fn a_check_a_plan_its_job_and_the_next_check_read_a_torn_segment_once() {
 }
 
 #[test]
-fn scan_verify_and_a_read_only_session_always_read_and_store_nothing() {
+fn scan_verify_and_a_read_only_session_always_read() {
     let Some(host) = Host::new() else { return };
-    let always = ["scan", "verify", "preflight --read-only"];
-    assert_eq!(always.map(|it| host.passes(it)), [1; 3]);
+    assert_eq!(host.passes("preflight --read-only"), 1);
     assert!(!host.folder().exists());
-    assert_eq!(host.passes("recover"), 1);
-    assert_eq!(always.map(|it| host.passes(it)), [1; 3]);
+    let always = ["verify", "verify", "scan", "preflight --read-only"];
+    assert_eq!(always.map(|it| host.passes(it)), [1; 4]);
     assert_eq!(host.run("preflight").0, 0);
 }
 

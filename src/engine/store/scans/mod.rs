@@ -22,6 +22,7 @@ use record::{Checkpoint, MAX_RECORD_BYTES, RecordEnd, ScanRecord, read_record};
 pub(in crate::engine) use trims::Trims;
 
 use crate::disk::{FileVersion, mount_identity};
+use crate::engine::Reading;
 use crate::engine::planning::scan_cache::lock;
 use crate::log::{Finding, SavedMark, SegmentScanner};
 use crate::plan::RecoveryPlan;
@@ -30,7 +31,7 @@ use crate::terms::reports_disk_failure;
 
 /// A smaller segment is read as quickly as its record.
 const MIN_SEGMENT_BYTES: u64 = 4096;
-/// A scan that is killed loses at most this much of its work on each open segment.
+/// A scan that is killed loses about this much of its work on each open segment.
 const CHECKPOINT_BYTES: u64 = 4 << 20;
 
 /// The part of a scan that a later run need not repeat.
@@ -45,6 +46,8 @@ pub(crate) struct StoredScan {
 #[derive(Debug)]
 pub(crate) struct ScanStore {
     state_dir: PathBuf,
+    /// A plan that reads everything replaces the records and uses none.
+    reading: Reading,
     /// Checks whether scans of the volume of a directory may be stored and reused.
     is_trusted: fn(&Path) -> bool,
     /// The identity of each device's mount; `None` if it is not trusted.
@@ -60,9 +63,10 @@ pub(crate) struct ScanStore {
 
 impl ScanStore {
     /// Returns a store that does no I/O before its first segment.
-    pub(crate) fn new(state_dir: &Path, is_trusted: fn(&Path) -> bool) -> Self {
+    pub(crate) fn new(state_dir: &Path, reading: Reading, is_trusted: fn(&Path) -> bool) -> Self {
         Self {
             state_dir: state_dir.to_owned(),
+            reading,
             is_trusted,
             mounts: Mutex::default(),
             folder: OnceLock::new(),
@@ -73,9 +77,9 @@ impl ScanStore {
         }
     }
 
-    /// Returns a store for a plan that reads everything. It only deletes the records that the plan puts in doubt.
+    /// Returns a store that neither reads nor writes records. It only deletes the records that the plan puts in doubt.
     pub(crate) fn bypassed(state_dir: &Path) -> Self {
-        Self::new(state_dir, |_| false)
+        Self::new(state_dir, Reading::Everything, |_| false)
     }
 
     /// Returns what the plan has reused or stored.
@@ -129,7 +133,9 @@ impl ScanStore {
             mark: SavedMark::default(),
             has_failed: false,
         };
-        if let Some(resumed) = writer.load(request) {
+        if self.reading == Reading::Everything {
+            writer.folder.remove(&record_name(version));
+        } else if let Some(resumed) = writer.load(request) {
             *scanner = resumed;
         }
         if writer.mark.position < log.len {
