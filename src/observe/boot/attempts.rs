@@ -89,9 +89,9 @@ fn failed_of<'a>(over: impl Iterator<Item = &'a Boot>) -> Vec<Attempt> {
                 began: boot.began,
                 lasted_ms: boot
                     .began
-                    .zip(boot.last)
+                    .zip(boot.signal().map(|(at, _)| at).or(boot.last))
                     .map(|(began, last)| last.0 - began.0),
-                logs: boot.logs(),
+                logs: boot.logs_at_signal.unwrap_or_else(|| boot.logs()),
                 end,
             }),
         }

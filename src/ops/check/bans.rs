@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::HostFacts;
-use crate::disk::{files, unless_hung};
+use crate::disk::{Storage as _, files, unless_hung};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
 use crate::ops::broker::Presence;
@@ -89,7 +89,7 @@ impl Bans {
         let bans = (self.job == last_job(host)).then_some(&self.partitions)?;
         let unchanged: Vec<_> = bans
             .iter()
-            .filter(|it| it.stamp.is_some() && it.stamp == it.read_stamp())
+            .filter(|it| it.stamp.is_some() && it.stamp == it.read_stamp(host))
             .collect();
         unchanged.first()?;
         let ban = unchanged
@@ -141,27 +141,22 @@ impl Ban {
             stamp: None,
             name,
         };
-        ban.stamp = ban.read_stamp();
+        ban.stamp = ban.read_stamp(host);
         Some(ban)
     }
 
     /// Returns a checksum of the sizes and times of the partition's segments. It includes the high watermarks, which a
     /// broker rewrites once it is up.
-    fn read_stamp(&self) -> Option<u32> {
-        let (name, file) = (self.name.clone(), self.file.clone());
+    fn read_stamp(&self, host: &HostFacts<'_>) -> Option<u32> {
+        let partition = self.dir.join(&self.name);
+        let entries = host.inspection.disk().list(&partition).unwrap_or_default();
+        let names = entries.iter().map(|it| &it.name);
+        let names =
+            names.filter(|it| PartitionFile::parse(it).is_log() || self.file.as_ref() == Some(*it));
+        let mut paths: Vec<_> = names.map(|it| partition.join(it)).collect();
         unless_hung(&self.dir, move |dir: &Path| {
-            let entries = std::fs::read_dir(dir.join(&name))
-                .into_iter()
-                .flatten()
-                .flatten();
-            let counts =
-                |name: &str| PartitionFile::parse(name).is_log() || file.as_deref() == Some(name);
-            let paths = entries
-                .filter(|it| it.file_name().to_str().is_some_and(counts))
-                .map(|it| it.path());
-            let stats = paths
-                .chain([dir.join(HIGH_WATERMARK_CHECKPOINT)])
-                .filter_map(|it| it.metadata().ok());
+            paths.push(dir.join(HIGH_WATERMARK_CHECKPOINT));
+            let stats = paths.iter().filter_map(|it| it.metadata().ok());
             stats.fold(0_u32, |sum, it| {
                 let stat = format!(
                     "{} {} {} {}",

@@ -85,7 +85,10 @@ pub(super) fn is_overcome(
 pub(crate) fn stop_now(command: Option<&str>, pid: Option<u32>) -> String {
     match (command, pid) {
         (Some(command), _) => format!("stop the broker now: {command}"),
-        (None, Some(pid)) => format!("stop the broker now, and whatever restarts it: kill {pid}"),
+        // After SIGTERM, Kafka can go on recovering for seconds.
+        (None, Some(pid)) => {
+            format!("stop the broker now, and whatever restarts it: kill -9 {pid}")
+        }
         (None, None) => "stop the broker now, and whatever restarts it.".to_owned(),
     }
 }

@@ -171,7 +171,7 @@ fn a_forbidden_startup_is_stopped_before_its_first_log_line() {
     assert_advice(
         host.home(),
         Some("starting"),
-        &format!("kill {}", process.id()),
+        &format!("kill -9 {}", process.id()),
     );
 }
 
@@ -229,6 +229,18 @@ fn a_recovery_that_keeps_being_killed_is_done_offline() {
     result(home, "recover --hand-over clean --apply --yes-to-all");
     let _broker = start(home, &BEGUN[..1]);
     assert_advice(home, Some("starting"), "Wait");
+}
+
+#[test]
+fn a_recovery_that_goes_on_after_sigterm_counts_as_killed() {
+    let host = Host::new();
+    log_startups(host.home(), TERMINATED, &[55, 35]);
+    say(
+        &server_log(host.home()),
+        "Loaded 4 logs in 5351ms (org.apache.kafka.storage.internals.log.LogManager)",
+    );
+    let stop = &result(host.home(), "status")["next_text"];
+    assert!(has(stop, "recover --hand-over clean"), "{stop}");
 }
 
 #[test]

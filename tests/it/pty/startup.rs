@@ -126,7 +126,7 @@ fn a_read_only_dashboard_remembers_what_forbade_the_start() {
     terminal.see("Next: press R");
     let process = start(temp.path(), &BEGUN);
     terminal.see("The last check found");
-    terminal.see(&format!("kill {}", process.id()));
+    terminal.see(&format!("kill -9 {}", process.id()));
     terminal.type_keys(":quit\r");
     assert!(terminal.end());
 }

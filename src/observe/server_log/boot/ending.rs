@@ -64,6 +64,7 @@ impl Boot {
     }
 
     pub(super) fn stop(&mut self, time: LineTime, signal: String) {
+        self.logs_at_signal = self.logs_at_signal.or(Some(self.logs()));
         self.signal.get_or_insert_with(|| (time, signal.clone()));
         // A signal that ends a hanging startup is not the cause of the failure.
         let hang = self.hang().map(|cause| BootEnd::Died { cause });

@@ -145,6 +145,8 @@ pub struct Boot {
     failure: Failure,
     /// The first signal that the process logged, also after it was up.
     signal: Option<(LineTime, String)>,
+    /// The partitions that were loaded by then, and the total. Kafka goes on loading while it shuts down.
+    pub(crate) logs_at_signal: Option<(u64, u64)>,
     /// Whether the last event was kept as a trouble, so that an exception now belongs to it.
     accepts_exception: bool,
     /// The number of segments read in full.
@@ -218,6 +220,7 @@ impl Boot {
             lanes: BTreeMap::new(),
             failure: Failure::default(),
             signal: None,
+            logs_at_signal: None,
             accepts_exception: false,
             segments_done: 0,
             incarnation: None,
