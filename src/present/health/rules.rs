@@ -6,7 +6,9 @@ use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label, Sta
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::DirState;
-use crate::present::startup::crash_loop::{forecast_report, recovery_killer, without_label};
+use crate::present::startup::crash_loop::{
+    forecast_report, is_kill_ahead, recovery_killer, without_label,
+};
 use crate::present::text::{
     bytes, clock, count, duration, first_sentence, percent, plural, progress, sentence,
 };
@@ -127,11 +129,15 @@ fn doomed_recovery(facts: &HealthFacts<'_>) -> Option<Health> {
                 format!("The broker will be killed at {at} by {}. {now}", kill.who),
             )
         }
-        // The end of this startup is unknown, and its limit is still ahead.
-        (None, _) => (
-            Label::CrashLoop,
-            forecast.limit.and(recovery_killer(history))?,
-        ),
+        // By its estimate, this startup ends in time.
+        (None, _) if report.progress.is_some_and(|it| it.left.is_some()) => return None,
+        (None, _) => {
+            let is_ahead = is_kill_ahead(history, report.at.0.saturating_sub(report.began?.0));
+            (
+                Label::CrashLoop,
+                recovery_killer(history).filter(|_| is_ahead)?,
+            )
+        }
     };
     let stop = facts.check.and_then(|it| it.stop_command.clone());
     Some(danger(label, reason, HealthStep::RecoverOffline(stop)))

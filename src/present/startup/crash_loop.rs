@@ -150,12 +150,18 @@ fn kill(prospect: &ForecastInput<'_>) -> Option<Kill> {
     let age = prospect.now.0.saturating_sub(began.0);
     let needs = u64::try_from(age.saturating_add(prospect.left?.likely_ms)).ok()?;
     let limit = limit(prospect.history, 2).filter(|(ms, ..)| *ms < needs)?;
-    // A startup that has outlived the earlier ones shows that their limit was raised.
-    let is_ahead = matches!(limit.2, Setting::Unit(..))
-        || killed_recoveries(prospect.history).is_some_and(|it| {
-            age.saturating_mul(100) <= it.saturating_mul(100 + TOLERANCE_PERCENT)
-        });
+    let is_ahead = matches!(limit.2, Setting::Unit(..)) || is_kill_ahead(prospect.history, age);
     is_ahead.then(|| kill_by(limit, began, needs))
+}
+
+/// Checks whether a startup of `age` ms can still end as the last recoveries did. If it outlives them, the limit was raised.
+pub(crate) fn is_kill_ahead(history: &History, age: i64) -> bool {
+    let latest = |lived: i64| {
+        lived
+            .saturating_add(lived / 4)
+            .saturating_add_unsigned(JVM_START_MS)
+    };
+    killed_recoveries(history).is_some_and(|it| age <= latest(it))
 }
 
 /// Returns the most ms that the last startups can have lived, if both were killed while they loaded partitions.
@@ -172,10 +178,11 @@ fn killed_recoveries(history: &History) -> Option<i64> {
 
 /// Names what keeps killing the log recovery, in full sentences.
 pub(crate) fn recovery_killer(history: &History) -> Option<String> {
-    let lived = u64::try_from(killed_recoveries(history)?).ok()?;
+    let (ms, who, _) = limit(history, 2)?;
     // A limit that is much longer has been raised since, or did not end them.
-    let (_, who, _) =
-        limit(history, 2).filter(|(ms, ..)| *ms > 0 && *ms <= lived + lived / 4 + JVM_START_MS)?;
+    i64::try_from(ms)
+        .ok()
+        .filter(|ms| *ms > 0 && is_kill_ahead(history, *ms))?;
     Some(format!(
         "Log recovery keeps being killed by {who}. Each startup begins it again."
     ))
