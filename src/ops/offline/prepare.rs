@@ -414,7 +414,10 @@ impl Planner<'_> {
         };
         let mut sources = self.inspection.plan_sources(usage);
         sources.earlier = self.earlier.take();
-        sources.stored = self.inspection.scan_store(self.context, &spec);
+        // A usage error tries truncations for its list of choices, and must write nothing.
+        if usage != PlanUse::Trial || spec.truncation.is_none() {
+            sources.stored = self.inspection.scan_store(self.context, &spec);
+        }
         self.observer.follow(start_plan_from(spec, sources)?)
     }
 }

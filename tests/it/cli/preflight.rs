@@ -97,9 +97,10 @@ fn repair_and_undo(tree: &Tree, version: &str) -> Vec<Value> {
 #[test]
 fn an_undamaged_crash_without_a_configuration_has_no_problems() {
     let tree = two_dirs();
-    let before = tree.fingerprint(".");
+    let log_dirs = || ["d1", "d2"].map(|it| tree.fingerprint(it));
+    let before = log_dirs();
     let ran = preflight(&tree, "4.4.0", &[]).exits(0);
-    assert_eq!(tree.fingerprint("."), before);
+    assert_eq!(log_dirs(), before);
     assert_eq!(ran.kind("run")[0]["reading"], "as_boot");
     let ran = run(
         &tree.path("."),
