@@ -61,6 +61,18 @@ impl SegmentScanner {
         }
     }
 
+    /// Returns the position of the last indexed batch, and the highest producer id so far or -1. Returns `None` if there
+    /// were too many producer events to keep.
+    pub(crate) fn last_indexed_and_highest_producer(&self) -> Option<(u64, i64)> {
+        let ids = self.producers.events.iter().map(|event| match event {
+            ProducerEvent::Data(run) => run.producer_id.0,
+            ProducerEvent::Marker(marker) => marker.producer_id.0,
+            ProducerEvent::Emptied(id) => id.0,
+        });
+        (!self.producers.overflowed)
+            .then(|| (self.index.last_indexed_position, ids.max().unwrap_or(-1)))
+    }
+
     /// Returns the mark of the present state.
     pub(crate) fn mark(&self) -> SavedMark {
         let events = &self.producers.events;

@@ -8,6 +8,7 @@ use super::metadata_dir::reader;
 use crate::cluster::for_each_batch;
 use crate::disk::{DiskError, Storage};
 use crate::engine::store::parallel::parallel_map;
+use crate::engine::store::scans::ScanStore;
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::format::record_batch::Batch;
 use crate::format::{offset_index, producer_snapshot};
@@ -20,6 +21,7 @@ const INDEX_ENTRY_BYTES: u8 = 8;
 /// Completes the ends of the node's replicas. It reads no more than Kafka does at its next startup.
 pub(crate) fn read_replica_ends(
     storage: &dyn Storage,
+    stored: Option<&ScanStore>,
     node: &mut LocalNode,
 ) -> Result<(), DiskError> {
     let dirs = node.startup.dirs.iter();
@@ -41,7 +43,7 @@ pub(crate) fn read_replica_ends(
             let dir = replica.log_dir.join(&replica.dir_name);
             // Kafka recovered a stray before it renamed it.
             let is_recovered = is_clean || matches!(log.parsed, DirName::Stray(_));
-            read_batches(storage, &dir, log, is_recovered, &mut end)?;
+            read_batches(storage, stored, &dir, log, is_recovered, &mut end)?;
             end.highest_producer_id = end
                 .highest_producer_id
                 .max(highest_in_snapshot(storage, &dir, log)?);
@@ -55,9 +57,10 @@ pub(crate) fn read_replica_ends(
 }
 
 /// Reads the tail of the last segment that has data. In an unrecovered log it reads on from the recovery point, up to
-/// the first invalid batch.
+/// the first invalid batch, and skips what a stored scan covers.
 fn read_batches(
     storage: &dyn Storage,
+    stored: Option<&ScanStore>,
     dir: &Path,
     log: &PartitionFacts,
     is_recovered: bool,
@@ -96,7 +99,14 @@ fn read_batches(
     }
     for segment in scanned {
         end.end_offset = segment.base_offset;
-        if segment.bytes > 0 && !walk(segment, 0, end)? {
+        let path = dir.join(segment_file_name(segment.base_offset, FileKind::Log));
+        let known = stored.and_then(|it| {
+            it.peek(&path, segment.base_offset)?
+                .last_indexed_and_highest_producer()
+        });
+        let (start, producer_id) = known.unwrap_or((0, -1));
+        end.highest_producer_id = end.highest_producer_id.max(producer_id);
+        if segment.bytes > 0 && !walk(segment, start, end)? {
             break;
         }
     }

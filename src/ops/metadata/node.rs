@@ -110,20 +110,26 @@ pub(crate) fn interrupted_repair(
 }
 
 /// Reads the ends of the node's replicas, and returns its facts.
-pub(super) fn read_facts(context: &Context, node: &mut LocalNode) -> Result<NodeFacts, OpError> {
+pub(super) fn read_facts(
+    context: &Context,
+    inspection: &Inspection,
+    node: &mut LocalNode,
+) -> Result<NodeFacts, OpError> {
     node.check_partitions_known()?;
-    read_replica_ends(&RealStorage, node).map_err(|error| unreadable(&error))?;
+    let stored = inspection.scan_store(context, &inspection.spec(context));
+    read_replica_ends(&RealStorage, stored.as_deref(), node).map_err(|error| unreadable(&error))?;
     Ok(node.facts(&context.host))
 }
 
 /// Returns the facts of the stopped node, for a repair on another host.
 pub(crate) fn export(context: &Context) -> Result<NodeFacts, OpError> {
-    let mut node = read_stopped_node(context, &inspect(context)?)?;
+    let inspection = inspect(context)?;
+    let mut node = read_stopped_node(context, &inspection)?;
     // With a record that krescue cannot read, the facts could lack topics.
     if node.records.unknown_record.is_some() {
         node.check_understood()?;
     }
-    read_facts(context, &mut node)
+    read_facts(context, &inspection, &mut node)
 }
 
 pub(super) fn unreadable(error: &DiskError) -> OpError {

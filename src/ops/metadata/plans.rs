@@ -207,7 +207,7 @@ impl<'a> MetadataRequest<'a> {
             (None, Some(path)) => Some(read_copy(path, &self.node)?),
             (None, None) => None,
         };
-        let own = read_facts(self.context, &mut self.node)?;
+        let own = read_facts(self.context, self.inspection, &mut self.node)?;
         let inputs = MergeInputs {
             others: &read_other_facts(&own, &self.sources.facts, &mut self.notes)?,
             own: &own,

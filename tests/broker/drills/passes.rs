@@ -80,7 +80,9 @@ impl Meter {
         self.environment("kafka", "log-recovery")
     }
 
-    pub(super) fn finish(self) -> Passes {
+    pub(super) fn finish(mut self) -> Passes {
+        // A cleanup copies the segments that it deletes to the quarantine.
+        self.sizes.retain(|path, _| path.exists());
         let unflushed = self.sizes.values().sum();
         let lookup = if unflushed < LARGE { LOOKUP_BYTES } else { 0 };
         let passes = Passes {

@@ -209,3 +209,33 @@ fn the_audit_log_has_the_account_of_each_apply() {
     let accounts: Vec<_> = accounts.filter(|it| !it.is_null()).collect();
     assert_eq!(accounts, [&applied["loss_account"]], "{entries:?}");
 }
+
+#[test]
+fn a_stored_scan_gives_a_metadata_repair_the_same_replica_ends() {
+    let broker = Broker::sole();
+    states::tear_tail(&broker);
+    // The producer ids must come from the batches.
+    for dir in super::broker::LOG_DIRS {
+        broker.write(
+            &format!("{dir}/{}", super::broker::RECOVERY_POINTS),
+            "0\n0\n",
+        );
+    }
+    let mut delete = Command::new("find");
+    delete
+        .arg(broker.path(""))
+        .args(["-name", "*.snapshot", "-delete"]);
+    assert!(delete.status().unwrap().success());
+    let fields = regex::Regex::new(r#""(highest_\w+|last_epoch|end_offset)": ?-?\d+"#).unwrap();
+    let ends = || -> Vec<String> {
+        let facts = broker.run("metadata export").exits(0).out;
+        fields
+            .find_iter(&facts)
+            .map(|it| it.as_str().to_owned())
+            .collect()
+    };
+    let read = ends();
+    assert!(read.len() >= 4 * 45, "{read:?}");
+    broker.verdict();
+    assert_eq!(ends(), read);
+}

@@ -24,10 +24,10 @@ pub(in crate::engine) use trims::Trims;
 use crate::disk::{FileVersion, mount_identity};
 use crate::engine::Reading;
 use crate::engine::planning::scan_cache::lock;
-use crate::log::{Finding, SavedMark, SegmentScanner};
+use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScanner};
 use crate::plan::RecoveryPlan;
 use crate::plan::recovery::ScanRequest;
-use crate::terms::reports_disk_failure;
+use crate::terms::{Offset, reports_disk_failure};
 
 /// A smaller segment is read as quickly as its record.
 const MIN_SEGMENT_BYTES: u64 = 4096;
@@ -108,11 +108,7 @@ impl ScanStore {
         }
         let segment = std::path::absolute(dir.join(&log.file)).ok()?;
         let version = FileVersion::of(&segment).filter(|it| it.len == log.len)?;
-        let identify = || (self.is_trusted)(&segment).then(|| mount_identity(&segment))?;
-        let mount = lock(&self.mounts)
-            .entry(version.device)
-            .or_insert_with(identify)
-            .clone()?;
+        let origin = self.origin(&segment, version, request.base_offset)?;
         let folder = self
             .folder
             .get_or_init(|| ScanFolder::create(&self.state_dir));
@@ -120,11 +116,8 @@ impl ScanStore {
             store: self,
             folder: folder.as_ref()?,
             conditions: format!(
-                "{} {mount} {} {} {}",
-                env!("CARGO_PKG_VERSION"),
-                request.base_offset,
-                request.limits.index_interval_bytes,
-                request.limits.segment_index_bytes
+                "{origin}{} {}",
+                request.limits.index_interval_bytes, request.limits.segment_index_bytes
             ),
             segment,
             version: version.settled()?,
@@ -164,6 +157,44 @@ impl ScanStore {
             discard_scans(&self.state_dir);
             self.bytes.store(0, Ordering::Relaxed);
         }
+    }
+
+    /// Returns the stored state of a segment, whatever its index settings were. It is only for reading its fields.
+    pub(in crate::engine) fn peek(
+        &self,
+        segment: &Path,
+        base_offset: Offset,
+    ) -> Option<SegmentScanner> {
+        let segment = std::path::absolute(segment).ok()?;
+        let version = FileVersion::of(&segment)?;
+        let origin = self.origin(&segment, version, base_offset)?;
+        let folder = self
+            .folder
+            .get_or_init(|| ScanFolder::open(&self.state_dir));
+        let bytes = read_record(&folder.as_ref()?.dir.edit(&record_name(version)).ok()?)?;
+        let record =
+            ScanRecord::decode(&bytes).filter(|it| it.conditions.starts_with(origin.as_bytes()))?;
+        record.position_in(version)?;
+        let limits = SegmentLimits {
+            index_interval_bytes: 0,
+            segment_index_bytes: 0,
+        };
+        let increments = record.checkpoints.iter().map(|it| it.increment);
+        SegmentScanner::new(base_offset, version.len, limits)
+            .resumed(increments.filter(|it| !it.is_empty()))
+    }
+
+    /// Returns the conditions of a record up to its index settings; `None` if the volume is not trusted.
+    fn origin(&self, segment: &Path, version: FileVersion, base_offset: Offset) -> Option<String> {
+        let identify = || (self.is_trusted)(segment).then(|| mount_identity(segment))?;
+        let mount = lock(&self.mounts)
+            .entry(version.device)
+            .or_insert_with(identify)
+            .clone()?;
+        Some(format!(
+            "{} {mount} {base_offset} ",
+            env!("CARGO_PKG_VERSION")
+        ))
     }
 
     fn count(&self, bytes: u64, nanos: u64) {
