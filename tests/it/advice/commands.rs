@@ -235,7 +235,8 @@ fn a_stored_scan_gives_a_metadata_repair_the_same_replica_ends() {
             .collect()
     };
     let read = ends();
-    assert!(read.len() >= 4 * 45, "{read:?}");
+    let is_producer = |it: &String| it.contains("producer_id") && !it.ends_with("-1");
+    assert!(read.iter().any(is_producer), "{read:?}");
     broker.verdict();
     assert_eq!(ends(), read);
 }
