@@ -42,6 +42,7 @@ const ROUNDS: usize = 3;
 
 /// The contents of the log dirs and the settings of a comparison.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 struct Shape {
     name: &'static str,
     partitions: usize,
@@ -335,9 +336,9 @@ impl<'a> Host<'a> {
 /// Removes the files below `path` from the page cache. Kafka's jars stay there, so that loading them is not measured.
 fn evict(path: &Path) {
     if path.is_dir() {
-        fs::read_dir(path)
-            .unwrap()
-            .for_each(|it| evict(&it.unwrap().path()));
+        for entry in fs::read_dir(path).unwrap() {
+            evict(&entry.unwrap().path());
+        }
     } else if let Ok(file) = File::open(path) {
         rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
     }

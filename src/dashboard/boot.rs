@@ -62,7 +62,7 @@ impl BootObserver {
             let checks = messages.clone();
             let checker = Cell::new(launched_at(&inspection, process).map(|_| {
                 StartupChecker::start(&context, &inspection, bans, move |it| {
-                    drop(checks.send(Message::of(AppEvent::StartupChecked(it))))
+                    drop(checks.send(Message::of(AppEvent::StartupChecked(it))));
                 })
             }));
             let watch = BackgroundWatch {

@@ -40,6 +40,10 @@ impl FileVersion {
     }
 
     /// Waits until any further write would get another change time. Returns `None` if that time is in the future.
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "the kernel stamps files with the real clock"
+    )]
     pub(crate) fn settled(self) -> Option<Self> {
         let changed = Duration::from_nanos(u64::try_from(self.changed_ns).ok()?);
         let age = SystemTime::now()

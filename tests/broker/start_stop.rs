@@ -43,7 +43,8 @@ fn start_and_stop(host: &Systemd, start: &str, stop: &str) {
     let audit = host.krescue("audit").lines;
     let done = audit.iter().filter(|it| it["outcome"] == "done");
     assert_eq!(
-        Vec::from_iter(done.map(|it| it["line"].as_str().unwrap())),
+        done.map(|it| it["line"].as_str().unwrap())
+            .collect::<Vec<_>>(),
         [start, stop]
     );
 }

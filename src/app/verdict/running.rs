@@ -184,8 +184,8 @@ fn key_of(state: &State, step: HealthStep, label: Label) -> Next {
         HealthStep::FollowStartup => press('2', "to watch each partition.")
             .after("wait, or")
             .in_pane(PaneId::Recovery, "wait. This screen follows the startup."),
-        HealthStep::RecoverOffline(Some(stop)) => {
-            format!("stop the broker for an offline recovery: {stop}").into()
+        HealthStep::RecoverOffline(Some(command)) => {
+            format!("stop the broker for an offline recovery: {command}").into()
         }
         HealthStep::RecoverOffline(None) => {
             press('R', "to recover it offline.").after("stop the broker, then")

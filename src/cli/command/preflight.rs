@@ -269,7 +269,7 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
     }
     match report.notable_health() {
         Some(health) if health.step.stop_code().is_some() => {
-            write_answer(run.out, Style::Danger, &health.headline())?
+            write_answer(run.out, Style::Danger, &health.headline())?;
         }
         health => {
             write_answer(run.out, style, &headline)?;

@@ -63,7 +63,7 @@ impl UnitHistory {
                 }
                 STOPPING_ID => current = Some((TimedPhase::Stop, at)),
                 START_FAILED_ID => {
-                    history.has_start_failed = field(entry, "JOB_RESULT") != "dependency"
+                    history.has_start_failed = field(entry, "JOB_RESULT") != "dependency";
                 }
                 UNIT_FAILED_ID => {
                     history.failures.push(at);
@@ -74,11 +74,11 @@ impl UnitHistory {
                 }
                 // The remaining messages have no id.
                 _ if message.contains("request repeated too quickly") => {
-                    history.refused_at = Some(at)
+                    history.refused_at = Some(at);
                 }
                 // After `ExecStop=`, the timeout begins again.
                 _ if message.contains("Stopping timed out") => {
-                    current = Some((TimedPhase::Stop, at))
+                    current = Some((TimedPhase::Stop, at));
                 }
                 _ => {
                     let ended = current.take_if(|(phase, _)| match phase {

@@ -65,7 +65,7 @@ impl Service {
                 }
                 ("EnvironmentFile", true) => patterns.clear(),
                 ("EnvironmentFile", false) => {
-                    patterns.push((PathBuf::from(value), value == assignment.value))
+                    patterns.push((PathBuf::from(value), value == assignment.value));
                 }
                 _ => {}
             }

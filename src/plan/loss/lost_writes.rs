@@ -25,7 +25,7 @@ fn has_sign(log: &PartitionPlan) -> bool {
         || end.is_some() && end == log.log_end_offset
         || cuts().any(|it| it.code == FindingCode::ZeroTail)
         // Kafka rolls a segment in order to append to it, and then syncs the older one.
-        || matches!(log.segments.as_slice(), [_, .., last] if last.bytes == 0)
+        || matches!(log.segments.as_slice(), [_, .., active] if active.bytes == 0)
 }
 
 impl LogDirPlan {

@@ -139,6 +139,7 @@ pub(crate) struct DirHealth {
 
 /// What the verdict rests on. A fact that was not measured keeps its default, and raises no alarm.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct HealthFacts<'a> {
     pub(crate) activity: Activity<'a>,
     pub(crate) check: Option<&'a StartupCheck>,

@@ -369,11 +369,11 @@ fn healthy(facts: &HealthFacts<'_>, health: &ClusterHealth) -> Health {
         0 => "The cluster answers and has no partitions.".to_owned(),
         all => format!("All replicas of {} are in sync.", partitions(all)),
     };
-    let stop = match health.sums.only_here {
+    let caution = match health.sums.only_here {
         _ if facts.is_remote => return verdict(Label::Healthy, reason, HealthStep::Nothing),
         0 => "Before a stop, run krescue preflight --stop.".to_owned(),
         only => format!("Stopping this broker takes {} offline.", partitions(only)),
     };
-    let step = HealthStep::Plain(format!("nothing to do. {stop}"));
+    let step = HealthStep::Plain(format!("nothing to do. {caution}"));
     verdict(Label::Healthy, reason, step)
 }

@@ -71,6 +71,7 @@ pub struct LastStop {
 
 /// The startups that have failed in a row.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct FailureSeries {
     pub(crate) failed: Vec<Attempt>,
     /// When their log was last written.

@@ -95,14 +95,14 @@ pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Pr
         duration(seconds),
         shell::quote(unit),
     );
-    let wanted = MIN_TIMEOUT_S.max(seconds * 2);
+    let longer = MIN_TIMEOUT_S.max(seconds * 2);
     match timeout.phase {
         TimedPhase::StartPre => {
             let text = format!(
                 "The last start failed at {at}: an ExecStartPre command of {unit} timed out after {waited}."
             );
             warning(LAST_STOP, text).next(format!(
-                "Fix what ExecStartPre waits for, or set TimeoutStartSec={wanted} with systemctl edit {name}."
+                "Fix what ExecStartPre waits for, or set TimeoutStartSec={longer} with systemctl edit {name}."
             ))
         }
         TimedPhase::Stop => {
@@ -111,7 +111,7 @@ pub(crate) fn timed_out(unit: &str, timeout: UnitTimeout, zone: &TimeZone) -> Pr
             );
             let mut problem = warning(UNIT_RULE, text);
             problem.finding.code = FindingCode::StopTooSlow;
-            problem.next(format!("Set TimeoutStopSec={wanted} under [Service], so that the next stop is clean: systemctl edit {name}"))
+            problem.next(format!("Set TimeoutStopSec={longer} under [Service], so that the next stop is clean: systemctl edit {name}"))
         }
     }
 }

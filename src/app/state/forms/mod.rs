@@ -55,6 +55,7 @@ pub(crate) struct CommandsPage {
 
 /// The state that the action dialogs share.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct DialogsView {
     /// The content of the open plan dialog. Only one is open at a time.
     pub(crate) review: Option<Review>,

@@ -119,7 +119,7 @@ pub(in crate::app::update) fn on_service(
 ) {
     match (event, current(state)) {
         (ServiceEvent::Offered(id, offer), Some(OpenForm::Service(form))) if form.id == id => {
-            form.offer = Some(offer)
+            form.offer = Some(offer);
         }
         (ServiceEvent::StopChecked(id, check), Some(OpenForm::Service(form))) if form.id == id => {
             form.stop_check = Some(check);

@@ -123,7 +123,7 @@ impl MissingRecords {
             .find(|log| head::is_suspect(log))?;
         let search = |it: &Inspection| {
             Self::search(context, it, facts, |host, replicas, found| {
-                head::report(host, replicas, found)
+                head::report(host, replicas, found);
             })
         };
         if inspection.topics.image.is_some() {

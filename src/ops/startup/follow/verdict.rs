@@ -35,7 +35,7 @@ impl VerdictWatch {
                 let (sender, checks) = mpsc::channel();
                 (
                     StartupChecker::start(context, inspection, None, move |it| {
-                        drop(sender.send(it))
+                        drop(sender.send(it));
                     }),
                     checks,
                 )
