@@ -103,12 +103,13 @@ fn escape_in_a_plan_returns_to_the_choice() {
 #[test]
 fn another_startup_mode_keeps_the_choices() {
     let mut host = Host::crashed();
-    for keys in ["R", "j\n", "A"] {
-        host.press(keys);
-    }
+    host.press("R");
+    host.press("j\n");
+    host.line("the shutdown is marked as clean");
+    host.press("A");
     host.session
         .assert_readable("72 records of payments-1 (offsets 333 to 404, 70 valid,");
-    host.line("the shutdown is marked as clean");
+    host.line("Kafka repeats the whole recovery");
 }
 
 /// Corrupts the first batch of each segment of orders-1, if it is in `log_dir`.

@@ -351,7 +351,7 @@ mod tests {
         write(
             root,
             "etc/systemd/system/kafka@.service",
-            "[Service]\nEnvironmentFile=/etc/default/%p-%i\nExecStart=/k/bin/kafka-server-start.sh $CONFIG\n",
+            "[Service]\nEnvironmentFile=-/etc/default/%p-%i\nExecStart=/k/bin/kafka-server-start.sh $CONFIG\n",
         );
         write(
             root,
