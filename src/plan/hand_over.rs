@@ -78,6 +78,11 @@ impl PartitionPlan {
 }
 
 impl LogDirPlan {
+    /// Checks whether the log dir is clean because krescue marked it so.
+    pub(crate) fn is_recovered(&self, version: KafkaVersion) -> bool {
+        self.stop == StopState::Clean && !self.was_closed_by_kafka(version)
+    }
+
     /// Checks whether Kafka itself marked the last shutdown as clean. krescue's marker says nothing about lost writes.
     pub(crate) fn was_closed_by_kafka(&self, version: KafkaVersion) -> bool {
         self.stop == StopState::Clean

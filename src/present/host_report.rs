@@ -1,6 +1,6 @@
 //! The result of checking a broker. The commands, the metrics and the dashboard show it, and judge nothing themselves.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::health::{Health, Label};
 use super::next_step::NextStep;
@@ -68,6 +68,8 @@ pub(crate) struct HostReport {
     /// Set only during a long scan.
     pub(crate) start_risk: Option<StartRisk>,
     pub(crate) last_stop: Option<LastStop>,
+    /// The log dirs whose clean shutdown marker is krescue's.
+    pub(crate) recovered_dirs: Vec<PathBuf>,
     /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
     pub(crate) next: Option<NextStep>,
 }

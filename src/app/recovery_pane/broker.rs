@@ -227,6 +227,7 @@ pub(crate) fn facts(state: &State) -> Vec<Note> {
         let stop = match dir.stop {
             _ if world.is_offline(&dir.path) => "offline",
             _ if is_running => "in use",
+            Some(StopState::Clean) if world.logs.has_own_marker(&dir.path) => "recovered",
             Some(StopState::Clean) => "clean shutdown",
             Some(StopState::Unclean) => "unclean shutdown",
             None => "unreadable",

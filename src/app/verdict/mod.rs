@@ -192,7 +192,12 @@ pub(crate) fn broker_state(state: &State) -> Option<(String, Urgency)> {
             } else if is_unclean {
                 ("STOPPED (crashed)", Urgency::Danger)
             } else if stops().next().is_some() && stops().all(|stop| stop.is_some()) {
-                ("STOPPED (clean)", Urgency::Work)
+                let mut dirs = world.logs.dirs.iter();
+                if dirs.any(|it| world.logs.has_own_marker(&it.path)) {
+                    ("STOPPED (recovered)", Urgency::Work)
+                } else {
+                    ("STOPPED (clean)", Urgency::Work)
+                }
             } else {
                 ("STOPPED", Urgency::Work)
             }

@@ -111,7 +111,11 @@ impl Scanned<'_> {
             output::paragraph(out, 0, text)?;
         }
         if args.partition.is_empty() {
-            let dirs: Vec<StatusLogDir> = plan.log_dirs.iter().map(StatusLogDir::of).collect();
+            let dirs: Vec<StatusLogDir> = plan
+                .log_dirs
+                .iter()
+                .map(|dir| StatusLogDir::of(dir, plan.kafka_version))
+                .collect();
             write_log_dirs(out, &dirs, &inspection.presence)?;
         }
         write_findings(out, &found, Occasion::Startup, layout())?;

@@ -94,6 +94,7 @@ fn dir_heading(plan: &RecoveryPlan, dir: &LogDirPlan) -> String {
         return path.to_string();
     }
     let shutdown = match dir.stop {
+        StopState::Clean if dir.is_recovered(plan.kafka_version) => "recovered",
         StopState::Clean => "clean shutdown",
         StopState::Unclean => "unclean shutdown",
     };

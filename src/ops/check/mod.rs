@@ -154,6 +154,8 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
     if facts.inspection.skips_batches() {
         defer_epoch_repairs(facts.context, &mut problems);
     }
+    let clean = facts.startup.dirs.iter().filter(|it| it.is_clean());
+    let recovered = clean.filter(|it| !it.was_closed_by_kafka(facts.startup.version));
     HostReport {
         stage: Stage::Rules,
         broker: match facts.inspection.presence {
@@ -166,6 +168,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
         loss: LossAccount::default(),
         start_risk: None,
         last_stop,
+        recovered_dirs: recovered.map(|it| it.path.clone()).collect(),
         health: None,
         next: None,
     }
@@ -235,6 +238,11 @@ pub(crate) fn check(
         inventory: Inventory::of(inspection, &facts.startup),
     };
     checked.judge(facts, &books, &plan, reading);
+    if startup.iter().any(|it| !it.hazards.is_empty())
+        && let Some(bans) = Bans::load(facts)
+    {
+        bans.add_cuts(facts, &mut checked.report);
+    }
     checked.add_verified(observer.verified());
     if inspection.presence.is_running() {
         checked.report.health = Some(health::health(

@@ -4,10 +4,10 @@ use std::collections::HashSet;
 
 use super::{HostFacts, check_rules};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::cluster::running::ClusterEvidence;
-use crate::plan::loss::{Cause, LossAccount};
+use crate::ops::offline::account::has_copy;
+use crate::plan::RecoveryPlan;
+use crate::plan::loss::LossAccount;
 use crate::plan::preflight::Problem;
-use crate::plan::{PartitionPlan, RecoveryPlan};
 use crate::present::start_verdict::Impact;
 
 /// Turns the losses that the leaders make up for into warnings. It connects only if nothing but a loss forbids the start.
@@ -55,26 +55,4 @@ fn is_truncation(finding: &Finding) -> bool {
         FindingCode::LogStartBeyondEnd | FindingCode::SwapIncomplete => false,
         code => code == FindingCode::SegmentDropped || finding.is_cut(),
     }
-}
-
-/// Checks whether startup cuts only the end of `log`, and the leader has every record that is known to be there. Only a
-/// scan finds the log end, so this proves no copy for the loss account.
-fn has_copy(log: &PartitionPlan, loss: &LossAccount, cluster: &ClusterEvidence) -> Option<bool> {
-    let proof = cluster.proof(log.topic_partition.as_ref()?)?;
-    let cuts = loss.entries.iter().filter(|it| {
-        it.partition == log.dir_name
-            && (it.cause == Cause::StartupRecovery || it.last_offset.is_none())
-    });
-    let first = cuts.clone().map(|it| it.first_offset).min()??;
-    let last = cuts.filter_map(|it| it.last_offset).max().unwrap_or(first);
-    let unflushed = log
-        .segments
-        .iter()
-        .find(|it| it.scanned)
-        .or(log.segments.last())?;
-    let end = last
-        .plus(1)
-        .max(log.segments.last()?.base_offset)
-        .max(log.high_watermark.unwrap_or_default());
-    Some(first >= unflushed.base_offset && proof.covers(end))
 }

@@ -277,7 +277,12 @@ impl Advisor<'_> {
     }
 
     fn metadata(&mut self, found: Situation<'_>) -> Option<Candidate> {
-        let problem = found.blocking().find(|it| remedy(it) == Remedy::Metadata)?;
+        let Some(problem) = found.blocking().find(|it| remedy(it) == Remedy::Metadata) else {
+            // The later repairs are planned for a release and a configuration, so those must be right first.
+            let mut blocking = found.blocking();
+            let wrong = blocking.find(|it| it.finding.code == FindingCode::MetadataIncompatible)?;
+            return Some(Candidate::Decided(outside(wrong).into()));
+        };
         Some(match recommended_request(&self.context, self.inspection) {
             Ok(request) => {
                 let step = self.step(request);

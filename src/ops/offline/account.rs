@@ -8,6 +8,7 @@ use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::cluster::missing::MissingRecords;
+use crate::ops::cluster::running::ClusterEvidence;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::extent::Extent;
 use crate::ops::retention::host_logs::read_logs;
@@ -17,7 +18,7 @@ use crate::plan::loss::{
     Cause, Copies, LossAccount, LossEntry, Outlook, RecordState, Unchecked, signs_of_lost_writes,
 };
 use crate::plan::retention::{WhatIf, WhatIfScope};
-use crate::plan::{PlanKind, RecoveryPlan};
+use crate::plan::{PartitionPlan, PlanKind, RecoveryPlan};
 use crate::terms::{Offset, TopicPartition};
 
 use super::cluster_losses::{self, Truncations};
@@ -183,7 +184,8 @@ impl Books<'_> {
         }))
     }
 
-    /// Returns what startup cuts at recorded damage that `cleanup` leaves in place. It scans no segment.
+    /// Returns what startup cuts at recorded damage that `cleanup` leaves in place, unless the leader makes up for it.
+    /// It scans no segment.
     fn cuts_after(&self, cleanup: &RecoveryPlan) -> Option<Vec<LossEntry>> {
         let mut spec = self.inspection.structure_spec(self.context);
         let mut damaged = damaged_partitions(spec.damage_state_dir.as_ref()?);
@@ -194,7 +196,14 @@ impl Books<'_> {
         let listed = self.inspection.start_plan(spec).ok()?.join().ok()?.plan;
         let known = LossAccount::of_plan(&listed, Outlook::StartNow, &self.inspection.holders());
         let starts = offsets_of(Some(cleanup), |log| log.log_start_offset);
-        let cuts = known.of_cause(Cause::StartupRecovery);
+        let cluster = self.inspection.cluster();
+        let followed = listed
+            .partitions()
+            .filter(|log| cluster.and_then(|it| has_copy(log, &known, it)) == Some(true));
+        let followed: BTreeSet<_> = followed.map(|log| &log.dir_name).collect();
+        let cuts = known
+            .of_cause(Cause::StartupRecovery)
+            .filter(|it| !followed.contains(&it.partition));
         let left = cuts.filter(|it| it.first_offset >= starts.get(&*it.partition).copied());
         Some(left.cloned().collect())
     }
@@ -258,6 +267,32 @@ impl Books<'_> {
         };
         (commits, is_complete)
     }
+}
+
+/// Checks whether startup cuts only the end of `log`, and the leader has every record that is known to be there. Only a
+/// scan finds the log end, so this proves no copy for the loss account.
+pub(crate) fn has_copy(
+    log: &PartitionPlan,
+    loss: &LossAccount,
+    cluster: &ClusterEvidence,
+) -> Option<bool> {
+    let proof = cluster.proof(log.topic_partition.as_ref()?)?;
+    let cuts = loss.entries.iter().filter(|it| {
+        it.partition == log.dir_name
+            && (it.cause == Cause::StartupRecovery || it.last_offset.is_none())
+    });
+    let first = cuts.clone().map(|it| it.first_offset).min()??;
+    let last = cuts.filter_map(|it| it.last_offset).max().unwrap_or(first);
+    let unflushed = log
+        .segments
+        .iter()
+        .find(|it| it.scanned)
+        .or(log.segments.last())?;
+    let end = last
+        .plus(1)
+        .max(log.segments.last()?.base_offset)
+        .max(log.high_watermark.unwrap_or_default());
+    Some(first >= unflushed.base_offset && proof.covers(end))
 }
 
 /// Adds what retention deletes soon after the startup.

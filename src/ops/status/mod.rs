@@ -189,7 +189,7 @@ fn log_dirs(
     unreadable: &[PathBuf],
 ) -> Vec<StatusLogDir> {
     let usable = listing.log_dirs.iter().map(|dir| {
-        let totals = StatusLogDir::of(dir);
+        let totals = StatusLogDir::of(dir, listing.kafka_version);
         if unreadable.contains(&dir.path) {
             totals.without_sizes()
         } else {
@@ -201,6 +201,7 @@ fn log_dirs(
         StatusLogDir {
             dir: dir.map_or_else(String::new, |dir| dir.display().to_string()),
             state: ShutdownState::Unreadable,
+            is_recovered: false,
             logs: None,
             segments: None,
             bytes: None,

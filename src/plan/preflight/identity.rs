@@ -1,6 +1,7 @@
 //! Checks the ids in each log dir's `meta.properties`, alone and against each other.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use super::access::unwritable;
 use super::facts::{DirState, LogDirFacts, SmallFile, StartupFacts};
@@ -40,19 +41,10 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
             SmallFile::Missing => continue,
             SmallFile::Unreadable(cause) => (off, format!("{cause}. {}.", effect_text(off))),
             SmallFile::Bytes(bytes) => match MetaProperties::parse(bytes) {
-                Ok(meta) if meta.node_id.is_none() && facts.config.is_kraft() => {
-                    let what = match bytes.len() {
-                        0 => "is empty",
-                        _ if bytes.iter().all(|byte| *byte == 0) => "contains only zeros",
-                        _ => "has no node id",
-                    };
-                    let text = format!(
-                        "{} {what}, which is typical after a power loss. Kafka will exit with \
-                         \"Error: node ID not found\".",
-                        path.display()
-                    );
-                    (StartupEffect::Exits, text)
-                }
+                Ok(meta) if meta.node_id.is_none() => match without_node_id(facts, &path, bytes) {
+                    Some(text) => (StartupEffect::Exits, text),
+                    None => continue,
+                },
                 Ok(_) => continue,
                 Err(error) => (
                     off,
@@ -107,6 +99,28 @@ pub(super) fn meta_properties(facts: &StartupFacts) -> Vec<Problem> {
         );
     }
     problems
+}
+
+/// Describes how Kafka exits on a file without a node id. In ZooKeeper mode it writes the file again, but before 3.7
+/// only if the other log dirs have no different one.
+fn without_node_id(facts: &StartupFacts, path: &Path, bytes: &[u8]) -> Option<String> {
+    let mut all = facts.dirs.iter().filter_map(parsed);
+    let error = if facts.config.is_kraft() {
+        "Error: node ID not found"
+    } else if facts.version < KafkaVersion::new(3, 7, 0) && all.any(|it| it.node_id.is_some()) {
+        "BrokerMetadata is not consistent across log.dirs"
+    } else {
+        return None;
+    };
+    let what = match bytes.len() {
+        0 => "is empty",
+        _ if bytes.iter().all(|byte| *byte == 0) => "contains only zeros",
+        _ => "has no node id",
+    };
+    Some(format!(
+        "{} {what}, which is typical after a power loss. Kafka will exit with \"{error}\".",
+        path.display()
+    ))
 }
 
 /// Returns the next step for an empty log dir. `chown` is the command that makes it writable, if it is not.

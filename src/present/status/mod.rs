@@ -15,6 +15,7 @@ use super::startup::summary::StatusBoot;
 use crate::log::{Damage, FindingCode, Severity};
 use crate::plan::preflight::Problem;
 use crate::plan::{HostVote, LogDirPlan, PartitionPlan, ReplicaEnd, StopState};
+use crate::terms::KafkaVersion;
 
 /// How many problems [`PreflightCounts::worst`] lists.
 const MAX_WORST: usize = 5;
@@ -150,6 +151,9 @@ pub(crate) struct StatusMetadata {
 pub(crate) struct StatusLogDir {
     pub(crate) dir: String,
     pub(crate) state: ShutdownState,
+    /// Whether the clean shutdown marker is krescue's.
+    #[serde(skip)]
+    pub(crate) is_recovered: bool,
     pub(crate) logs: Option<u64>,
     pub(crate) segments: Option<u64>,
     pub(crate) bytes: Option<u64>,
@@ -169,7 +173,7 @@ pub(crate) enum ShutdownState {
 
 impl StatusLogDir {
     /// Adds up the partitions of a log dir.
-    pub(crate) fn of(dir: &LogDirPlan) -> Self {
+    pub(crate) fn of(dir: &LogDirPlan, version: KafkaVersion) -> Self {
         let logs = || dir.partitions.iter();
         Self {
             dir: dir.path.display().to_string(),
@@ -177,6 +181,7 @@ impl StatusLogDir {
                 StopState::Clean => ShutdownState::Clean,
                 StopState::Unclean => ShutdownState::Unclean,
             },
+            is_recovered: dir.is_recovered(version),
             logs: Some(dir.partitions.len() as u64),
             segments: Some(logs().map(|log| log.segments.len() as u64).sum()),
             bytes: Some(logs().map(segment_bytes).sum()),

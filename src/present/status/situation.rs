@@ -44,17 +44,19 @@ fn stopped_text(listing: &RecoveryPlan) -> String {
     if listing.partitions().all(is_metadata) {
         return "The broker is stopped, and has no partitions of topics.".to_owned();
     }
-    let mut dirs = listing.log_dirs.iter();
-    let shutdown = if dirs.any(|dir| dir.stop == StopState::Unclean) {
-        "an unclean"
+    let dirs = || listing.log_dirs.iter();
+    let history = if dirs().any(|dir| dir.stop == StopState::Unclean) {
+        " after an unclean shutdown"
+    } else if dirs().any(|dir| dir.is_recovered(listing.kafka_version)) {
+        ", and was recovered by krescue"
     } else {
-        "a clean"
+        " after a clean shutdown"
     };
     let scan = match listing.partitions().map(|log| log.scan_bytes).sum() {
         0 => String::new(),
         total => format!(" Startup will scan {}.", bytes(total)),
     };
-    format!("The broker is stopped after {shutdown} shutdown.{scan}")
+    format!("The broker is stopped{history}.{scan}")
 }
 
 /// Describes the first problem of the preflight rules that loses data or prevents startup, or else the first fatal problem

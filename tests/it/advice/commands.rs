@@ -240,3 +240,38 @@ fn a_stored_scan_gives_a_metadata_repair_the_same_replica_ends() {
     broker.verdict();
     assert_eq!(ends(), read);
 }
+
+#[test]
+fn a_release_that_cannot_load_the_metadata_is_replaced_before_a_salvage() {
+    let broker = Broker::sole();
+    states::flip_bit(&broker);
+    let ran = broker.run_exactly(
+        &Broker::options()[..2],
+        "--kafka-version 4.3.1 preflight --json",
+    );
+    assert_eq!(ran.summary()["next_code"], "metadata_incompatible");
+    assert_eq!(next_command(&ran.summary()), None);
+}
+
+#[test]
+fn status_tells_a_recovery_from_a_clean_shutdown() {
+    let broker = Broker::sole();
+    states::stop_cleanly(&broker);
+    let text = broker.run("status").out;
+    assert!(
+        text.contains("was recovered by krescue") && text.contains("  recovered  "),
+        "{text}"
+    );
+    assert_eq!(broker.result("status")["dirs"][0]["state"], "clean");
+    for dir in super::broker::LOG_DIRS {
+        broker.write(
+            &format!("{dir}/.kafka_cleanshutdown"),
+            r#"{"version":0,"brokerEpoch":7}"#,
+        );
+    }
+    let text = broker.run("status").out;
+    assert!(
+        text.contains("after a clean shutdown") && !text.contains("recovered"),
+        "{text}"
+    );
+}

@@ -121,7 +121,8 @@ fn a_full_log_dir_that_is_offline_never_gets_retention_as_advice() {
     let online = hold_lock_as_broker(&broker.path("data2"));
     for command in ["status", "preflight"] {
         let text = broker.run(command).out;
-        assert!(!text.to_lowercase().contains("retention"), "{text}");
+        let advice = text.replace("runs no retention there", "");
+        assert!(!advice.to_lowercase().contains("retention"), "{text}");
         assert!(text.contains("offline"), "{text}");
         // A move would spare every record, and it needs a stopped broker.
         let result = broker.result(command);

@@ -26,18 +26,24 @@ fn follower(bytes: u64) -> (Scripted, i64) {
     while let Ok(next) = UncheckedBatch::split_first(rest) {
         (last, rest) = next;
     }
-    let (header, records) = (last.header(), [(b"k".to_vec(), vec![0; 1 << 20])]);
-    let mut batch = super::clusters::batch(
-        Offset(0),
-        header.partition_leader_epoch,
-        header.max_timestamp,
-        &records,
-    );
+    let header = last.header();
+    // krescue's checksum kernels are slow without optimization. They take four short batches in a row, or multiples of
+    // 16,128 bytes. These sizes leave four fifths of the bytes to the optimized `crc32c` crate.
+    let mut batches = [16_000, 16_000, 16_000, 32_000].map(|len| {
+        super::clusters::batch(
+            Offset(0),
+            header.partition_leader_epoch,
+            header.max_timestamp,
+            &[(b"k".to_vec(), vec![0; len])],
+        )
+    });
     let file = File::options().write(true).open(path).unwrap();
     let (mut position, mut end) = (old.len() as u64, header.next_offset().0);
     while position < bytes {
+        batches.rotate_left(1);
+        let batch = &mut batches[0];
         batch[..8].copy_from_slice(&end.to_be_bytes());
-        file.write_all_at(&batch, position).unwrap();
+        file.write_all_at(batch, position).unwrap();
         (position, end) = (position + batch.len() as u64, end + 1);
     }
 
@@ -56,7 +62,7 @@ fn assert_starts(cluster: &Scripted, options: &str) {
 
 #[test]
 fn a_large_undamaged_broker_is_recovered_first_if_its_scan_is_stored() {
-    let (cluster, _) = follower(1024 * MIB);
+    let (cluster, _) = follower(960 * MIB);
     assert_starts(&cluster, "--read-only ");
     let summary = cluster.run("preflight --json").summary();
     assert_eq!(summary["next_code"], "unclean_stop", "{summary}");

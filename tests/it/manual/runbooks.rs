@@ -29,7 +29,9 @@ fn the_broker_will_not_start() {
     let before = book.json("preflight").exits(3);
     assert_eq!(before.summary()["verdict"], "do_not_start");
     book.json("--fix").exits(3);
-    book.json("--fix --apply").exits(3);
+    // The leaders have the damaged records, so nothing else forbids the start.
+    let fixed = book.json("--fix --apply").exits(0);
+    assert_eq!(fixed.summary()["verdict"], "start_with_care");
     assert!(!unknown_dir.exists());
     book.json("recover").exits(3);
     let recovered = book.json("recover --apply --yes").exits(3);
@@ -210,7 +212,9 @@ fn containers() {
     book.export("PATH", bin.to_str().unwrap());
 
     book.json("preflight").exits(3);
-    book.json("--fix --apply").exits(3);
+    // The leaders have the damaged records, so nothing else forbids the start.
+    let fixed = book.json("--fix --apply").exits(0);
+    assert_eq!(fixed.summary()["verdict"], "start_with_care");
     assert!(!unknown_dir.exists());
     // One partition of the demo needs a decision.
     let recovered = book.json("recover --hand-over clean --apply").exits(3);

@@ -270,3 +270,36 @@ fn vendor_versions_are_mapped_to_kafkas() {
         assert_eq!(ran.lines()[0]["kafka_version"], "3.9.1");
     }
 }
+
+#[test]
+fn an_empty_meta_properties_beside_a_valid_one_prevents_startup_before_3_7() {
+    let host = Host::new();
+    let (d1, d2) = (host.tree.path("d1"), host.tree.path("d2"));
+    host.configure(&format!(
+        "{}\nlog.dirs={},{}",
+        host.zookeeper.address,
+        d1.display(),
+        d2.display()
+    ));
+    fs::create_dir(d2).unwrap();
+    host.tree.write("d2/log-start-offset-checkpoint", "0\n0\n");
+    let is_fatal = |version: &str| {
+        let words = [
+            "--config=server.properties",
+            "--kafka-version",
+            version,
+            "preflight",
+            "--json",
+        ];
+        run(&host.tree.path("."), &words).summary()["verdict"] == "do_not_start"
+    };
+    assert!(!is_fatal("3.6.2"), "Kafka writes a missing file");
+    host.tree.write("d2/meta.properties", "");
+    assert!(is_fatal("3.6.2") && !is_fatal("3.7.0"));
+    assert_eq!(
+        host.run("preflight").finding("meta_properties")["fix"],
+        true
+    );
+    host.run("preflight --fix --apply --yes-to-all");
+    assert!(!is_fatal("3.6.2"));
+}

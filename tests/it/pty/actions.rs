@@ -58,8 +58,8 @@ fn the_demo_is_recovered_with_one_choice_and_one_plan() {
     );
     terminal.press_escape();
     terminal.wait_for("the overview", |it| !it.contains("Review the undo"));
-    terminal.wait_for("a clean stop", |it| {
-        it.contains("SAFE TO START") && !it.contains("(crashed)")
+    terminal.wait_for("a recovered broker", |it| {
+        it.contains("SAFE TO START") && it.contains("STOPPED (recovered)")
     });
     terminal.type_keys("7");
     terminal.see_wrapped("as shut down cleanly");

@@ -67,6 +67,7 @@ pub(in crate::cli::command) fn write_log_dirs(
             ShutdownState::Unreadable => output::danger("unreadable"),
             _ if presence.is_offline(dir.dir.as_ref()) => output::danger("offline"),
             _ if is_running => Style::Plain.paint("in use"),
+            ShutdownState::Clean if dir.is_recovered => output::good("recovered"),
             ShutdownState::Clean => output::good("clean"),
             ShutdownState::Unclean => output::warning("unclean"),
         };

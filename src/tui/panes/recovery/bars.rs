@@ -85,6 +85,7 @@ fn shutdown(world: &World, dir: Option<&DirRow>) -> &'static str {
     match (world.presence(), dir.map(|dir| dir.stop)) {
         _ if dir.is_some_and(|it| world.is_offline(&it.path)) => "offline",
         (Some(Presence::Running { .. }), _) => "in use",
+        _ if dir.is_some_and(|it| world.logs.has_own_marker(&it.path)) => "recovered",
         (_, Some(Some(StopState::Clean))) => "clean shutdown",
         (_, Some(Some(StopState::Unclean))) => "unclean shutdown",
         (_, Some(None)) => "unreadable",

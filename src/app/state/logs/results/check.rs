@@ -3,6 +3,7 @@
 //! A recording and the event loop of another program have no report. Their verdict comes from the rows.
 
 use std::collections::{BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use super::is_problem;
@@ -38,6 +39,7 @@ pub(super) struct Check {
     /// Startup failures before this time no longer decide the verdict.
     failures_dismissed_at: Option<Timestamp>,
     last_stop: Option<LastStop>,
+    recovered_dirs: Vec<PathBuf>,
     lifecycle: Option<Lifecycle>,
     startup: Option<StartupCheck>,
     /// When the last watched startup succeeded.
@@ -194,6 +196,7 @@ impl Logs {
     pub(crate) fn on_report(&mut self, report: Arc<HostReport>, advice: Option<Arc<Advice>>) {
         let check = &mut self.results.check;
         check.last_stop.clone_from(&report.last_stop);
+        check.recovered_dirs.clone_from(&report.recovered_dirs);
         (check.source, check.advice) = (Source::Report(Some(report)), advice);
         check.invalidate();
     }
@@ -236,6 +239,11 @@ impl Logs {
 
     pub(crate) fn dismiss_failures(&mut self, at: Timestamp) {
         self.results.check.failures_dismissed_at = Some(at);
+    }
+
+    /// Checks whether the clean shutdown marker of `dir` is krescue's.
+    pub(crate) fn has_own_marker(&self, dir: &Path) -> bool {
+        self.results.check.recovered_dirs.iter().any(|it| it == dir)
     }
 
     /// Returns why the stopped broker stopped.
@@ -326,6 +334,7 @@ impl Logs {
         let scanned: Vec<LogId> = scanned.map(|row| row.id).collect();
         self.results.check.on_disk_changed(scanned);
         self.results.check.last_stop = None;
+        self.results.check.recovered_dirs.clear();
         self.results.summary = None;
     }
 
