@@ -17,6 +17,7 @@ mod metrics;
 pub mod mirror;
 mod notice;
 mod process;
+mod protected;
 mod script;
 pub mod server_log;
 mod start_command;
@@ -46,6 +47,7 @@ pub(crate) use process::log_dirs_in_use;
 pub use process::{
     BrokerProcess, BrokerSearch, ProcessConfig, find_brokers, is_broker, open_under,
 };
+pub(crate) use protected::{is_protected, protected_program};
 pub(crate) use script::Script;
 pub(crate) use script::supervisord::SupervisedProgram;
 pub(crate) use start_command::{StartCommand, jar_dirs_in};

@@ -23,6 +23,7 @@ use crate::engine::backup::quarantine::plan_folder;
 use crate::engine::job::job_spec::JobSpec;
 use crate::engine::job::volumes::Volumes;
 use crate::engine::read::dir_facts::stamps;
+use crate::engine::store::plan_scan::check_scan;
 use crate::engine::store::plan_store::StoredPlan;
 use crate::format::file_name::META_PROPERTIES;
 use crate::plan::{
@@ -147,6 +148,7 @@ pub(in crate::engine) fn check_and_lock(
         }
         Ok::<(), String>(())
     })?;
+    check_scan(state_dir, stored, interrupted.is_some()).map_err(|it| with_replan_hint(&it))?;
     let devices = devices.into_inner().unwrap_or_else(PoisonError::into_inner);
     check_space(storage, plan, places, &devices).map_err(|it| it.text)?;
     let sync_paths = sync_paths(storage, plan, &devices, &volumes, quarantine.as_deref())?;
@@ -440,6 +442,18 @@ fn sync_paths(
                 let path = || dir.path.join(&plan.dir_name);
                 paths.entry(*device).or_insert_with(path);
             }
+        }
+        // The recovery points and the marker also vouch for partitions that need no step.
+        let is_handed_over = |it: &&PartitionPlan| {
+            dir.hand_over != HandOver::None && it.verdict.reaches_end() && it.steps.is_empty()
+        };
+        for plan in dir.partitions.iter().filter(is_handed_over) {
+            let path = dir.path.join(&plan.dir_name);
+            let stat = match storage.stat(&path) {
+                Err(error) if error.is_not_found() => continue,
+                stat => stat.map_err(|error| error.message())?,
+            };
+            paths.entry(stat.device).or_insert(path);
         }
     }
     if let Some(quarantine) = quarantine.filter(|_| plan.log_dirs.iter().any(is_changed)) {

@@ -4,6 +4,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
+use crate::observe::protected_program;
 use crate::terms::Timestamp;
 
 /// The id of systemd's message that a unit is starting.
@@ -13,7 +14,10 @@ pub(crate) const STARTED_ID: &str = "39f53479d3a045ac8e11786248231fbf";
 
 /// Returns the last entries that `filters` select, oldest first. There are none if the journal cannot be read.
 pub(crate) fn entries(filters: &[&str]) -> Vec<Value> {
-    let output = Command::new("journalctl")
+    let Some(program) = protected_program("journalctl") else {
+        return Vec::new();
+    };
+    let output = Command::new(program)
         .args(["--no-pager", "--quiet", "--output=json", "--lines=300"])
         .args(filters)
         .stdin(Stdio::null())

@@ -10,6 +10,7 @@ use super::line::LineTime;
 use super::reader::LogReader;
 use super::rotated;
 use crate::observe::Attempt;
+use crate::observe::protected_program;
 use crate::terms::{Timestamp, limits};
 
 /// The number of lines that are read from the end of a journal.
@@ -71,7 +72,7 @@ impl LastRun {
 
     /// Reads the end of the journal of `unit`. Returns `None` if it has no line of a broker, or cannot be read.
     pub(crate) fn of_journal(unit: &str) -> Option<Self> {
-        let output = Command::new("journalctl")
+        let output = Command::new(protected_program("journalctl")?)
             .args(["--no-pager", "--quiet", "--all", "--output=short-iso"])
             .args([JOURNAL_LINES, &format!("--unit={unit}")])
             .stdin(Stdio::null())

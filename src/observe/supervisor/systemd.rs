@@ -5,6 +5,7 @@ use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
+use crate::observe::protected_program;
 use crate::observe::time_span::span_ms;
 
 /// The properties requested from `systemctl show`.
@@ -93,7 +94,7 @@ pub(super) fn unit_limits(root: &Path, unit: &str) -> UnitLimits {
 
 /// Returns these properties of `units`, with an empty line between two units.
 pub(super) fn ask(properties: &str, units: &[String]) -> Option<String> {
-    let output = Command::new("systemctl")
+    let output = Command::new(protected_program("systemctl")?)
         .args(["show", "--no-pager", "-p", properties, "--"])
         .args(units)
         .env("LC_ALL", "C")

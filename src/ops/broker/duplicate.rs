@@ -1,4 +1,4 @@
-//! Copies an inspection for another thread of the dashboard, without reading the metadata log again.
+//! Copies an inspection without reading the metadata log again.
 
 use std::sync::Arc;
 

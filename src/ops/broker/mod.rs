@@ -1,7 +1,6 @@
 //! Finds the broker and reads its configuration, log dirs, version, state and topic settings.
 
 pub(crate) mod candidate;
-#[cfg(feature = "tui")]
 mod duplicate;
 pub(crate) mod encoding;
 pub(crate) mod facts;

@@ -2,6 +2,7 @@
 
 use std::process::{Command, Stdio};
 
+use crate::observe::protected_program;
 use crate::observe::server_log::BootEnd;
 use crate::observe::{Attempt, History};
 use crate::ops::broker::Inspection;
@@ -55,7 +56,7 @@ pub(super) fn judge(inspection: &Inspection, stop: &mut LastStop, problems: &mut
 
 /// Asks systemd whether it is about to restart `unit`.
 fn is_restart_pending(unit: &str) -> Option<bool> {
-    let output = Command::new("systemctl")
+    let output = Command::new(protected_program("systemctl")?)
         .args(["show", "--value", "-p", "SubState", "--", unit])
         .stdin(Stdio::null())
         .output()

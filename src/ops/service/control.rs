@@ -6,7 +6,8 @@ use std::process::{Command, Stdio};
 
 use super::{command, command_line};
 use crate::engine::{AuditAction, JobState, audit_confirmed};
-use crate::ops::broker::launch::{BrokerService, is_protected};
+use crate::observe::protected_program;
+use crate::ops::broker::launch::BrokerService;
 use crate::ops::broker::{Inspection, Presence, presence_of};
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::{Context, DataOrigin, OpError, clock};
@@ -84,17 +85,12 @@ fn check_service(context: &Context, inspection: &Inspection) -> Result<(), OpErr
     find_program(manager.map_err(OpError::refused)?).map(drop)
 }
 
-/// Searches `PATH`, which often has a directory of the broker's user.
 fn find_program(name: &str) -> Result<PathBuf, OpError> {
-    let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
-    let mut files = std::env::split_paths(&path).map(|dir| dir.join(name));
-    files
-        .find(|it| it.is_file() && is_protected(it))
-        .ok_or_else(|| {
-            OpError::refused(format!(
-                "the program {name} is not in PATH, or another user can change it"
-            ))
-        })
+    protected_program(name).ok_or_else(|| {
+        OpError::refused(format!(
+            "the program {name} is not in PATH, or another user can change it"
+        ))
+    })
 }
 
 /// Runs a confirmed command to its end, and returns what it has printed. Nothing runs unless the audit log has recorded it.

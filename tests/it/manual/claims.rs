@@ -12,6 +12,7 @@ use super::references::inline_code;
 use super::shell_lines;
 use crate::support::apply::copy_tree;
 use crate::support::lock::hold_lock_as_broker;
+use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::run;
 
 const COMMANDS: &str = include_str!("../../../docs/commands.md");
@@ -229,4 +230,25 @@ fn the_dashboard_has_exactly_the_listed_commands() {
     let listed = inline_code(COMMANDS).filter_map(|code| code.strip_prefix(':'));
     let listed = listed.filter(|name| !name.is_empty());
     assert_eq!(listed.collect::<BTreeSet<_>>(), offered);
+}
+
+#[test]
+fn a_partition_on_another_volume_is_synced_before_the_marker_even_without_steps() {
+    if !inside() {
+        return;
+    }
+    let host = Host::recovered();
+    let (dir, copy) = (host.partition("orders-1"), host.home().join("copy"));
+    copy_tree(&dir, &copy);
+    mount_tmpfs(&dir, "");
+    for file in fs::read_dir(copy).unwrap().map(Result::unwrap) {
+        fs::copy(file.path(), dir.join(file.file_name())).unwrap();
+    }
+    let line = "recover --hand-over clean --apply --yes-to-all --json --log-file log";
+    let ran = host.run(line).exits(0);
+    assert_eq!(ran.summary()["steps"], 0);
+    let log = fs::read_to_string(host.home().join("log")).unwrap();
+    let (before, _) = log.split_once("Finished a log dir").unwrap();
+    let mut syncs = before.lines().filter(|it| it.contains("Synced a volume"));
+    assert!(syncs.any(|it| it.contains("orders-1")), "{log}");
 }

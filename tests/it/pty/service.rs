@@ -10,7 +10,7 @@ use crate::cli::stopping::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::namespace::{inside_with, mount_tmpfs, needs_root};
-use crate::support::program::run;
+use crate::support::program::{program, run};
 use crate::support::terminal::{Terminal, confirm, confirmation_phrase};
 
 const PROGRAMS: &str = "/etc/supervisor/conf.d/all.conf";
@@ -177,7 +177,12 @@ fn a_forbidden_startup_is_stopped_with_the_key_of_the_next_step() {
     }
     terminal.see("Next: press H to stop the broker now");
     terminal.type_keys("H");
-    terminal.see("w Enable changes");
+    terminal.see("STARTING: This startup is not safe.");
+    let screen = terminal.see("w Enable changes");
+    assert!(
+        !screen.contains("DO NOT STOP") && !screen.contains("what a stop would do"),
+        "{screen}"
+    );
     terminal.type_keys("w");
     assert_eq!(confirmation_phrase(&mut terminal), None);
     terminal.type_keys("y");
@@ -303,4 +308,49 @@ fn a_container_is_started_by_name_and_gets_time_to_stop() {
         terminal.see(&format!("Ran {line}"));
     }
     assert_eq!(calls(), "docker,start,broker\ndocker,stop,-t,600,broker\n");
+}
+
+#[test]
+fn a_check_runs_no_program_that_another_user_can_change() {
+    let Some(host) = Host::with_unit() else {
+        return;
+    };
+    for name in ["systemctl", "journalctl"] {
+        write(
+            format!("/etc/kafka-bin/{name}"),
+            "#!/bin/sh\necho ran >>/etc/calls\nexit 1\n",
+        );
+    }
+    for (owner, mode, is_run) in [(4242, 0o755, false), (0, 0o775, false), (0, 0o755, true)] {
+        chown("/etc/kafka-bin", Some(owner), Some(0)).unwrap();
+        fs::set_permissions("/etc/kafka-bin", fs::Permissions::from_mode(mode)).unwrap();
+        let mut command = program(host.home());
+        command
+            .env("PATH", "/etc/kafka-bin:/etc/bin")
+            .arg("preflight");
+        assert_eq!(command.output().unwrap().status.code(), Some(3));
+        assert_eq!(calls().contains("ran"), is_run, "{owner} {mode:o}");
+    }
+}
+
+#[test]
+fn supervisorctl_is_not_used_if_another_user_can_change_its_main_file() {
+    let Some(host) = Host::enter() else { return };
+    let config = host.home().join("server.properties");
+    let _broker = FakeBroker::start(&config);
+    let text = format!(
+        "[program:kafka]\ncommand=/k/bin/kafka-server-start.sh {}\n",
+        config.display()
+    );
+    write(PROGRAMS, &text);
+    write("/etc/supervisord.conf", "[supervisorctl]\n");
+    for owner in [0, 4242] {
+        chown("/etc/supervisord.conf", Some(owner), None).unwrap();
+        let printed = run(host.home(), &["preflight", "--stop"]).out;
+        assert_eq!(
+            printed.contains("supervisorctl stop"),
+            owner == 0,
+            "{printed}"
+        );
+    }
 }

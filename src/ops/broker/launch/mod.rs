@@ -17,7 +17,7 @@ pub(crate) use self::installation::expand;
 pub(super) use self::installation::usual_configs;
 pub(super) use self::remembered::LastBroker;
 pub(crate) use self::server_logs::DAEMON_OUTPUTS;
-pub(crate) use self::service::{BrokerService, is_protected};
+pub(crate) use self::service::BrokerService;
 pub(super) use self::sources::Launches;
 use super::Candidate;
 use crate::observe::{JarVersion, version_of_jar_dir};

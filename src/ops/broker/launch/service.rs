@@ -3,12 +3,12 @@
 //! Root passes its name to a service manager, so the name must come from that manager's own files. The cgroup of a process
 //! is not enough: it may be that of cron, of supervisord, or of a unit that the broker's user has named.
 
-use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use super::installation::{expand, snap_unit};
 use super::{Launch, Launches, Standing};
 use crate::observe::SupervisedProgram;
+use crate::observe::is_protected;
 use crate::ops::broker::candidate::real_path;
 
 const SUPERVISORD_FILES: [&str; 5] = [
@@ -83,27 +83,17 @@ impl Launches {
         let files = SUPERVISORD_FILES
             .iter()
             .flat_map(|it| expand(&self.root, it, &mut Vec::new()));
-        let files: Vec<_> = files.filter(|it| is_protected(it)).collect();
+        let (files, open): (Vec<_>, Vec<_>) = files.partition(|it| is_protected(it));
+        // supervisorctl loads the code that its main configuration names.
+        if open
+            .iter()
+            .any(|it| it.ends_with("supervisord.conf") && it.exists())
+        {
+            return None;
+        }
         let mut programs = SupervisedProgram::all_in(&files);
         programs.retain(|it| it.configs.iter().any(|it| real_path(it) == config));
         programs.dedup();
         programs.pop().filter(|_| programs.is_empty())
     }
-}
-
-/// Checks that `path` exists, and that only root and the current user can change it or replace it.
-pub(crate) fn is_protected(path: &Path) -> bool {
-    let user = nix::unistd::geteuid().as_raw();
-    let is_closed = |part: &Path| {
-        part.metadata().is_ok_and(|it| {
-            let others_write = if it.gid() == 0 { 0o002 } else { 0o022 };
-            let is_sticky = it.is_dir() && it.mode() & 0o1000 != 0;
-            [0, user].contains(&it.uid()) && (is_sticky || it.mode() & others_write == 0)
-        })
-    };
-    path.is_absolute()
-        && path
-            .ancestors()
-            .chain(real_path(path).ancestors())
-            .all(is_closed)
 }

@@ -1,0 +1,29 @@
+//! Files that no other user can change. krescue runs only such programs, because it often runs as root.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+
+/// Checks that `path` exists, and that only root and the current user can change it or replace it.
+///
+/// Root's group is not trusted: several images and packages put the broker's user in it.
+pub(crate) fn is_protected(path: &Path) -> bool {
+    let user = nix::unistd::geteuid().as_raw();
+    // In a user namespace, the host's root has another id.
+    let root = Path::new("/").metadata().map_or(0, |it| it.uid());
+    let is_closed = |part: &Path| {
+        part.metadata().is_ok_and(|it| {
+            let is_sticky = it.is_dir() && it.mode() & 0o1000 != 0;
+            [0, root, user].contains(&it.uid()) && (is_sticky || it.mode() & 0o022 == 0)
+        })
+    };
+    let real = path.canonicalize().ok();
+    path.is_absolute()
+        && real.is_some_and(|real| path.ancestors().chain(real.ancestors()).all(is_closed))
+}
+
+/// Finds a protected program in `PATH`, which often has a directory of the broker's user.
+pub(crate) fn protected_program(name: &str) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into());
+    let mut files = std::env::split_paths(&path).map(|dir| dir.join(name));
+    files.find(|it| it.is_file() && is_protected(it))
+}
