@@ -83,6 +83,18 @@ impl DamageStore {
         files.flat_map(|(_, records)| records)
     }
 
+    /// Returns the records that the next scan of this partition dir replaces.
+    pub(in crate::engine) fn records_in(&self, log_dir: &Path, dir_name: &str) -> &[DamageRecord] {
+        let mut files = self.partitions.get(dir_name).into_iter().flatten();
+        let stored = files.find(|(it, _)| *it == self.path(log_dir, dir_name));
+        stored.map_or(&[][..], |(_, records)| records)
+    }
+
+    fn path(&self, log_dir: &Path, dir_name: &str) -> PathBuf {
+        let name = sha256(log_dir.join(dir_name).as_os_str().as_encoded_bytes());
+        self.folder.join(format!("{name}.json"))
+    }
+
     /// Replaces the records of a partition dir. Writes nothing if they are unchanged or the store is read-only.
     pub(in crate::engine) fn save(
         &self,
@@ -94,10 +106,8 @@ impl DamageStore {
         if !self.is_writable || records.is_empty() && files.is_none() {
             return Ok(());
         }
-        let name = sha256(log_dir.join(dir_name).as_os_str().as_encoded_bytes());
-        let path = self.folder.join(format!("{name}.json"));
-        let stored = files.into_iter().flatten().find(|(it, _)| *it == path);
-        if stored.map_or(&[][..], |(_, records)| records) == records {
+        let path = self.path(log_dir, dir_name);
+        if self.records_in(log_dir, dir_name) == records {
             return Ok(());
         }
         if records.is_empty() {

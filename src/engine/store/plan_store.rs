@@ -1,4 +1,4 @@
-//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents, loss.json}`.
+//! Stores plans for a later apply: `STATE/plans/HASH/{plan.jsonl.lz4, contents, loss.json, scanned.json}`.
 //!
 //! A plan's folder appears atomically: it is filled under a temporary name and then renamed.
 
@@ -18,7 +18,7 @@ use crate::plan::loss::{Holders, LossAccount, Outlook, Unchecked};
 use crate::plan::{Content, PlanKind, RecoveryPlan, StepAction};
 
 const PLAN: &str = "plan.jsonl.lz4";
-const CONTENTS: &str = "contents";
+pub(super) const CONTENTS: &str = "contents";
 const LOSS: &str = "loss";
 pub(super) const STAGING: &str = ".staging-";
 const MIN_PREFIX: usize = 8;
@@ -116,7 +116,7 @@ impl Drop for RemoveOnDrop {
 /// The plans of one state dir.
 #[derive(Debug, Clone)]
 pub struct PlanStore {
-    plans: PathBuf,
+    pub(super) plans: PathBuf,
 }
 
 /// Makes temporary plan file names unique between threads.

@@ -220,7 +220,9 @@ impl Draft {
             store_plan(context, self.made)?
         };
         if let (PreparedPlan::Stored(stored), Some(dir)) = (&kept, writable_state_dir(context)) {
-            PlanStore::new(&dir).save_loss(&stored.hash, &loss)?;
+            let store = PlanStore::new(&dir);
+            store.save_change_times(stored, inspection.disk())?;
+            store.save_loss(&stored.hash, &loss)?;
         }
         Ok(Prepared { kept, loss })
     }

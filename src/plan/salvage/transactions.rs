@@ -62,12 +62,15 @@ impl Transactions {
         }
     }
 
-    /// Checks whether a transaction was open at a gap that can have held its marker.
-    pub(crate) fn may_lack_marker(&self) -> bool {
-        let last = self.gaps.iter().rposition(|it| it.only_batch.is_none());
+    /// Returns the first offset of the oldest transaction that was open at a gap that can have held its marker.
+    pub(crate) fn first_in_doubt(&self) -> Option<Offset> {
+        let last = self.gaps.iter().rposition(|it| it.only_batch.is_none())?;
         let crossed = self.crossings.iter().map(|it| &it.before);
-        let mut states = crossed.chain(self.producers.values());
-        states.any(|it| it.open.is_some() && Some(it.gaps_before) <= last)
+        let states = crossed.chain(self.producers.values());
+        states
+            .filter(|it| it.gaps_before <= last)
+            .filter_map(|it| it.open.map(|[first, _]| first))
+            .min()
     }
 
     /// Adds a valid batch. `marker` is its record if it is a control batch that still has one.

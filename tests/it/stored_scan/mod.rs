@@ -11,6 +11,7 @@ use std::process::Command;
 use krescue::format::producer_snapshot;
 
 use crate::support::fixture::{BatchSpec, Tree};
+use crate::support::memory_t4::open_transaction;
 use crate::support::program::{RunOutput, run_output};
 use crate::support::skip::skip;
 
@@ -192,4 +193,36 @@ fn the_dashboard_stores_its_scan_and_uses_a_stored_one() {
         assert_eq!(host.bytes_read() / MIB, expected / MIB);
         assert_eq!(host.run("recover").0, 0);
     }
+}
+
+#[test]
+fn the_repair_options_after_a_job_share_two_passes() {
+    let Some(host) = Host::new() else { return };
+    host.tree.add_partition("d1", "u-0", 0);
+    host.tree.write(
+        "d1/u-0/00000000000000000000.log",
+        BatchSpec::new(0).encode(),
+    );
+    host.tree.edit(&host.segment, |bytes| {
+        let at = bytes.len() - 50_000;
+        bytes[at] ^= 1;
+    });
+    host.run("preflight");
+    let (bytes, ran) = host.run(&format!("{APPLY} --hand-over clean"));
+    assert!(ran.summary()["job"].is_string(), "{ran:?}");
+    assert!(bytes < 2 * len_of(&host.segment) + 2 * MIB, "{bytes}");
+}
+
+#[test]
+fn a_repair_that_loses_no_offset_does_not_go_back_to_an_open_transaction() {
+    let Some(host) = Host::new() else { return };
+    let mut batches = [13_000, 13_010, 13_020].map(|it| BatchSpec::new(it).encode());
+    batches[1][500] ^= 1;
+    fs::write(host.tree.t0(13_000, "log"), batches.concat()).unwrap();
+    fs::write(host.tree.t0(13_000, "snapshot"), open_transaction(12_990)).unwrap();
+    host.tree
+        .write("d1/recovery-point-offset-checkpoint", "0\n1\nt 0 13000\n");
+    let (bytes, ran) = host.run("preflight");
+    assert!(ran.summary().to_string().contains("t-0=salvage"), "{ran:?}");
+    assert!(bytes < 2 * MIB, "{bytes}");
 }

@@ -19,6 +19,26 @@ impl Host {
         file.set_modified(stat.modified().unwrap()).unwrap();
     }
 
+    /// Plans a clean hand-over, and returns the command that applies it.
+    fn plan(&self) -> String {
+        let summary = self.run("recover --hand-over clean").1.summary();
+        format!(
+            "recover --apply --yes {}",
+            summary["plan"].as_str().unwrap()
+        )
+    }
+
+    #[track_caller]
+    fn assert_refused(&self, apply: &str, cause: &str) {
+        let summary = self
+            .run_with(&["--seccomp-bpf"], apply)
+            .1
+            .exits(4)
+            .summary();
+        assert!(summary.to_string().contains(cause), "{summary}");
+        assert!(!self.tree.path("d1/.kafka_cleanshutdown").exists());
+    }
+
     fn finds_damage(&self, words: &str) -> bool {
         self.run(words)
             .1
@@ -103,11 +123,13 @@ fn a_device_that_changed_while_it_was_unmounted_is_read_again() {
 fn silent_damage_that_a_verification_found_is_not_skipped() {
     let Some(host) = Host::on_image() else { return };
     host.assert_scanned_once();
+    let apply = host.plan();
     let file = edit(&host.segment);
     file.sync_all().unwrap();
     host.damage_image();
     rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
     assert!(host.finds_damage("verify"));
+    host.assert_refused(&apply, "3000.log was found damaged");
     assert!(host.finds_damage("preflight"));
     host.shell("umount d1");
 }
@@ -180,4 +202,22 @@ fn what_another_user_can_write_is_not_used() {
         chown(host.folder(), Some(65534), None).unwrap();
         assert_eq!(host.passes("preflight"), 1);
     }
+}
+
+#[test]
+fn a_stored_plan_is_refused_after_a_write_that_keeps_the_modification_time() {
+    let Some(host) = Host::new() else { return };
+    let apply = host.plan();
+    host.damage();
+    host.assert_refused(&apply, "3000.log or its attributes changed");
+}
+
+#[test]
+fn planning_again_renews_a_plan_whose_segment_is_still_intact() {
+    let Some(host) = Host::new() else { return };
+    let apply = host.plan();
+    fs::set_permissions(&host.segment, Permissions::from_mode(0o640)).unwrap();
+    host.assert_refused(&apply, "3000.log or its attributes changed");
+    assert_eq!(host.plan(), apply);
+    host.run(&apply).1.exits(0);
 }

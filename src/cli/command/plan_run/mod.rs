@@ -261,6 +261,8 @@ impl<'a> PlanRun<'a> {
             decisions: decided.cloned().collect(),
             ..recovery.clone()
         };
+        // The gate has dropped the snapshot before a job, and the trials must share what they read.
+        shown.inspection.take_snapshot();
         let scan = (!is_applied).then(|| Arc::new(shown.plan.clone()));
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, shown.inspection, scan, &mut progress);

@@ -63,6 +63,9 @@ pub(in crate::engine) fn assess(
             return Ok(Err(cause));
         }
     };
+    if let Some(first) = found.earlier_start() {
+        return assess(driver, Some(first));
+    }
     let mut wrong = Vec::new();
     if is_complete {
         let indexes = txn_indexes::read(reader.storage, target, &found);

@@ -122,9 +122,12 @@ impl<'a> Planner<'a> {
             return Err(refusal.into());
         }
         read?;
+        if let Some(first) = found.earlier_start() {
+            return self.read(Some(first), left, buffer);
+        }
         // A missing `.txnindex` proves a commit only if the whole log has no abort.
         if found.skipped > 0
-            && found.transactions.may_lack_marker()
+            && found.transactions.first_in_doubt().is_some()
             && txn_indexes::never_aborts(self.target, &found)
         {
             return self.read(None, left, buffer);

@@ -24,24 +24,9 @@ pub(super) struct PassStart {
 
 impl PassStart {
     /// Returns the start for damage at or after `suspect`; `None` if the whole log must be read.
-    ///
-    /// It goes back to the transactions that are open there. Those that are open at that earlier start end before the
-    /// damage, so their entries in its snapshot are enough.
     pub(super) fn find(storage: &dyn Storage, target: &LogTarget, suspect: Offset) -> Option<Self> {
-        let start = Self::before(storage, target, suspect)?;
-        let open = start
-            .producers
-            .iter()
-            .filter_map(|it| it.current_txn_first_offset);
-        match open.min() {
-            Some(first) => Self::before(storage, target, first.min(suspect)),
-            None => Some(start),
-        }
-    }
-
-    fn before(storage: &dyn Storage, target: &LogTarget, offset: Offset) -> Option<Self> {
         let segments = &target.segments;
-        let count = segments.partition_point(|(base, _)| *base <= offset);
+        let count = segments.partition_point(|(base, _)| *base <= suspect);
         (1..count).rev().find_map(|skipped| {
             let (&(previous, len), &(base, _)) =
                 (segments.get(skipped - 1)?, segments.get(skipped)?);

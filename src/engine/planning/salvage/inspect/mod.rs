@@ -203,6 +203,14 @@ impl<'a> Inspection<'a> {
         Ok(())
     }
 
+    /// Returns the offset from which the pass must be repeated, if a transaction began before its start and may have
+    /// lost its marker. For any other transaction, the entry in the snapshot is enough.
+    pub(super) fn earlier_start(&self) -> Option<Offset> {
+        let (start, _) = self.target.segments.get(self.skipped)?;
+        let first = self.transactions.first_in_doubt()?;
+        (self.skipped > 0 && first < *start).then_some(first)
+    }
+
     /// A snapshot that cannot be read is no evidence.
     fn read_snapshot(&mut self, offset: Offset, is_here: bool) {
         if let Some(entries) = self.target.snapshot(self.reader.storage, offset) {
