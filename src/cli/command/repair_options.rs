@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use crate::cli::output::{self, Align, Table, heading, paragraph};
 use crate::plan::OnLoss;
+use crate::present::offline::compare::NEEDS_MARKER;
 use crate::present::offline::decision::option_name;
 use crate::present::offline::options::PartitionRepairs;
 
@@ -32,8 +33,11 @@ pub(super) fn write_options(
             .iter()
             .filter(|it| it.decision != OnLoss::Ask)
         {
-            let result =
-                (option.outcome.clone()).unwrap_or_else(|why| format!("Not available. {why}"));
+            let result = match &option.outcome {
+                Ok(text) => text.clone(),
+                Err(why) if why == NEEDS_MARKER => why.clone(),
+                Err(why) => format!("Not available. {why}"),
+            };
             table.row(vec![
                 option_name(option.decision).to_owned(),
                 option.lost_text(),

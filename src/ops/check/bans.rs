@@ -12,8 +12,9 @@ use super::HostFacts;
 use crate::disk::{Storage as _, files, unless_hung};
 use crate::format::checksum::crc32c;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
+use crate::log::Finding;
 use crate::ops::broker::Presence;
-use crate::plan::loss::Copies;
+use crate::plan::loss::{Cause, Copies, LossEntry};
 use crate::plan::preflight::{METADATA_LOG_DIR, Problem};
 use crate::present::health::startup::Hazard;
 use crate::present::host_report::HostReport;
@@ -41,6 +42,8 @@ struct Ban {
     stamp: Option<u32>,
     /// A leader that did not answer then lifts the ban if it has the records before this offset.
     copy_until: Option<Offset>,
+    /// The damage at which startup truncates the log, and what that deletes.
+    cut: Option<(Finding, LossEntry)>,
 }
 
 impl Bans {
@@ -84,13 +87,47 @@ impl Bans {
         serde_json::from_slice(&bytes).ok()
     }
 
-    /// Returns a ban that still holds. Neither Kafka nor the operator has changed its partition.
+    /// Returns the bans whose partitions neither Kafka nor the operator has changed.
+    fn unchanged(&self, host: &HostFacts<'_>) -> Vec<&Ban> {
+        let is_current = self.job == last_job(host);
+        let bans = self.partitions.iter();
+        bans.filter(|it| is_current && it.stamp.is_some() && it.stamp == it.read_stamp(host))
+            .collect()
+    }
+
+    /// Puts the cuts that are still ahead into the report of a starting broker. Its files do not show which segments
+    /// Kafka recovers, so the report has their damage as unread.
+    pub(super) fn add_cuts(&self, host: &HostFacts<'_>, report: &mut HostReport) {
+        for ban in self.unchanged(host) {
+            let Some((cut, lost)) = &ban.cut else {
+                continue;
+            };
+            let is_cut_off = |it: &Problem| {
+                it.partition.as_ref() == Some(&ban.name)
+                    && it
+                        .finding
+                        .damage
+                        .is_some_and(|at| Some(at.first_offset) >= lost.first_offset)
+            };
+            let Some(mut problem) = report.problems.iter().find(|it| is_cut_off(it)).cloned()
+            else {
+                continue;
+            };
+            problem.finding.clone_from(cut);
+            report.problems.retain(|it| !is_cut_off(it));
+            report.problems.insert(0, problem);
+            report
+                .loss
+                .entries
+                .retain(|it| it.partition != ban.name || it.first_offset < lost.first_offset);
+            report.loss.merge([lost.clone()]);
+        }
+        report.assessment = Assessment::of(&report.problems).with_account(&report.loss);
+    }
+
+    /// Returns a ban that still holds.
     pub(super) fn remaining(&self, host: &HostFacts<'_>) -> Option<Hazard> {
-        let bans = (self.job == last_job(host)).then_some(&self.partitions)?;
-        let unchanged: Vec<_> = bans
-            .iter()
-            .filter(|it| it.stamp.is_some() && it.stamp == it.read_stamp(host))
-            .collect();
+        let unchanged = self.unchanged(host);
         unchanged.first()?;
         let ban = unchanged
             .iter()
@@ -133,7 +170,18 @@ impl Ban {
             && problems.iter().all(|it| Impact::of(it) == Impact::DataLoss);
         let ends =
             lost().filter_map(|it| it.last_offset.map(|last| last.plus(1)).or(it.first_offset));
+        let mut findings = problems.iter().map(|it| &it.finding);
+        let cut = findings.find(|it| it.is_cut() && it.damage.is_some());
+        let tail =
+            lost().find(|it| it.cause == Cause::StartupRecovery && it.first_offset.is_some());
+        // The groups of a large cluster would not fit in the file.
+        let tail = tail.map(|it| LossEntry {
+            groups: Vec::new(),
+            groups_complete: false,
+            ..it.clone()
+        });
         let mut ban = Self {
+            cut: cut.cloned().zip(tail),
             copy_until: ends.max().filter(|_| may_have_copy),
             reason: Assessment::of(problems).reason,
             file: first.finding.file.clone(),

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::engine::jobs_dir;
+use crate::engine::{jobs_dir, list_jobs};
 use crate::format::file_name::{CLEAN_SHUTDOWN_MARKER, HIGH_WATERMARK_CHECKPOINT};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{CauseKind, FailedStart, LastRun, RunEnd, paths_in};
@@ -57,7 +57,8 @@ pub(crate) fn problems_and_last_stop(
             let written_at = written_by_kafka(context, facts, &run);
             if run.end == RunEnd::Silent && run.failed_startups == 0 {
                 // An idle broker logs nothing for hours.
-                run.at = run.at.max(written_at.unwrap_or(run.at));
+                let alive_at = written_at.or_else(|| written_before_jobs(context, facts, &run));
+                run.at = run.at.max(alive_at.unwrap_or(run.at));
             }
             let now = cause_now(&run, written_at, (facts, &inspection.launch), &problems);
             LastStop::of(&run, source, &now, &jiff::tz::TimeZone::system())
@@ -180,12 +181,25 @@ fn last_logged_run(
 fn written_by_kafka(context: &Context, facts: &StartupFacts, run: &LastRun) -> Option<Timestamp> {
     let state_dir = context.settings.state_dir.as_ref();
     let job_at = state_dir.and_then(|dir| modified_at(&jobs_dir(&dir.value)));
-    let files = facts
-        .dirs
-        .iter()
-        .map(|dir| dir.path.join(HIGH_WATERMARK_CHECKPOINT));
-    let newest = files.filter_map(|file| modified_at(&file)).max();
+    let newest = checkpoint_times(facts).max();
     newest.filter(|_| job_at.is_none_or(|at| at < run.written_at))
+}
+
+/// Returns the last write of high watermarks that is older than every job since `run`, and so is Kafka's.
+fn written_before_jobs(
+    context: &Context,
+    facts: &StartupFacts,
+    run: &LastRun,
+) -> Option<Timestamp> {
+    let jobs = list_jobs(&context.settings.state_dir.as_ref()?.value).ok()?;
+    let starts = jobs.iter().map(|it| it.spec.started_at);
+    let first = starts.filter(|at| *at >= run.written_at).min()?;
+    checkpoint_times(facts).filter(|at| *at < first).max()
+}
+
+fn checkpoint_times(facts: &StartupFacts) -> impl Iterator<Item = Timestamp> {
+    let dirs = facts.dirs.iter();
+    dirs.filter_map(|dir| modified_at(&dir.path.join(HIGH_WATERMARK_CHECKPOINT)))
 }
 
 fn cause_now(

@@ -51,7 +51,7 @@ pub(crate) struct LossEntry {
     pub(crate) state: RecordState,
     /// How many of the records are intact on disk, if they were counted.
     pub(crate) valid_records: Option<u64>,
-    /// The size of the range on one broker; 0 if it is not on disk.
+    /// The size of the range on one broker; 0 if it is unknown or not on disk.
     pub(crate) bytes: u64,
     pub(crate) other_copies: Copies,
     pub(crate) groups: Vec<AffectedGroup>,

@@ -418,8 +418,10 @@ impl<'a> LogLosses<'a> {
             let damage = finding.damage?;
             let end = damage.last_offset.map(|last| last.plus(1));
             let range = (Some(damage.first_offset), end.or(damage.resume_offset));
+            // The size of a cut includes the valid records after the damage.
+            let has_valid = finding.is_cut() && finding.lost_records.is_some();
             Some(LossEntry {
-                bytes: finding.lost_bytes,
+                bytes: if has_valid { 0 } else { finding.lost_bytes },
                 other_copies: self.holders.copies_of_range(),
                 ..LossEntry::new(
                     &self.log.dir_name,

@@ -22,6 +22,7 @@ mod steps;
 mod swap;
 mod truncate;
 
+pub(crate) use decide::LEAVE_IS_SCANNED;
 pub use need::{
     CutRequest, LogPart, LookupRequest, Need, ReplayRequest, ScanRequest, SplitRequest, WalkRequest,
 };

@@ -7,6 +7,7 @@ use super::salvage::repairs_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount, RecordState};
 use crate::plan::preflight::verdict::is_refetched;
+use crate::plan::recovery::LEAVE_IS_SCANNED;
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::loss::{age_text, decision};
 use crate::present::text::{self, with_period};
@@ -20,6 +21,17 @@ pub(crate) const OPTIONS: [OnLoss; 5] = [
     OnLoss::CutHere,
     OnLoss::Leave,
 ];
+
+/// What is shown for an option that only a clean shutdown marker allows. No trial has one.
+pub(crate) const NEEDS_MARKER: &str =
+    "Needs --hand-over clean, and usable indexes in the damaged segment. Its plan shows the loss.";
+
+/// Checks whether startup cuts `log` only at damage in its last segment.
+fn is_cut_in_last_segment(log: &PartitionPlan) -> bool {
+    let last = log.segments.last().map(|it| it.base_offset);
+    let mut cuts = log.findings.iter().filter(|it| it.is_cut());
+    cuts.clone().any(|it| it.damage.is_some()) && cuts.all(|it| it.offset >= last)
+}
 
 /// Checks whether a decision might repair a partition of a scan.
 fn is_damaged(log: &PartitionPlan) -> bool {
@@ -230,6 +242,9 @@ fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
         }
         (Some(finding), _) if option == OnLoss::Salvage => {
             format!("{} {}", finding.text, finding.next)
+        }
+        (Some(finding), _) if finding.text == LEAVE_IS_SCANNED && is_cut_in_last_segment(log) => {
+            NEEDS_MARKER.to_owned()
         }
         (Some(finding), _) => finding.text.clone(),
         (None, Verdict::Refused { cause } | Verdict::Unreadable { cause }) => cause.clone(),

@@ -16,17 +16,18 @@ use crate::tui::theme::Theme;
 
 pub(super) fn dialog(form: &ServiceForm, state: &State, theme: &Theme) -> Dialog {
     let mut dialog = Dialog::new(form.action.title(), 100);
-    if form.action == ServiceAction::Start {
+    let is_stop = form.action == ServiceAction::Stop;
+    if is_stop && !is_before_serving(state) {
+        add_stop_check(&mut dialog.body, form.stop_check.as_ref(), theme);
+    } else {
         let verdict = HostVerdict::of(state);
         let text = format!("{}: {}", verdict.label, verdict.reason);
         dialog.body.text(text, theme.urgency(verdict.urgency));
-    } else {
-        if is_before_serving(state) {
-            let text = "The broker serves no clients now, and a stop also ends its automatic restarts. \
-                        The check below assumes that it serves them.";
-            dialog.body.text(text, theme.title).blank();
+        if is_stop {
+            let text = "The broker serves no clients now. A stop also ends its automatic restarts.";
+            dialog.body.blank();
+            dialog.body.text(text, theme.title);
         }
-        add_stop_check(&mut dialog.body, form.stop_check.as_ref(), theme);
     }
     (dialog.scroll, dialog.essential) = (form.scroll, 1);
     if let Some(command) = form.offer.as_ref().and_then(|it| it.command.as_ref()) {

@@ -128,7 +128,14 @@ fn only_options_that_work_are_offered_and_the_example_runs() {
         let ran = recover(&tree, &[]).exits(3);
         let rows = ran.out.lines().skip_while(|line| !line.contains("OPTION"));
         let rows = rows.skip(1).take_while(|line| !line.is_empty());
-        let rows = rows.filter(|line| !line.contains("Not available."));
+        let needs_marker = |text: &str| text.contains("Needs --hand-over clean");
+        assert_eq!(
+            needs_marker(&ran.out),
+            reason.ends_with("in the last segment"),
+            "{reason}: {}",
+            ran.out
+        );
+        let rows = rows.filter(|line| !line.contains("Not available.") && !needs_marker(line));
         let mut offered: Vec<_> = rows.filter_map(|it| it.split_whitespace().next()).collect();
         let mut expected = options.to_vec();
         let salvaged = recover(&tree, &["--json", "--decide", "t-0=salvage"]);

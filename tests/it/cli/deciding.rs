@@ -131,3 +131,20 @@ fn a_replica_is_not_set_aside_while_the_isr_is_unknown() {
     assert!(text.contains("the ISR is unknown"), "{text}");
     assert_eq!(log(&tree, 1000), before);
 }
+
+#[test]
+fn damage_in_the_last_segment_can_be_left_under_a_marker_and_loses_only_its_batch() {
+    let tree = Tree::t4_unflushed();
+    tree.edit(&tree.t0(3000, "log"), |bytes| bytes[57_650] ^= 0xff);
+    let text = recover(&tree, &["--hand-over", "clean"]).exits(3).out;
+    let row = text.lines().find(|it| it.starts_with("  leave"));
+    assert!(
+        row.is_some_and(|it| it.contains("Needs --hand-over clean")),
+        "{text}"
+    );
+    let plan = recover(&tree, &["--hand-over", "clean", "--decide", "t-0=leave"]).out;
+    assert!(
+        plan.contains("t-0 (offsets 3,500 to 3,509, corrupt)"),
+        "{plan}"
+    );
+}

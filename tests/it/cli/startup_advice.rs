@@ -327,3 +327,49 @@ fn an_unfinished_job_is_finished_before_the_start() {
     run(host.home(), &resume.split(' ').collect::<Vec<_>>()).exits(0);
     assert_eq!(result(host.home(), "preflight")["verdict"], "safe_to_start");
 }
+
+#[test]
+fn a_forbidden_startup_shows_the_cut_that_the_last_check_found() {
+    let temp = tempfile::tempdir().unwrap();
+    broker(temp.path(), "");
+    let text = |command| run(temp.path(), &[&OPTIONS[..], &[command]].concat()).out;
+    let lost = "207 records of payments-1 (offsets 333 to 539, 205 valid";
+    let stopped = text("preflight");
+    assert!(stopped.contains(lost), "{stopped}");
+    let _broker = start(temp.path(), &BEGUN);
+    let [status, preflight] = ["status", "preflight"].map(text);
+    assert!(preflight.contains(lost), "{preflight}");
+    for out in [status, preflight] {
+        assert!(out.contains("This startup is not safe."), "{out}");
+        assert!(
+            out.contains("Kafka would truncate the segment here"),
+            "{out}"
+        );
+        assert!(!out.contains("does not check this segment"), "{out}");
+    }
+}
+
+#[test]
+fn a_recovery_does_not_change_the_time_of_the_crash() {
+    let temp = tempfile::tempdir().unwrap();
+    let home = temp.path();
+    broker(home, "");
+    let at = |text: &str| text.parse::<Timestamp>().unwrap().into();
+    let mut log = server_log(home);
+    for line in [BEGUN[0], STARTED] {
+        writeln!(log, "[2024-01-01 08:00:00,000] INFO {line}").unwrap();
+    }
+    log.set_modified(at("2024-01-01T08:00:00Z")).unwrap();
+    for dir in ["data1", "data2"] {
+        let file = File::open(home.join(dir).join("replication-offset-checkpoint")).unwrap();
+        file.set_modified(at("2024-01-03T09:00:00Z")).unwrap();
+    }
+    let before = result(home, "preflight")["last_stop"]["at"].clone();
+    assert!(has(&before, "2024-01-03T09:00:00"), "{before}");
+    result(
+        home,
+        "recover --hand-over clean --like-kafka --apply --yes-to-all",
+    );
+    assert!(home.join("data1/.kafka_cleanshutdown").exists());
+    assert_eq!(result(home, "preflight")["last_stop"]["at"], before);
+}
