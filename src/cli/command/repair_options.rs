@@ -4,7 +4,6 @@ use std::io::{self, Write};
 
 use crate::cli::output::{self, Align, Table, heading, paragraph};
 use crate::plan::OnLoss;
-use crate::present::offline::compare::NEEDS_MARKER;
 use crate::present::offline::decision::option_name;
 use crate::present::offline::options::PartitionRepairs;
 
@@ -35,7 +34,7 @@ pub(super) fn write_options(
         {
             let result = match &option.outcome {
                 Ok(text) => text.clone(),
-                Err(why) if why == NEEDS_MARKER => why.clone(),
+                Err(why) if option.needs_marker => why.clone(),
                 Err(why) => format!("Not available. {why}"),
             };
             table.row(vec![

@@ -8,12 +8,6 @@ use crate::plan::virtual_dir::VirtualDir;
 use crate::plan::{HandOver, LossDecision, LossReason, OnLoss, StopState, Verdict};
 use crate::terms::Offset;
 
-/// Why a recovery point alone does not keep Kafka from truncating at the damage.
-pub(crate) const LEAVE_IS_SCANNED: &str = "The damage cannot be left in place with --hand-over verify: it is in the \
-    last segment, or an index of its segment is missing or corrupt, so Kafka \
-    scans it despite the recovery point. With --hand-over clean, Kafka skips \
-    the last segment.";
-
 /// The result of Kafka's own recovery, saved when the plan leaves the damage in place instead.
 #[derive(Debug)]
 pub(super) struct KafkaOutcome {
@@ -94,7 +88,13 @@ impl Recovery {
                     Some(format!("The damage cannot be left in place: {cause}."))
                 }
                 _ if reasons.is_empty() => None,
-                _ => Some(LEAVE_IS_SCANNED.to_owned()),
+                _ => Some(
+                    "The damage cannot be left in place with --hand-over verify: it is in the \
+                     last segment, or an index of its segment is missing or corrupt, so Kafka \
+                     scans it despite the recovery point. With --hand-over clean, Kafka skips \
+                     the last segment."
+                        .to_owned(),
+                ),
             },
         }
     }

@@ -22,7 +22,6 @@ mod steps;
 mod swap;
 mod truncate;
 
-pub(crate) use decide::LEAVE_IS_SCANNED;
 pub use need::{
     CutRequest, LogPart, LookupRequest, Need, ReplayRequest, ScanRequest, SplitRequest, WalkRequest,
 };

@@ -7,7 +7,6 @@ use super::salvage::repairs_text;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{Cause, Copies, Count, Holders, LossAccount, RecordState};
 use crate::plan::preflight::verdict::is_refetched;
-use crate::plan::recovery::LEAVE_IS_SCANNED;
 use crate::plan::{OnLoss, PartitionPlan, RecoveryPlan, Verdict};
 use crate::present::loss::{age_text, decision};
 use crate::present::text::{self, with_period};
@@ -23,7 +22,7 @@ pub(crate) const OPTIONS: [OnLoss; 5] = [
 ];
 
 /// What is shown for an option that only a clean shutdown marker allows. No trial has one.
-pub(crate) const NEEDS_MARKER: &str =
+const NEEDS_MARKER: &str =
     "Needs --hand-over clean, and usable indexes in the damaged segment. Its plan shows the loss.";
 
 /// Checks whether startup cuts `log` only at damage in its last segment.
@@ -141,6 +140,7 @@ impl Trials<'_> {
             decision: OnLoss::Ask,
             loss: LossAccount::of_log(scanned, self.holders),
             outcome: Ok(later.to_owned()),
+            needs_marker: false,
         });
         // Refetching the whole replica would be slower than starting Kafka, which refetches only its end.
         let needs_only_end = is_refetched(scanned, &LossAccount::of_log(scanned, self.holders));
@@ -158,8 +158,15 @@ impl Trials<'_> {
         } else {
             ""
         };
-        let outcome = if decision(log) == Some(option) {
+        let is_followed = decision(log) == Some(option);
+        let needs_marker = !is_followed
+            && option == OnLoss::Leave
+            && matches!(log.verdict, Verdict::Ask(_))
+            && is_cut_in_last_segment(log);
+        let outcome = if is_followed {
             Ok(outcome(option, plan, log) + then)
+        } else if needs_marker {
+            Err(NEEDS_MARKER.to_owned())
         } else {
             Err(with_period(&why_not(option, log)))
         };
@@ -167,6 +174,7 @@ impl Trials<'_> {
             decision: option,
             loss,
             outcome,
+            needs_marker,
         }
     }
 }
@@ -242,9 +250,6 @@ fn why_not(option: OnLoss, log: &PartitionPlan) -> String {
         }
         (Some(finding), _) if option == OnLoss::Salvage => {
             format!("{} {}", finding.text, finding.next)
-        }
-        (Some(finding), _) if finding.text == LEAVE_IS_SCANNED && is_cut_in_last_segment(log) => {
-            NEEDS_MARKER.to_owned()
         }
         (Some(finding), _) => finding.text.clone(),
         (None, Verdict::Refused { cause } | Verdict::Unreadable { cause }) => cause.clone(),

@@ -36,6 +36,8 @@ pub(crate) struct Repair {
     pub(crate) loss: LossAccount,
     /// What happens, or why the option is not available.
     pub(crate) outcome: Result<String, String>,
+    /// Whether the option failed its trial for lack of a clean shutdown marker.
+    pub(crate) needs_marker: bool,
 }
 
 impl Repair {
