@@ -405,7 +405,7 @@ fn limits_of_scan(plan: &RecoveryPlan) -> BTreeSet<Unchecked> {
 
 fn offsets_of(
     plan: Option<&RecoveryPlan>,
-    offset: fn(&crate::plan::PartitionPlan) -> Option<Offset>,
+    offset: fn(&PartitionPlan) -> Option<Offset>,
 ) -> HashMap<&str, Offset> {
     let logs = plan.into_iter().flat_map(RecoveryPlan::partitions);
     logs.filter_map(|log| Some((log.dir_name.as_str(), offset(log)?)))
