@@ -83,7 +83,9 @@ fn a_zero_tail_under_a_clean_marker_is_reported_with_its_effect_and_fix() {
             assert!(zeros.text.contains(told), "{told}: {}", zeros.text);
         }
         assert!(
-            zeros.next.contains(".kafka_cleanshutdown"),
+            zeros
+                .next
+                .contains("krescue recover --distrust-marker --hand-over clean --apply"),
             "{}",
             zeros.next
         );

@@ -16,7 +16,7 @@ pub(in crate::drills) enum Damage {
     ZeroedRange,
     /// Any segment but the first, with its indexes.
     DeletedSegment,
-    /// The last segment but one, with its indexes. The log's start and end stay as they were.
+    /// The `.log` file of the last segment but one. Its indexes stay, because a gap alone can come from compaction.
     DeletedInnerSegment,
     /// The last segment ends early, at any byte.
     LostTail,
@@ -124,7 +124,11 @@ impl Scene {
                 overwrite(file, start, &vec![0; count]);
                 format!("{count} zeros at byte {start}")
             }
-            Damage::DeletedSegment | Damage::DeletedInnerSegment => {
+            Damage::DeletedInnerSegment => {
+                fs::remove_file(file).unwrap();
+                "deleted without its indexes".to_owned()
+            }
+            Damage::DeletedSegment => {
                 for extension in ["log", "index", "timeindex"] {
                     fs::remove_file(file.with_extension(extension)).unwrap();
                 }
