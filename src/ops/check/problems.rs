@@ -7,6 +7,7 @@ use crate::engine::Reading;
 use crate::format::file_name::LEADER_EPOCH_CHECKPOINT;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
+use crate::ops::broker::encoding::hidden_settings;
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::next_step::drop_covered_advice;
 use crate::ops::offline::repeated_options;
@@ -37,7 +38,11 @@ pub(super) fn add_scanned(facts: &HostFacts<'_>, plan: &RecoveryPlan, problems: 
     );
     problems.extend(found);
     let of_topics = facts.inspection.topics.findings.iter();
-    let of_topics = of_topics.filter(|it| it.severity > Severity::Routine);
+    // The rules check each key of the configuration, with its line number.
+    let config = facts.inspection.candidate.broker.path.as_deref();
+    let encoding = config.and_then(hidden_settings);
+    let of_topics =
+        of_topics.filter(|it| it.severity > Severity::Routine && encoding.as_ref() != Some(*it));
     problems.extend(of_topics.map(|it| host_problem(None, it)));
     // A failing disk can answer the rules and not the scan.
     let mut unscanned: HashSet<_> = facts
