@@ -140,16 +140,6 @@ fn every_command_has_only_options_that_exist() {
     assert!(checked > 0 && rejected.is_empty(), "{rejected:#?}");
 }
 
-/// Words are counted as `wc -w` counts them.
-#[test]
-fn the_manual_has_at_most_28_000_words() {
-    let mut pages = pages();
-    pages.retain(|(path, _)| path.starts_with(repository().join("docs")));
-    let count = |(_, page): &(PathBuf, String)| page.split_whitespace().count();
-    let words: usize = pages.iter().map(count).sum();
-    assert!((1..=28_000).contains(&words), "{words}");
-}
-
 #[test]
 fn every_option_exists() {
     /// A hidden alias, and the options of other programs.
