@@ -49,7 +49,7 @@ pub struct CleanupArgs {
     /// The log dir whose volume needs the space
     #[arg(long, value_name = "DIR")]
     pub on: Option<PathBuf>,
-    /// Work on the log dir of --on while the broker is running. The broker must have taken that dir offline
+    /// Work on the log dir of --on while the broker is running. That dir must be offline, unless --select names only files that are not Kafka's
     #[arg(
         long = "while-running",
         requires = "on",
@@ -87,6 +87,9 @@ pub(in crate::cli) struct CleanupChoiceArgs {
     /// With --free, delete no valid record, even if that frees less
     #[arg(long, requires = "free")]
     lossless: bool,
+    /// With --free, delete valid records of this topic only
+    #[arg(long, value_name = "TOPIC", value_parser = crate::cli::value::parse_topic, requires = "free", conflicts_with = "lossless")]
+    from_topic: Option<String>,
     /// Select this row of the list that --free prints; can be repeated
     #[arg(
         long,
@@ -117,6 +120,7 @@ impl CleanupChoiceArgs {
             also: self.also.iter().copied().collect(),
             is_lossless: self.lossless,
             rows: self.select.clone(),
+            topic: self.from_topic.clone(),
         }
     }
 }

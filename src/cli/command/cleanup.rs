@@ -8,13 +8,13 @@ use crate::cli::args::{CleanupArgs, CleanupChoiceArgs};
 use crate::cli::output;
 use crate::cli::report::cleanup::write_json;
 use crate::cli::report::cleanup_text::CleanupText;
-use crate::cli::report::{JsonReport, Report as _};
+use crate::cli::report::{JsonReport, Report as _, live_ways};
 use crate::engine::CleanupDraft;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::Inspection;
 use crate::ops::cleanup::{
     CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs,
-    still_missing,
+    still_missing, ways_for,
 };
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
@@ -22,7 +22,7 @@ use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::{Context, Exit, OpError};
-use crate::plan::cleanup::{Choices, RowName, StaleProof, Way};
+use crate::plan::cleanup::{RowName, StaleProof, Way};
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 use crate::present::next_step::NextStep;
@@ -49,15 +49,25 @@ pub(super) fn report(
     cleanup: &CleanupInspection,
     made: &CleanupDraft,
 ) -> Result<(), OpError> {
-    let Request::Cleanup { request, .. } = run.request.clone() else {
+    let Request::Cleanup {
+        request, choices, ..
+    } = run.request.clone()
+    else {
         return Ok(());
     };
     // "Nothing to delete" is not an all-clear while a topic's retention is unknown.
     if cleanup.selection.is_empty() && cleanup.has_unknown_retention {
         run.unfixed_problems = 1;
     }
+    if run.hides_plan() {
+        return Ok(());
+    }
     write_offer(run, inspection, &request, cleanup, made)?;
-    run.better_step = better_step(run.context, inspection, &request, cleanup);
+    if run.live_step.is_none() {
+        let better = Advisor::new(run.context, inspection, None, &mut Unobserved)
+            .with_less_loss((&request, &choices), cleanup);
+        run.better_step = better.map(|it| it.shown);
+    }
     if let Some(text) = run.better_step.as_ref().and_then(NextStep::text) {
         let command = run.better_step.as_ref().and_then(NextStep::command);
         let text = format!("Another way loses less. {text}");
@@ -72,28 +82,26 @@ pub(super) fn report(
     Ok(())
 }
 
-/// Returns the step that frees the requested amount with less loss than the plan, which takes only what its flags allow.
-fn better_step(
-    context: &Context,
+/// Prints the ways that need no stop, if the request is for an amount on a volume that the broker serves.
+pub(super) fn report_live_ways(
+    run: &mut PlanRun<'_>,
     inspection: &Inspection,
-    request: &CleanupRequest,
-    cleanup: &CleanupInspection,
-) -> Option<NextStep> {
-    let (&CleanupAsk::Free(target), Some(dir)) = (&request.ask, cleanup.dirs().first()) else {
-        return None;
+) -> Result<(), OpError> {
+    let Some(ways) = ways_for(run.context, inspection, &run.request) else {
+        return Ok(());
     };
-    if !cleanup.selection.deletes_records() {
-        return None;
-    }
-    let best = cleanup.list().propose(target, 0, &Choices::all(true));
-    let has_chosen_files = cleanup.selection.marked().any(|it| it.also().is_none());
-    let is_better = !best.choices.also.is_subset(&cleanup.selection.also())
-        || !best.files.is_empty() && !has_chosen_files;
-    is_better.then(|| {
-        let best =
-            Advisor::new(context, inspection, None, &mut Unobserved).least_loss(dir, target, 0);
-        best.shown
-    })
+    let write = if run.json {
+        live_ways::write_json
+    } else {
+        live_ways::write_text
+    };
+    write(run.out, run.context, &ways)?;
+    run.live_step = Some(
+        Advisor::new(run.context, inspection, None, &mut Unobserved)
+            .after_list(&ways)
+            .shown,
+    );
+    Ok(())
 }
 
 fn write_offer(

@@ -155,7 +155,7 @@ impl PlanText<'_> {
         let unfinished = self.unfinished(applied);
         let is_done = matches!(applied.exit, Exit::Ok | Exit::Findings) && unfinished.is_empty();
         if is_done {
-            paragraph(self.out, 0, good(summary::result(self.plan)))?;
+            paragraph(self.out, 0, good(summary::result(self.plan, applied.freed)))?;
             // What an evacuation could not read is in the account of the salvage that follows.
             if self.plan.undoes.is_none() && self.plan.evacuation().is_none() {
                 paragraph(self.out, 0, account::result_text(self.loss))?;
@@ -227,6 +227,10 @@ impl PlanText<'_> {
 
     fn how_to_start(&mut self) -> io::Result<()> {
         writeln!(self.out)?;
+        if self.plan.is_outside_only() {
+            let status = format!("krescue{} status", repeated_options(self.context));
+            return next_command(self.out, "Check the broker:", status);
+        }
         if self.plan.beside_broker {
             return next(
                 self.out,

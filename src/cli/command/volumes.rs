@@ -4,16 +4,19 @@ use std::io::Write;
 use std::ops::ControlFlow;
 
 use super::cluster_volumes::cluster_volumes;
+use super::findings::write_next_step;
 use crate::cli::args::VolumesArgs;
 use crate::cli::output;
-use crate::cli::report::volume_text::write_volumes;
-use crate::cli::report::{JsonReport, Line, Report, Summary, TextReport, VolumeLine};
+use crate::cli::report::volume_text::{write_next, write_volumes};
+use crate::cli::report::{Advice, JsonReport, Line, Report, Summary, TextReport, VolumeLine};
 use crate::engine::Reading;
 use crate::log::Finding;
 use crate::ops::broker::facts::metadata_lines;
 use crate::ops::broker::{Inspection, ReadWhileRunning, inspection};
+use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
-use crate::ops::volumes::load::measure_load;
+use crate::ops::offline::prepare::Unobserved;
+use crate::ops::volumes::pressure::{Examine, loads, read_pressures};
 use crate::ops::volumes::usage;
 use crate::ops::volumes::walk::Walk;
 use crate::ops::{Context, Exit, OpError};
@@ -29,6 +32,7 @@ pub(in crate::cli) fn volumes(
         return cluster_volumes(context, args, out);
     }
     let mut inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
+    inspection.take_snapshot();
     // Which dirs are cordoned is a dynamic setting.
     inspection.read_metadata(context)?;
     let (volumes, log_problem) = usage::inspect_volumes_and_log(&inspection, args.log.as_deref());
@@ -38,7 +42,8 @@ pub(in crate::cli) fn volumes(
     let mut walk = Walk::new(context, volumes);
     walk.run(inspection.disk(), |_| ControlFlow::Continue(()));
     let report = walk.report(u64::from(args.full_at));
-    let loads = measure_load(context, &inspection, &report);
+    let pressures = read_pressures(context, &inspection, Examine::Always);
+    let loads = loads(context, &inspection, &pressures, report.full_at);
     let run = inspection.run_line(context, "volumes", Reading::Structure);
     let findings: Vec<(&VolumeRow, Vec<Finding>)> = report
         .rows
@@ -51,18 +56,27 @@ pub(in crate::cli) fn volumes(
     } else {
         Exit::Ok
     };
+    let next = inspection
+        .presence
+        .is_running()
+        .then(|| Advisor::new(context, &inspection, None, &mut Unobserved).for_tight_volume());
+    let next = next.flatten().map(|it| it.shown);
     if args.json {
         let mut json = JsonReport::new(out);
         json.run(&run)?;
         for (row, found) in &findings {
             let forecast = loads.get(&row.facts.dir).and_then(|it| it.forecast());
-            json.line(&Line::Volume(Box::new(VolumeLine::of(row, forecast))))?;
+            let pressure = pressures.iter().find(|it| it.holds(&row.facts.dir));
+            json.line(&Line::Volume(Box::new(VolumeLine::of(
+                row, forecast, pressure,
+            ))))?;
             for finding in found {
                 json.finding(Some(&row.facts.dir), None, finding)?;
             }
         }
         json.end(&Summary {
             exit,
+            advice: next.map(|it| Advice::of(&it, None)).unwrap_or_default(),
             ..Summary::empty()
         })?;
         return Ok(exit);
@@ -71,7 +85,12 @@ pub(in crate::cli) fn volumes(
     for line in metadata_lines(&inspection) {
         output::detail(out, format!("Metadata: {line}"))?;
     }
-    write_volumes(out, &findings, &loads, &planning_options(context))?;
+    write_volumes(out, &findings, &loads, &pressures)?;
+    if let Some(next) = next {
+        write_next_step(out, &next)?;
+        return Ok(exit);
+    }
+    write_next(out, &report.rows, &planning_options(context))?;
     if is_uneven(&report) {
         let command = format!("krescue{} balance", planning_options(context));
         output::next_command(

@@ -101,7 +101,7 @@ impl CleanupText<'_> {
     }
 }
 
-fn risk_style(class: Class) -> Style {
+pub(super) fn risk_style(class: Class) -> Style {
     match class {
         Class::A => Style::Good,
         Class::B => Style::Warning,

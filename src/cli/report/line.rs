@@ -44,6 +44,8 @@ pub(crate) enum Line<'a> {
     Freeable(Box<super::cleanup::FreeableLine<'a>>),
     /// Another row of a cleanup's list.
     FreeableOther(super::cleanup::OtherLine),
+    /// A way to free space while the broker runs.
+    LiveWay(super::live_ways::LiveWayLine<'a>),
     /// Another way to free space.
     Way(super::cleanup::AlternativeLine),
     /// The free space and the time that the next startup needs.
@@ -341,6 +343,9 @@ pub(crate) struct SummaryLine<'a> {
     pub(crate) class: Option<Class>,
     pub(crate) exit: u8,
     pub(crate) job: Option<&'a str>,
+    /// The growth of the free space during the job of a cleanup.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) measured_freed_bytes: Option<u64>,
     pub(crate) cause: Option<&'a str>,
     /// The stable code of the error in `cause`; absent without an error.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -8,6 +8,7 @@ mod json;
 mod leaders;
 mod line;
 mod live;
+pub(super) mod live_ways;
 mod mirror_line;
 mod plan;
 mod progress;
@@ -75,6 +76,8 @@ pub(super) struct Summary {
     pub(super) exit: Exit,
     /// The job's id, if one ran.
     pub(super) job: Option<String>,
+    /// The bytes that a cleanup was measured to free.
+    pub(super) freed: Option<u64>,
     /// The reason why the run was refused, failed or stopped.
     pub(super) cause: Option<String>,
     pub(super) advice: Advice,
@@ -88,6 +91,7 @@ impl Summary {
             stored: false,
             exit: Exit::Ok,
             job: None,
+            freed: None,
             cause: None,
             advice: Advice::default(),
         }

@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use super::{Report as _, TextReport};
 use crate::cli::output::{self, Align, Style, Table};
 use crate::log::{Finding, Severity};
-use crate::plan::volumes::{DirState, VolumeRow};
+use crate::plan::volumes::{DirState, Pressure, VolumeRow};
+use crate::present::pressure::worst_text;
 use crate::present::text::{bytes, plural};
 use crate::present::volumes::{Load, NEARLY_FULL};
 use crate::present::{cleanup, volumes};
@@ -16,14 +17,12 @@ use crate::terms::shell;
 /// The suggested cleanup frees 1/20 of the volume.
 const SUGGESTED_SHARE_DIVISOR: u64 = 20;
 
-/// Writes the answer, a table of the log dirs, the contents and findings of each, and the next command.
-///
-/// `options` has the global options that the printed command needs.
+/// Writes the answer, a table of the log dirs, and the contents and findings of each.
 pub(crate) fn write_volumes(
     out: &mut dyn Write,
     dirs: &[(&VolumeRow, Vec<Finding>)],
     loads: &BTreeMap<PathBuf, Load>,
-    options: &str,
+    pressures: &[Pressure],
 ) -> io::Result<()> {
     let worst = |findings: &[Finding]| findings.iter().map(|finding| finding.severity).max();
     let rows: Vec<&VolumeRow> = dirs.iter().map(|(row, _)| *row).collect();
@@ -31,7 +30,7 @@ pub(crate) fn write_volumes(
         .iter()
         .filter(|(_, findings)| worst(findings) > Some(Severity::Routine));
     let troubled: Vec<&VolumeRow> = troubled.map(|(row, _)| *row).collect();
-    let filling = volumes::filling(&rows, loads);
+    let filling = worst_text(&rows, pressures, loads);
     let style = match dirs
         .iter()
         .filter_map(|(_, findings)| worst(findings))
@@ -43,7 +42,7 @@ pub(crate) fn write_volumes(
         Some(Severity::Loss | Severity::Fatal) => Style::Danger,
     };
     let headline = match filling {
-        Some(filling) if troubled.is_empty() => filling,
+        Some(filling) if troubled.is_empty() || rows.iter().any(|it| it.is_full()) => filling,
         Some(filling) => format!("{} {filling}", volumes::headline(&rows, &troubled)),
         None => volumes::headline(&rows, &troubled),
     };
@@ -74,7 +73,7 @@ pub(crate) fn write_volumes(
             output::dim(format!("{notes} hidden. Add --verbose to see all."))
         )?;
     }
-    write_next(out, &rows, options)
+    Ok(())
 }
 
 fn is_nearly_full(row: &VolumeRow) -> bool {
@@ -140,7 +139,8 @@ fn write_contents(out: &mut dyn Write, row: &VolumeRow, load: Option<Load>) -> i
     Ok(())
 }
 
-fn write_next(out: &mut dyn Write, rows: &[&VolumeRow], options: &str) -> io::Result<()> {
+/// Writes the cleanup to preview, with the global `options`.
+pub(crate) fn write_next(out: &mut dyn Write, rows: &[VolumeRow], options: &str) -> io::Result<()> {
     let tight = rows.iter().filter(|row| is_nearly_full(row));
     let tight = tight.filter_map(|row| Some((&row.facts.dir, row.facts.space?)));
     let (text, arguments) = match tight.min_by_key(|(_, space)| space.free) {

@@ -71,7 +71,9 @@ pub(in crate::engine) fn check_and_lock(
 ) -> Result<CheckedPlan, String> {
     let plan = &stored.plan;
     let mut notes = Vec::new();
-    let (all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
+    let (mut all, quarantine) = check_places(state_dir, plan, &spec.also_locked)?;
+    // The broker keeps its locks during a plan that touches none of its files.
+    all.retain(|_| !plan.is_outside_only());
     check_not_in_use(&all)?;
     let places = JobPlaces {
         state_dir,
@@ -92,15 +94,8 @@ pub(in crate::engine) fn check_and_lock(
             resumed: HashMap::new(),
         });
     }
-    if plan.beside_broker
-        && let Some(user) = users_in(&all).first()
-    {
-        return Err(format!(
-            "the log dir is still in use: process {} ({}) has {} open or mapped",
-            user.pid,
-            user.command,
-            user.file.display()
-        ));
+    if plan.beside_broker {
+        check_closed(plan, &all)?;
     }
     let volumes: Vec<Option<Volume>> = plan
         .log_dirs
@@ -231,6 +226,30 @@ fn check_outside_log_dirs(path: &Path, what: &str, log_dirs: &[PathBuf]) -> Resu
     }
 }
 
+/// Refuses if a process uses a file in `locked`, or one of the other files that the plan deletes.
+fn check_closed(plan: &RecoveryPlan, locked: &[PathBuf]) -> Result<(), String> {
+    let outside = plan.partitions().filter(|it| it.is_outside());
+    let files = outside.flat_map(|dir| {
+        dir.steps
+            .iter()
+            .map(|it| Path::new(&dir.dir_name).join(&it.file))
+    });
+    let paths: Vec<PathBuf> = files.chain(locked.iter().cloned()).collect();
+    let what = if locked.is_empty() {
+        "a file"
+    } else {
+        "the log dir"
+    };
+    users_in(&paths).first().map_or(Ok(()), |user| {
+        Err(format!(
+            "{what} is still in use: process {} ({}) has {} open or mapped",
+            user.pid,
+            user.command,
+            user.file.display()
+        ))
+    })
+}
+
 fn check_not_in_use(all: &[PathBuf]) -> Result<(), String> {
     for dir in all {
         if let Ok(LockState::Held { pid }) = lock_state(dir) {
@@ -335,6 +354,9 @@ pub(super) fn check_unchanged(
     dir: &LogDirPlan,
     interrupted: Option<&JournalContents>,
 ) -> Result<(), String> {
+    if plan.is_outside_only() {
+        return Ok(());
+    }
     let listing = LogDirListing::read(storage, &dir.path).map_err(|error| error.message())?;
     let known = |name: &str| {
         let found = dir

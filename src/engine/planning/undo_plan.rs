@@ -162,6 +162,17 @@ impl Undo<'_> {
     }
 
     fn log_dir(&self, dir: &LogDirPlan) -> Result<LogDirPlan, EngineError> {
+        if self.plan.is_outside_only() {
+            let partitions = dir
+                .partitions
+                .iter()
+                .map(|it| self.log(dir, it))
+                .collect::<Result<_, _>>()?;
+            return Ok(LogDirPlan {
+                partitions,
+                ..dir.clone()
+            });
+        }
         let listing = LogDirListing::read(self.storage, &dir.path)?;
         let planned: BTreeSet<&str> = dir
             .partitions

@@ -23,6 +23,8 @@ pub(crate) use self::restarts::stop_first;
 pub(crate) use self::startup::StartupChecker;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::log::Severity;
+use crate::ops::cleanup::refill_problems;
+use crate::ops::volumes::pressure::pressures;
 use crate::plan::preflight::verdict::StartVerdict;
 
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
@@ -134,6 +136,8 @@ pub(crate) struct Checked {
     pub(crate) plan: Option<Arc<RecoveryPlan>>,
     /// The request of the next step, if that is a plan.
     pub(crate) step: Option<Step>,
+    /// The request of the next step, if that changes the running cluster.
+    pub(crate) admin: Option<crate::plan::AdminRequest>,
     /// The repair options that were compared.
     pub(crate) repairs: Vec<PartitionRepairs>,
     /// What stored plans found. They stand in for the batches if those are not read.
@@ -170,6 +174,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
         last_stop,
         recovered_dirs: recovered.map(|it| it.path.clone()).collect(),
         health: None,
+        pressure: Vec::new(),
         next: None,
     }
 }
@@ -197,6 +202,7 @@ pub(crate) fn check(
         skipped: 0,
         plan: None,
         step: None,
+        admin: None,
         repairs: Vec::new(),
         decisions: None,
         awaits_commits: false,
@@ -226,6 +232,8 @@ pub(crate) fn check(
     );
     if checked.probe.is_starting() == Some(true) {
         checked.report.broker = BrokerState::Starting;
+    } else {
+        checked.report.pressure = pressures(context, inspection);
     }
     if !is_scan {
         checked.decisions = OpenDecisions::of(context, inspection, &plan);
@@ -310,6 +318,7 @@ impl Checked {
     fn set_step(&mut self, proposal: Proposal) {
         self.report.next = Some(proposal.shown);
         self.step = proposal.step;
+        self.admin = proposal.admin;
     }
 
     /// Asks the cluster for commits beyond the log ends, once. Returns the new problems, if there are any.
@@ -379,6 +388,11 @@ impl Checked {
         problems.extend(last_copies(context, Some(plan), &loss));
         leadership.settle(problems);
         problems.extend(leadership.problems);
+        problems.extend(refill_problems(
+            inspection,
+            &facts.startup,
+            &self.report.pressure,
+        ));
         let missing = MissingRecords::for_verdict(
             context,
             inspection,

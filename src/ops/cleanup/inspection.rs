@@ -1,11 +1,12 @@
 //! Reads what a cleanup request can delete from the log dirs of a broker.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::fs::MetadataExt as _;
+
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::deletable::{Deletable, deletable_logs};
+use super::deletable::Deletable;
+use super::lost_metadata::SegmentQuery;
 use super::space::{followers, space_needs, unknown_catch_up};
 use super::stale_files::StaleDirCheck;
 use super::ways::{WayFinder, add_deleted_by_leader};
@@ -17,15 +18,13 @@ use crate::ops::offline::account::{DiskReading, commits_within};
 use crate::ops::offline::inventory::Inventory;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::retention::Unsure;
-use crate::ops::retention::extent::Extent;
-use crate::ops::retention::host_logs::ask_and_read;
 use crate::ops::{Context, ErrorCode, OpError};
 use crate::plan::cleanup::{
     Also, Candidates, Choices, CleanupGoal, GroupCommits, Marks, OtherWays, RowName, Selection,
     StaleProof, Way,
 };
 use crate::plan::preflight::SpaceNeed;
-use crate::plan::retention::{RetainedLog, WhatIf};
+use crate::plan::retention::RetainedLog;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 use crate::terms::TopicPartition;
 
@@ -56,7 +55,7 @@ pub(crate) fn dirs_of_volume(
 }
 
 pub(super) fn device_of(path: &Path) -> Option<u64> {
-    std::fs::metadata(path).ok().map(|metadata| metadata.dev())
+    crate::disk::pool_of(path)
 }
 
 /// Everything that was read for one cleanup request, and what is selected of it.
@@ -75,6 +74,8 @@ pub(crate) struct CleanupInspection {
     pub(crate) warnings: Vec<String>,
     /// Whether the retention of a requested topic is unknown.
     pub(crate) has_unknown_retention: bool,
+    /// The topics that are offered only if the operator names them, with the bytes that each would free.
+    pub(crate) unnamed: BTreeMap<String, u64>,
     /// Findings about a log dir, or about the host if the path is `None`.
     pub(crate) findings: Vec<(Option<PathBuf>, Finding)>,
     /// The partitions whose retention could be shortened. It is empty if the request deletes no segments.
@@ -82,6 +83,8 @@ pub(crate) struct CleanupInspection {
     /// The other partitions.
     pub(super) unlisted: Vec<RetainedLog>,
     pub(super) disk: Snapshot,
+    /// Whether the broker keeps serving the volume, so that only files that are not Kafka's can be selected.
+    pub(super) is_served: bool,
     /// The rate limit while a broker is running.
     pub(super) live_pace: Option<ReadRateLimiter>,
 }
@@ -112,10 +115,16 @@ impl CleanupInspection {
             (inspection.presence.is_down() || beside_broker) && !inspection.skips_batches();
         let (mut deletable, mut findings, mut logs) =
             (Deletable::default(), Vec::new(), Vec::new());
-        if let CleanupGoal::Free(_) | CleanupGoal::PastRetention = spec.wish {
-            let read = ask_and_read(context, inspection, None, extent_of(&request.ask))?;
-            deletable =
-                deletable_logs(context, inspection, &request.ask, &spec.on, &read, may_read)?;
+        let is_served = beside_broker && super::spares_broker(inspection, request, &choices.rows);
+        if let (CleanupGoal::Free(_) | CleanupGoal::PastRetention, false) = (spec.wish, is_served) {
+            let query = SegmentQuery {
+                ask: &request.ask,
+                topic: choices.topic.as_deref(),
+                on: &spec.on,
+                may_read,
+            };
+            let read;
+            (read, deletable) = query.answer(context, inspection)?;
             from_files = read.sources.asked.is_none().then(|| read.clone());
             findings = read.findings;
             let all = read.host.logs.into_iter();
@@ -130,7 +139,7 @@ impl CleanupInspection {
             space_needs(inspection, &facts),
         );
         let mut own_needs = needs.clone();
-        own_needs.retain(|it| it.dirs.iter().any(|dir| spec.on.contains(dir)));
+        own_needs.retain(|it| !is_served && it.dirs.iter().any(|dir| spec.on.contains(dir)));
         (deletable.notes).extend(unknown_catch_up(inspection, &facts, &own_needs));
         let inventory = Inventory::replacing(inspection, facts);
         spec.logs = deletable.logs;
@@ -140,9 +149,14 @@ impl CleanupInspection {
         } else {
             BTreeSet::new()
         };
-        let files = CleanupFiles::read(inspection.disk(), &spec)?;
+        let mut files = CleanupFiles::read(inspection.disk(), &spec)?;
+        deletable.notes.extend(files.held.warnings());
+        files.held.discount_facts(&mut logs);
         let mut others = OtherWays::default();
-        if is_listed {
+        if let (Some(dir), true) = (&request.on, is_served) {
+            files.leftovers.clear();
+            others.ways = super::live::outside_ways(context, inspection, dir);
+        } else if is_listed {
             let finder = WayFinder {
                 context,
                 inspection,
@@ -163,11 +177,13 @@ impl CleanupInspection {
             needs: own_needs,
             warnings: deletable.notes,
             uploaded: deletable.uploaded,
+            unnamed: deletable.unnamed,
             has_unknown_retention: deletable.has_unknown_retention,
             findings,
             logs,
             unlisted,
             disk: inspection.disk().clone(),
+            is_served,
             live_pace: (!inspection.presence.is_down()).then(pace),
         };
         read.choose(context, inspection, request, choices)?;
@@ -262,6 +278,11 @@ impl CleanupInspection {
         Ok(selection)
     }
 
+    /// Returns a sentence about space that a link, a snapshot or a process keeps in use, if there is any.
+    pub(crate) fn held_space(&self) -> Option<String> {
+        self.files.held.warnings().last()
+    }
+
     /// Returns everything that can be selected.
     pub(crate) fn list(&self) -> Candidates<'_> {
         Candidates {
@@ -276,13 +297,6 @@ impl CleanupInspection {
     /// Returns the log dirs in which files may be deleted.
     pub(crate) fn dirs(&self) -> &[PathBuf] {
         &self.spec.on
-    }
-}
-
-fn extent_of(ask: &CleanupAsk) -> Extent<'_> {
-    match ask {
-        CleanupAsk::Shorten(shorten) => Extent::Cleanup(&shorten.names, shorten.limits),
-        _ => Extent::Cleanup(&[], WhatIf::default()),
     }
 }
 

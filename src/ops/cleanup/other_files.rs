@@ -2,9 +2,11 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use super::inspection::device_of;
+use crate::disk::HolderSearch;
 use crate::disk::{MIN_RECLAIMABLE_BYTES, OtherFile, Volume, other_files, users_in};
 use crate::engine::{JobOutcome, list_backups};
 use crate::format::other_file::OtherFileKind;
@@ -70,6 +72,12 @@ pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> V
     });
     single.truncate(MAX_ROWS);
     drop_open_files(&mut single);
+    // The garbage collector's current log can have the name of a rotated one.
+    single.extend(logs);
+    discount_held(&mount_point, &mut single);
+    let (logs, single): (Vec<_>, Vec<_>) = single
+        .into_iter()
+        .partition(|it| it.kind == OtherFileKind::OldLogs);
     let mut by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
     for log in logs {
         by_dir.entry(log.dir.clone()).or_default().push(log);
@@ -82,6 +90,21 @@ pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> V
     ways.order_by_key(|it| Reverse(it.freed));
     ways.truncate(MAX_ROWS);
     ways
+}
+
+/// Lowers each size to what the deletion frees, and drops the files whose space stays in use.
+fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) {
+    if files.is_empty() {
+        return;
+    }
+    let names: HashSet<&str> = files.iter().map(|it| it.name.as_str()).collect();
+    let search = HolderSearch::with_open_files(|name| names.contains(name));
+    let has_extents = HolderSearch::reports_extents(mount);
+    files.retain_mut(|it| {
+        let held = search.find(&it.dir.join(&it.name), it.allocated, has_extents);
+        it.allocated -= held.map_or(0, |(_, bytes)| bytes);
+        held.is_none() || it.allocated > 0
+    });
 }
 
 /// Deleting an open file frees nothing.

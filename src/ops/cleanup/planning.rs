@@ -66,7 +66,13 @@ impl CleanupInspection {
     /// Returns the plan without its moves, and without checking where the backup goes. The result is for display only.
     pub(crate) fn preview(&self) -> Result<CleanupDraft, EngineError> {
         let groups = self.groups.clone();
-        (self.files).draft(&self.disk, &self.spec, &self.selection, groups)
+        let mut draft = (self.files).draft(&self.disk, &self.spec, &self.selection, groups)?;
+        if self.is_served {
+            for dir in &mut draft.made.plan.log_dirs {
+                *dir = dir.outside_part();
+            }
+        }
+        Ok(draft)
     }
 
     /// Makes the plan.
@@ -106,6 +112,7 @@ impl CleanupInspection {
                 return Err(CleanupError::NotMovable(name, cause));
             }
             add_moves(&mut made.made.plan, moves);
+            self.files.held.discount_moves(&mut made.made.plan);
         }
         Ok(made)
     }
@@ -130,11 +137,11 @@ fn shares_a_volume(quarantine: &Path, log_dirs: &[PathBuf]) -> bool {
     existing.is_some_and(|it| log_dirs.iter().any(|dir| device_of(dir) == device_of(it)))
 }
 
-/// Returns the bytes that the backup of a cleanup of all log dirs may take. It is 0 if that backup would be refused.
+/// Returns the bytes that the backup of a cleanup of the `freed` log dirs may take. It is 0 if that backup would be refused.
 #[cfg(feature = "tui")]
-pub(crate) fn backup_space(context: &Context, inspection: &Inspection) -> u64 {
+pub(crate) fn backup_space(context: &Context, inspection: &Inspection, freed: &[PathBuf]) -> u64 {
     let quarantine = context.quarantine(&inspection.log_dirs).ok().flatten();
-    let quarantine = quarantine.filter(|dir| !shares_a_volume(dir, &inspection.log_dirs));
+    let quarantine = quarantine.filter(|dir| !shares_a_volume(dir, freed));
     let mut dirs = quarantine.iter().flat_map(|dir| dir.ancestors());
     let space = dirs.find_map(|dir| crate::disk::VolumeSpace::of(dir).ok());
     space.map_or(0, |space| space.free)

@@ -96,6 +96,9 @@ pub(super) struct WayFinder<'a> {
 
 impl WayFinder<'_> {
     pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>) -> OtherWays {
+        let inflow = |dir: &std::path::PathBuf| {
+            super::inflow_on(self.context, self.inspection, self.needs, dir)
+        };
         let (context, spec) = (self.context, self.spec);
         let rooms = self.rooms();
         let mut ways = Vec::new();
@@ -119,6 +122,7 @@ impl WayFinder<'_> {
             rooms,
             sole: partitions.filter(is_sole).cloned().collect(),
             deleted_by_leader,
+            inflow: self.spec.on.first().map(inflow).unwrap_or_default(),
         }
     }
 

@@ -10,14 +10,14 @@ use crate::disk::Volume;
 use crate::engine::WrongIndex;
 use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
-use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
-use crate::ops::cleanup::{OFFLINE_RULE, space_needs};
+use crate::ops::broker::{Inspection, Presence};
+use crate::ops::cleanup::space_needs;
 use crate::ops::leaders::startup::{
     FIRST_LEADER, GAP_AT_END, LAST_COPY, LEADER_UNKNOWN, propose_election,
 };
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::accept::can_accept;
-use crate::ops::offline::gate::{check_dirs_offline, check_stopped};
+use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::{Recovery, Request};
 use crate::ops::service;
@@ -53,7 +53,7 @@ pub(super) enum Candidate {
 }
 
 impl Situation<'_> {
-    fn serious(&self) -> impl Iterator<Item = &Problem> + Clone {
+    pub(super) fn serious(&self) -> impl Iterator<Item = &Problem> + Clone {
         self.problems
             .iter()
             .filter(|it| it.finding.severity > Severity::Routine)
@@ -74,7 +74,7 @@ impl Situation<'_> {
     }
 
     /// Returns the problems that forbid the start, worst first.
-    fn blocking(&self) -> impl Iterator<Item = &Problem> {
+    pub(super) fn blocking(&self) -> impl Iterator<Item = &Problem> {
         let with = |impact| {
             self.problems
                 .iter()
@@ -84,7 +84,7 @@ impl Situation<'_> {
     }
 }
 
-fn remedy(problem: &Problem) -> Remedy {
+pub(super) fn remedy(problem: &Problem) -> Remedy {
     match Remedy::of(problem.finding.code) {
         _ if !problem.fixes.is_empty() => Remedy::FixOrOutside,
         _ if can_accept(problem) => Remedy::Accept,
@@ -213,57 +213,7 @@ impl Advisor<'_> {
         refused
             .filter(|_| has_damage)
             .or_else(|| self.faster_than_start(found))
-            .unwrap_or_else(|| self.start(found))
-    }
-
-    /// Only a log dir that the broker has taken offline can be changed. Kafka runs no retention in such a dir.
-    fn while_running(&mut self, found: Situation<'_>) -> Proposal {
-        let full = found.serious().find(|it| remedy(it) == Remedy::FreeSpace);
-        let Some(dir) = full.and_then(|it| it.dir.clone()) else {
-            let offline = found.serious().find(|it| it.rule == OFFLINE_RULE);
-            if let Some(dir) = offline.and_then(|it| it.dir.as_deref()) {
-                return self.restart(dir, "");
-            }
-            // The lock is a reason not to start only if its holder is no broker.
-            let mut blocking = found.blocking();
-            let lock = blocking.find(|it| it.finding.code == FindingCode::LockHeld);
-            let step = lock
-                .map(outside)
-                .or_else(|| super::refetch::before_start(found));
-            return step.unwrap_or_else(|| NextStep::NOTHING.into());
-        };
-        let code = code_name(FindingCode::NoSpace);
-        let is_served = matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir));
-        if is_served {
-            let text = format!(
-                "Enlarge the volume of {}, or lower the retention of its largest topics with krescue retention.",
-                dir.display()
-            );
-            return NextStep::outside(Some(&code), text).into();
-        }
-        if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
-            if self.inspection.offline_dirs().any(|it| *it == dir) {
-                return self.restart(&dir, " The broker still has files of it open.");
-            }
-            return Proposal::outside(&error);
-        }
-        // A check leaves the metadata log of a running broker unread, but a cleanup needs the topic settings.
-        let candidate = self.inspection.candidate.clone();
-        let read =
-            Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
-                .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
-        let mut inspection = match read {
-            Ok(inspection) => inspection,
-            Err(error) => return Proposal::outside(&error),
-        };
-        inspection.take_snapshot();
-        if self.inspection.skips_batches() {
-            inspection.skip_batches();
-        }
-        inspection.ask_cluster(&self.context);
-        Advisor::new(&self.context, &inspection, None, &mut self.observer)
-            .free_space(&dir, shortage(&inspection, found.facts, &dir, 0))
-            .unwrap_or_else(|| NextStep::NOTHING.into())
+            .unwrap_or_else(|| self.producers_first(found, self.start(found)))
     }
 
     fn fix(&mut self, found: Situation<'_>) -> Option<Candidate> {
@@ -395,7 +345,7 @@ impl Advisor<'_> {
 
     /// Returns the bytes that `candidates` lack on the volume of `dir`, even without a backup.
     fn shortage_of(&mut self, candidates: Vec<Candidate>, dir: &Path) -> u64 {
-        let device = |path: &Path| Volume::of(path).ok().map(|it| it.device);
+        let device = |path: &Path| Volume::of(path).ok().map(|it| it.pool());
         let shortages = candidates.into_iter().filter_map(|candidate| {
             let Candidate::Try(step, ..) = candidate else {
                 return None;
@@ -473,7 +423,12 @@ fn is_txn_index(file: &str) -> bool {
 }
 
 /// Returns the bytes that the volume of `dir` lacks. `repairs` is what the repairs before the start lack there.
-fn shortage(inspection: &Inspection, facts: &StartupFacts, dir: &Path, repairs: u64) -> u64 {
+pub(super) fn shortage(
+    inspection: &Inspection,
+    facts: &StartupFacts,
+    dir: &Path,
+    repairs: u64,
+) -> u64 {
     let needs = space_needs(inspection, facts);
     let need = needs.iter().find(|it| it.dirs.iter().any(|it| it == dir));
     // A repair frees what it has replaced, so the two needs do not add up.

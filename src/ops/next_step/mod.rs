@@ -4,12 +4,15 @@ mod by_hand;
 mod failing_disk;
 mod faster;
 mod host;
+mod producers;
 mod refetch;
 mod refusal;
 mod remedy;
 mod repair;
+mod running;
 mod salvage;
 mod space;
+mod unknown_topic;
 
 use std::sync::Arc;
 
@@ -21,7 +24,7 @@ use super::offline::request::Request;
 use super::{Context, OpError};
 use crate::disk::release_free_memory;
 use crate::engine::{DraftPlan, EarlierScan, PlanHandle};
-use crate::plan::RecoveryPlan;
+use crate::plan::{AdminRequest, RecoveryPlan};
 use crate::present::next_step::{NextStep, StepKind};
 use crate::present::offline::has_work;
 use crate::present::offline::options::PartitionRepairs;
@@ -34,6 +37,8 @@ pub(crate) struct Proposal {
     pub(crate) shown: NextStep,
     /// Set if the step is a plan.
     pub(crate) step: Option<Step>,
+    /// Set if the step changes the running cluster.
+    pub(crate) admin: Option<AdminRequest>,
 }
 
 /// A request, with the options that it needs.
@@ -45,7 +50,21 @@ pub(crate) struct Step {
 
 impl From<NextStep> for Proposal {
     fn from(shown: NextStep) -> Self {
-        Self { shown, step: None }
+        Self {
+            shown,
+            step: None,
+            admin: None,
+        }
+    }
+}
+
+impl From<(NextStep, AdminRequest)> for Proposal {
+    fn from((shown, request): (NextStep, AdminRequest)) -> Self {
+        Self {
+            shown,
+            step: None,
+            admin: Some(request),
+        }
     }
 }
 
@@ -94,6 +113,7 @@ impl Step {
         Proposal {
             shown: NextStep { kind, code },
             step: Some(self),
+            admin: None,
         }
     }
 }

@@ -2,10 +2,12 @@
 
 use super::{Advisor, Proposal, Step};
 use crate::ops::ErrorCode;
+use crate::ops::cleanup::{CleanupInspection, ways_for};
 use crate::ops::metadata::{Sources, recommended_request};
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::{Recovery, Request};
-use crate::plan::cleanup::{Also, RowName};
+use crate::plan::cleanup::{Also, Choices, DeletionCost, RowName};
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
 
 impl Advisor<'_> {
     /// Returns the step that leads on from the refusal of `request`.
@@ -39,9 +41,72 @@ impl Advisor<'_> {
                     request.and_then(|it| self.propose(it, "repair the metadata log", None));
                 found.filter(|it| it.step.is_some())
             }
-            _ => Some(self.around(&self.step(request.clone()), "apply the same plan", refusal)),
+            _ => self.instead_of_cleanup(request).or_else(|| {
+                Some(self.around(&self.step(request.clone()), "apply the same plan", refusal))
+            }),
         };
         found.unwrap_or_else(|| Proposal::outside(&refusal.error))
+    }
+
+    /// Returns the step that frees the amount of a refused cleanup while the broker runs, or with less loss.
+    fn instead_of_cleanup(&mut self, refused: &Request) -> Option<Proposal> {
+        if let Some(ways) = ways_for(&self.context, self.inspection, refused) {
+            return Some(self.after_list(&ways));
+        }
+        let Request::Cleanup {
+            request:
+                request @ CleanupRequest {
+                    ask: CleanupAsk::Free(_),
+                    ..
+                },
+            choices,
+            beside_broker,
+        } = refused
+        else {
+            return None;
+        };
+        let read = CleanupInspection::read(
+            &self.context,
+            self.inspection,
+            (request, choices),
+            *beside_broker,
+        )
+        .ok()?;
+        self.with_less_loss((request, choices), &read)
+    }
+
+    /// Returns the step that frees the requested amount with less loss than `cleanup`, which takes what its flags allow.
+    pub(crate) fn with_less_loss(
+        &mut self,
+        (request, choices): (&CleanupRequest, &Choices),
+        cleanup: &CleanupInspection,
+    ) -> Option<Proposal> {
+        let (&CleanupAsk::Free(target), Some(dir)) = (&request.ask, cleanup.dirs().first()) else {
+            return None;
+        };
+        let (list, chosen) = (cleanup.list(), &cleanup.selection);
+        if !chosen.deletes_records() {
+            return None;
+        }
+        let best = list.propose(target, 0, &Choices::all(true));
+        let has_chosen_files = chosen.marked().any(|it| it.also().is_none());
+        let flood = best
+            .choices
+            .topic
+            .as_ref()
+            .filter(|_| choices.topic.is_none());
+        let takes_from_bystander = chosen.plan.segments().into_iter().any(|(at, (_, cost))| {
+            let topics = list
+                .logs
+                .get(at)
+                .map(|it| &it.topic_partition.topic)
+                .zip(flood);
+            cost == DeletionCost::Records && topics.is_some_and(|(topic, flood)| topic != flood)
+        });
+        let is_better = !best.choices.also.is_subset(&chosen.also())
+            || !best.files.is_empty() && !has_chosen_files
+            || takes_from_bystander;
+        is_better.then(|| self.least_loss(dir, target, 0))
     }
 
     /// Returns another way to do what `step` was refused, or the step that makes room for it.

@@ -93,10 +93,10 @@ pub(crate) fn check_plan(
     plan: &RecoveryPlan,
     yes_to_all: bool,
 ) -> Result<(), Refusal> {
-    if plan.beside_broker {
-        check_dirs_offline(inspection, &log_dirs_of(plan))?;
-    } else {
+    if !plan.beside_broker {
         check_stopped(inspection)?;
+    } else if !plan.is_outside_only() {
+        check_dirs_offline(inspection, &log_dirs_of(plan))?;
     }
     if let Some(cause) = context.forbidden() {
         return Err(forbidden(context, &cause).into());
@@ -237,7 +237,7 @@ pub(crate) fn check_dirs_offline(inspection: &Inspection, dirs: &[PathBuf]) -> R
     let refused = |cause: String| {
         OpError::refused(cause)
             .code(ErrorCode::BrokerRunning)
-            .hint("--while-running works only on a log dir that the broker has taken offline.")
+            .hint("--while-running changes Kafka's files only in a log dir that the broker has taken offline.")
     };
     if locked.is_empty() {
         return Err(refused(format!("a broker may be starting: {how}")));

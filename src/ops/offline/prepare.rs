@@ -25,6 +25,7 @@ use crate::ops::broker::inspection::check_selection;
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::cleanup::{
     CleanupInspection, check_real_clock, depends_on_given_time, dirs_of_volume, shortfall_text,
+    spares_broker,
 };
 use crate::ops::metadata::{MetadataRequest, inspect_for_plan};
 use crate::ops::preflight::{Ports, startup_facts, startup_problems};
@@ -152,6 +153,11 @@ fn check_before_planning(
     purpose: Purpose,
 ) -> Result<(), OpError> {
     match request {
+        Request::Cleanup {
+            request,
+            choices,
+            beside_broker: true,
+        } if spares_broker(inspection, request, &choices.rows) => {}
         Request::Cleanup {
             request,
             beside_broker: true,
@@ -397,7 +403,13 @@ impl Planner<'_> {
             return Err(shortfall_refusal(&shortfall, made.chosen.freed));
         }
         let is_in_use = !inspection.presence.is_down() && !beside_broker;
-        let account = || on_disk.account_after(context, inspection, &made.made.plan);
+        let account = || {
+            if made.made.plan.is_outside_only() {
+                LossAccount::default()
+            } else {
+                on_disk.account_after(context, inspection, &made.made.plan)
+            }
+        };
         Ok(Draft {
             is_preview: is_in_use || depends_on_given_time(context, &made),
             loss: (self.purpose != Purpose::Trial).then(account),

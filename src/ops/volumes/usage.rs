@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use crate::cluster::MetadataImage;
 use crate::disk::Volume;
 use crate::engine::{keep_volume_samples, volume_facts, volume_samples};
 use crate::observe::server_log::{Boots, DirFailure, LineTime, LogReader, Tail, dir_failures};
@@ -88,7 +89,7 @@ pub(crate) fn with_failures(
     failures: &[(DirFailure, Timestamp)],
 ) -> Vec<VolumeFacts> {
     let errors = kernel_io_errors(Path::new(KMSG));
-    let cordoned = cordoned(inspection);
+    let cordoned = cordoned(inspection, inspection.topics.image.as_deref());
     let mut facts = volume_facts(&inspection.log_dirs);
     for of_dir in &mut facts {
         let dir = &of_dir.dir;
@@ -209,7 +210,7 @@ fn device_errors(dir: &Path, errors: &BTreeMap<String, DeviceErrors>) -> Option<
 }
 
 /// Returns the entries of `cordoned.log.dirs`.
-fn cordoned(inspection: &Inspection) -> Vec<String> {
+pub(crate) fn cordoned(inspection: &Inspection, image: Option<&MetadataImage>) -> Vec<String> {
     let key = "cordoned.log.dirs";
     let broker = &inspection.candidate.broker;
     let id = broker
@@ -217,7 +218,6 @@ fn cordoned(inspection: &Inspection) -> Vec<String> {
         .as_ref()
         .map(|id| id.value)
         .or(inspection.identity.node_id);
-    let image = inspection.topics.image.as_ref();
     let dynamic = image.and_then(|image| {
         id.and_then(|id| image.broker_config(Some(id), key))
             .or_else(|| image.broker_config(None, key))

@@ -9,7 +9,7 @@ use std::path::Path;
 
 use super::DeletionCost;
 use crate::log::UsageKind;
-use crate::plan::{PartitionPlan, RecoveryPlan, Verdict};
+use crate::plan::{LogDirPlan, PartitionPlan, RecoveryPlan, Verdict};
 
 /// Returns the name of `dir` in a plan.
 pub(crate) fn outside_name(dir: &Path) -> String {
@@ -46,7 +46,29 @@ impl PartitionPlan {
     }
 }
 
+impl LogDirPlan {
+    /// Returns the part of the plan that is outside the partitions, which depends on none of Kafka's files.
+    pub(crate) fn outside_part(&self) -> Self {
+        Self {
+            partitions: self
+                .partitions
+                .iter()
+                .filter(|it| it.is_outside())
+                .cloned()
+                .collect(),
+            ..Self::empty(self.path.clone())
+        }
+    }
+}
+
 impl RecoveryPlan {
+    /// Checks whether the plan neither changes nor depends on a file of Kafka, so that the broker can keep serving.
+    pub(crate) fn is_outside_only(&self) -> bool {
+        self.beside_broker
+            && self.partitions().next().is_some()
+            && self.log_dirs.iter().all(|it| *it == it.outside_part())
+    }
+
     /// Checks whether the plan moves a partition to another log dir.
     pub(crate) fn has_move(&self) -> bool {
         self.partitions()

@@ -132,6 +132,7 @@ pub(crate) struct OtherWays {
     pub(crate) ways: Vec<Way>,
     /// What the log dirs on other volumes can take, one log dir for each volume.
     pub(crate) rooms: Vec<MoveDestination>,
+    pub(crate) inflow: super::Inflow,
     /// The partitions of which no other broker is known to have an in-sync copy.
     pub(crate) sole: BTreeSet<TopicPartition>,
     /// The partitions whose leader has already deleted some of their segments.

@@ -93,7 +93,6 @@ impl Row<'_> {
     }
 
     /// Returns the partition, the file or the plan that it is about.
-    #[cfg(feature = "tui")]
     pub(crate) fn place(self) -> String {
         let way = match self {
             Self::Line(_, line) => return short_dir(&line.dir_name),

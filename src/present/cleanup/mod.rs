@@ -1,6 +1,8 @@
 //! The text of the free-space form and of the `cleanup` command.
 
+pub(crate) mod lasting;
 pub(crate) mod list;
+pub(crate) mod live;
 pub mod offer;
 pub mod request;
 pub(crate) mod summary;
@@ -313,6 +315,12 @@ pub(crate) fn arguments_with_choices(request: &CleanupRequest, choices: &Choices
         words.extend(shell::option("--also", kinds.join(",")));
     }
     words.extend(choices.is_lossless.then(|| "--lossless".to_owned()));
+    words.extend(
+        choices
+            .topic
+            .iter()
+            .flat_map(|it| shell::option("--from-topic", it)),
+    );
     rows.dedup();
     words.extend(rows.iter().flat_map(|row| shell::option("--select", row)));
     words

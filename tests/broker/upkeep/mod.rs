@@ -18,6 +18,7 @@ macro_rules! on_each_release {
 
 mod balance;
 mod groups;
+mod live_ways;
 mod stuck_follower;
 mod tiered;
 mod transactions;

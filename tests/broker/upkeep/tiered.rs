@@ -11,9 +11,9 @@ use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;
 use crate::support::trio::RunOutput;
 
-const STORAGE: &str = include_str!("../java/DirectoryStorage.java");
+pub(super) const STORAGE: &str = include_str!("../java/DirectoryStorage.java");
 const RECORDS: u32 = 5000;
-const SETTINGS: [&str; 11] = [
+pub(super) const SETTINGS: [&str; 11] = [
     "remote.log.storage.system.enable=true",
     "remote.log.storage.manager.class.name=DirectoryStorage",
     "remote.log.storage.manager.impl.prefix=rsm.config.",

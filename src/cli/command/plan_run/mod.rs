@@ -45,6 +45,8 @@ pub(super) struct PlanRun<'a> {
     pub(super) unfixed_problems: usize,
     /// A step that loses less than the plan, and so is the next step in its place.
     pub(super) better_step: Option<NextStep>,
+    /// The step that frees a served volume, which a plan for a stopped broker cannot.
+    pub(super) live_step: Option<NextStep>,
     /// Set if an evacuation goes on with the salvage of its copies: the options for that, and the broker.
     pub(super) sequel: Option<(Context, Candidate)>,
     pub(super) out: &'a mut dyn Write,
@@ -73,6 +75,7 @@ impl<'a> PlanRun<'a> {
             json,
             unfixed_problems: 0,
             better_step: None,
+            live_step: None,
             sequel: None,
             out,
         }
@@ -104,7 +107,13 @@ impl<'a> PlanRun<'a> {
         };
         let line = inspection.run_line(self.context, self.request.command(), reading);
         self.with_report(|report| Ok(report.run(&line)?))?;
+        super::cleanup::report_live_ways(self, &inspection)?;
         self.plan_and_show(&inspection)
+    }
+
+    /// Checks whether the ways of a running broker are printed in place of the plan.
+    pub(super) fn hides_plan(&self) -> bool {
+        self.live_step.is_some() && !self.json && !output::verbose()
     }
 
     /// Refuses what is known to fail before any log dir is read. With `--yes HASH`, applies that plan and returns the exit
@@ -154,6 +163,17 @@ impl<'a> PlanRun<'a> {
         inspection.take_snapshot();
         let prepared = planner.prepare(&request);
         match (prepared, printer.balance) {
+            (Ok(Some(prepared)), _) if self.hides_plan() => {
+                write_next_step(
+                    self.out,
+                    &self.live_step.take().unwrap_or(NextStep::NOTHING),
+                )?;
+                Ok(if self.unfixed_problems > 0 {
+                    Exit::Findings
+                } else {
+                    exit_of_shown(inspection, prepared.kept.plan())
+                })
+            }
             (Ok(Some(prepared)), _) => self.show(inspection, &prepared),
             (Ok(None), Some(report)) => Ok(end_without_moves(self.out, &report, self.json)?),
             (Ok(None), None) => Ok(Exit::Ok),
@@ -197,7 +217,11 @@ impl<'a> PlanRun<'a> {
         let next = match self.open_decisions(shown, false)? {
             Some(next) => next,
             None if has_work(plan) => self.offer(shown, is_stored)?,
-            None => NextStep::NOTHING,
+            None => {
+                let next = self.live_step.take().unwrap_or(NextStep::NOTHING);
+                self.with_text(shown, |text| write_next_step(text.out, &next))?;
+                next
+            }
         };
         let summary = Summary {
             stored: is_stored,
@@ -280,6 +304,9 @@ impl<'a> PlanRun<'a> {
     }
 
     fn after_refusal(&self, inspection: &Inspection, refusal: &Refusal) -> NextStep {
+        if let Some(step) = &self.live_step {
+            return step.clone();
+        }
         let mut progress = ScanProgress(|_| Ok(()));
         let mut advisor = Advisor::new(self.context, inspection, None, &mut progress);
         advisor.after_refusal(&self.request, refusal).shown
@@ -354,7 +381,7 @@ impl<'a> PlanRun<'a> {
         self.print_partitions(plan, |dir, log| applied.reached(dir, log))?;
         self.with_text(shown, |text| text.result(&applied))?;
         let next = self.open_decisions(shown, applied.began)?;
-        if matches!(self.request, Request::Cleanup { .. }) {
+        if matches!(self.request, Request::Cleanup { .. }) && !plan.is_outside_only() {
             super::cleanup::warn_if_still_full(self, shown.inspection)?;
         }
         self.out.flush()?;
@@ -371,6 +398,7 @@ impl<'a> PlanRun<'a> {
                 exit => exit,
             },
             job: Some(applied.job),
+            freed: applied.freed,
             cause: applied.cause,
             ..Summary::empty()
         };

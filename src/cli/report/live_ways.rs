@@ -1,0 +1,119 @@
+//! The list that `cleanup --free` prints for a volume that a running broker serves.
+
+use std::io::{self, Write};
+
+use serde::Serialize;
+
+use super::cleanup_text::risk_style;
+use super::{JsonReport, Line};
+use crate::cli::output;
+use crate::ops::Context;
+use crate::ops::cleanup::way_arguments;
+use crate::plan::Class;
+use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
+use crate::present::cleanup::live;
+use crate::present::text::{bytes, plural, sentence};
+use crate::terms::shell;
+
+/// How many rows of one kind are listed without `--verbose`.
+const MAX_ROWS: usize = 2;
+
+/// A way to free space while the broker runs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct LiveWayLine<'a> {
+    what: &'static str,
+    text: String,
+    topic: Option<&'a str>,
+    class: Class,
+    allocated: u64,
+    within_ms: Option<u64>,
+    brokers: &'a [i32],
+    best: bool,
+    command: Vec<String>,
+}
+
+fn kind(way: &LiveWay) -> &'static str {
+    match way.action {
+        LiveStep::Files(_) => "other_files",
+        LiveStep::Balance { .. } | LiveStep::Move { .. } => "move",
+        LiveStep::LocalRetention { .. } => "local_retention",
+        LiveStep::Roll { .. } => "roll",
+        LiveStep::Retention { .. } => "retention",
+        LiveStep::DeleteRecords { .. } => "delete_records",
+    }
+}
+
+pub(crate) fn write_json(
+    out: &mut dyn Write,
+    context: &Context,
+    list: &LiveWays,
+) -> io::Result<()> {
+    let mut report = JsonReport::new(out);
+    for (at, way) in list.ways.iter().enumerate() {
+        report.line(&Line::LiveWay(LiveWayLine {
+            what: kind(way),
+            text: live::what(way),
+            topic: way.topic(),
+            class: live::risk(way).1,
+            allocated: way.freed,
+            within_ms: way.within_ms,
+            brokers: &way.brokers,
+            best: list.best == Some(at),
+            command: way_arguments(context, &list.dir, way),
+        }))?;
+    }
+    Ok(())
+}
+
+pub(crate) fn write_text(
+    out: &mut dyn Write,
+    context: &Context,
+    list: &LiveWays,
+) -> io::Result<()> {
+    let (size, dir) = (bytes(list.target), list.dir.display());
+    let title = if list.ways.is_empty() {
+        format!("krescue found no way to free {dir} while the broker is running.")
+    } else {
+        format!("Ways to free {size} in {dir} while the broker is running, least loss first:")
+    };
+    output::paragraph(out, 0, output::heading(title))?;
+    let limit = if output::verbose() {
+        usize::MAX
+    } else {
+        MAX_ROWS
+    };
+    let groups = list.ways.chunk_by(|a, b| kind(a) == kind(b));
+    let shown: Vec<&LiveWay> = groups.flat_map(|it| it.iter().take(limit)).collect();
+    for way in &shown {
+        let (risk, class) = live::risk(way);
+        let (what, risk) = (sentence(&live::what(way)), risk_style(class).paint(risk));
+        writeln!(out)?;
+        output::paragraph(out, 2, what)?;
+        let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
+        output::paragraph(
+            out,
+            4,
+            format!("Frees {size} {when}. Affects {brokers} ({risk})."),
+        )?;
+        let command = format!(
+            "krescue {}",
+            shell::join(way_arguments(context, &list.dir, way))
+        );
+        writeln!(out, "    {}", output::command(command))?;
+    }
+    if output::verbose() {
+        return writeln!(out, "\n{}", output::heading("If the broker were stopped"));
+    }
+    let more = match list.ways.len() - shown.len() {
+        0 => String::new(),
+        count => format!("{} and ", plural(count as u64, "more way", "more ways")),
+    };
+    writeln!(out)?;
+    output::paragraph(
+        out,
+        0,
+        output::dim(format!(
+            "Add --verbose to see {more}the plan for a stopped broker."
+        )),
+    )
+}

@@ -1,0 +1,195 @@
+//! Reads what frees a volume while its broker keeps serving it.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::dirs_of_volume;
+use super::other_files::{backups, files};
+use crate::disk::Storage as _;
+use crate::engine::HeldSpace;
+use crate::format::file_name::DirName;
+use crate::log::UsageKind;
+use crate::ops::broker::{Inspection, Presence};
+use crate::ops::offline::global_arguments;
+use crate::ops::offline::request::Request;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::ask_and_read;
+use crate::ops::startup::lifecycle::locking_krescue;
+use crate::ops::volumes::pressure::pressures;
+use crate::ops::volumes::usage::cordoned;
+use crate::ops::{Context, OpError};
+use crate::plan::cleanup::{Choices, LiveStep, LiveWay, LiveWays, RowName, ServedVolume, Way};
+use crate::plan::retention::WhatIf;
+use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::terms::{Timestamp, TopicPartition};
+
+/// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
+pub(crate) fn is_served(inspection: &Inspection, dir: &Path) -> bool {
+    let Presence::Running { locked, .. } = &inspection.presence else {
+        return false;
+    };
+    dirs_of_volume(inspection, Some(dir))
+        .is_ok_and(|dirs| dirs.iter().any(|it| locked.contains(it)))
+        && locking_krescue(&inspection.presence).is_none()
+}
+
+/// Checks whether a cleanup is on a served volume and selects no file of Kafka, so that the broker can keep running.
+pub(crate) fn spares_broker(
+    inspection: &Inspection,
+    request: &CleanupRequest,
+    rows: &[RowName],
+) -> bool {
+    let is_outside =
+        |it: &RowName| matches!(it, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
+    matches!(&request.ask, CleanupAsk::Marked(marked) if marked.is_empty())
+        && !rows.is_empty()
+        && rows.iter().all(is_outside)
+        && request
+            .on
+            .as_ref()
+            .is_some_and(|dir| is_served(inspection, dir))
+}
+
+/// Returns the cleanup that deletes `files` from the volume of `dir` while the broker runs.
+pub(crate) fn files_request(dir: &Path, files: &Way) -> Request {
+    Request::Cleanup {
+        request: CleanupRequest {
+            ask: CleanupAsk::Marked(Vec::new()),
+            on: Some(dir.to_owned()),
+            copies: Copies::Kept,
+        },
+        choices: Choices {
+            rows: vec![files.name()],
+            ..Choices::default()
+        },
+        beside_broker: true,
+    }
+}
+
+/// Returns the arguments after `krescue` that plan a row of the volume of `dir`.
+pub(crate) fn way_arguments(context: &Context, dir: &Path, way: &LiveWay) -> Vec<String> {
+    if let LiveStep::Files(files) = &way.action {
+        return files_request(dir, files).arguments(context);
+    }
+    let mut words = global_arguments(context);
+    words.extend(way.request().into_iter().flat_map(|it| it.arguments()));
+    words
+}
+
+/// Returns the ways for a cleanup that asks for an amount on a served volume, within the loss that its flags allow.
+pub(crate) fn ways_for(
+    context: &Context,
+    inspection: &Inspection,
+    request: &Request,
+) -> Option<LiveWays> {
+    let Request::Cleanup {
+        request:
+            CleanupRequest {
+                ask: CleanupAsk::Free(target @ 1..),
+                on,
+                ..
+            },
+        choices,
+        ..
+    } = request
+    else {
+        return None;
+    };
+    let dir = on.as_ref().filter(|dir| is_served(inspection, dir))?;
+    read_ways(context, inspection, dir, Some(*target), choices).ok()
+}
+
+/// Returns the ways to free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
+pub(crate) fn live_ways(
+    context: &Context,
+    inspection: &Inspection,
+    dir: &Path,
+    target: Option<u64>,
+) -> Result<LiveWays, OpError> {
+    read_ways(context, inspection, dir, target, &Choices::default())
+}
+
+fn read_ways(
+    context: &Context,
+    inspection: &Inspection,
+    dir: &Path,
+    target: Option<u64>,
+    choices: &Choices,
+) -> Result<LiveWays, OpError> {
+    let on = dirs_of_volume(inspection, Some(dir))?;
+    let volumes = pressures(context, inspection);
+    let pressure = volumes.iter().find(|it| on.iter().any(|dir| it.holds(dir)));
+    let pressure = pressure.ok_or_else(|| {
+        OpError::failed(format!("cannot read the free space of {}", dir.display()))
+    })?;
+    let mut read = ask_and_read(
+        context,
+        inspection,
+        None,
+        Extent::Cleanup(&[], WhatIf::default()),
+    )?;
+    let image = inspection.cluster_topics(context)?.image;
+    let holders = |topic: &str, only: Option<&TopicPartition>| {
+        let Some(image) = image.as_deref() else {
+            return Vec::new();
+        };
+        let count = image
+            .topic(topic)
+            .map_or(0, |it| it.partitions.numbered().len());
+        let all = (0..)
+            .take(count)
+            .map(|number| TopicPartition::new(topic, number));
+        let known = all
+            .filter(|it| only.is_none_or(|only| only == it))
+            .filter_map(|it| image.partition(&it));
+        let ids: BTreeSet<i32> = known.flat_map(|it| it.replicas.to_vec()).collect();
+        ids.into_iter().collect()
+    };
+    let closed = cordoned(inspection, image.as_deref());
+    let is_open = |dir: &&PathBuf| {
+        !inspection.presence.is_offline(dir)
+            && closed.iter().all(|it| it != "*" && Path::new(it) != *dir)
+    };
+    let held = HeldSpace::of_served(inspection.disk(), &on, &mut read.host.logs);
+    let volume = ServedVolume {
+        held: &|log, count| held.of_oldest(&log.facts, count),
+        pressure,
+        volumes: &volumes,
+        open_dirs: inspection
+            .log_dirs
+            .iter()
+            .filter(is_open)
+            .cloned()
+            .collect(),
+        host: &read.host,
+        broker: inspection.node_id(),
+        holders: &holders,
+        files: outside_ways(context, inspection, dir),
+        deleted_dirs: on
+            .iter()
+            .flat_map(|it| deleted_dirs(inspection, it))
+            .collect(),
+    };
+    Ok(volume.ways(dir, target, choices))
+}
+
+/// Returns the size of each `-delete` dir, and when it was renamed. Kafka may remove one at any moment.
+fn deleted_dirs(inspection: &Inspection, log_dir: &Path) -> Vec<(u64, Timestamp)> {
+    let list = |dir: &Path| inspection.disk().list(dir).unwrap_or_default();
+    let dirs = list(log_dir).into_iter();
+    let dirs =
+        dirs.filter(|it| UsageKind::of_dir(&DirName::parse(&it.name)) == UsageKind::DeleteDirs);
+    dirs.map(|dir| {
+        let bytes = list(&log_dir.join(&dir.name))
+            .iter()
+            .map(|it| it.stat.allocated)
+            .sum();
+        (bytes, Timestamp(dir.stat.changed_ns / 1_000_000))
+    })
+    .collect()
+}
+
+/// Returns the rows that touch no file of Kafka.
+pub(super) fn outside_ways(context: &Context, inspection: &Inspection, dir: &Path) -> Vec<Way> {
+    [files(context, inspection, dir), backups(context, dir)].concat()
+}

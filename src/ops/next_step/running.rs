@@ -1,0 +1,232 @@
+//! The next step of a running broker. A volume that it serves is freed without a stop.
+
+use std::path::Path;
+
+use super::host::{outside, remedy, shortage};
+use super::remedy::Remedy;
+use super::{Advisor, Proposal, Situation};
+use crate::client::Client;
+use crate::log::FindingCode;
+use crate::ops::admin::flood::{limit_topic, slow_producers};
+use crate::ops::admin::next_step::{step, trial};
+use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
+use crate::ops::cleanup::{OFFLINE_RULE, files_request, is_served, live_ways, way_arguments};
+use crate::ops::cluster::connection::{live_client, runtime};
+use crate::ops::offline::gate::check_dirs_offline;
+use crate::ops::offline::repeated_options;
+use crate::ops::volumes::pressure::{pressure_on, pressures};
+use crate::plan::cleanup::{Inflow, LiveStep, LiveWay, LiveWays};
+use crate::plan::volumes::{Cause, Pressure};
+use crate::present::cleanup::lasting::lasts_text;
+use crate::present::cleanup::{live, size};
+use crate::present::findings::code_name;
+use crate::present::next_step::NextStep;
+use crate::present::text::sentence;
+use crate::terms::shell;
+
+impl Advisor<'_> {
+    /// Kafka's files can be changed only in a log dir that the broker has taken offline. It runs no retention there.
+    pub(super) fn while_running(&mut self, found: Situation<'_>) -> Proposal {
+        let full = found.serious().find(|it| remedy(it) == Remedy::FreeSpace);
+        let Some(dir) = full.and_then(|it| it.dir.clone()) else {
+            let offline = found.serious().find(|it| it.rule == OFFLINE_RULE);
+            if let Some(dir) = offline.and_then(|it| it.dir.as_deref()) {
+                return self.restart(dir, "");
+            }
+            // The lock is a reason not to start only if its holder is no broker.
+            let mut blocking = found.blocking();
+            let lock = blocking.find(|it| it.finding.code == FindingCode::LockHeld);
+            let step = lock
+                .map(outside)
+                .or_else(|| self.for_tight_volume())
+                .or_else(|| super::refetch::before_start(found));
+            return step.unwrap_or_else(|| NextStep::NOTHING.into());
+        };
+        if matches!(&self.inspection.presence, Presence::Running { locked, .. } if locked.contains(&dir))
+        {
+            return self.relieve(&dir);
+        }
+        if let Err(error) = check_dirs_offline(self.inspection, std::slice::from_ref(&dir)) {
+            if self.inspection.offline_dirs().any(|it| *it == dir) {
+                return self.restart(&dir, " The broker still has files of it open.");
+            }
+            return Proposal::outside(&error);
+        }
+        // A check leaves the metadata log of a running broker unread, but a cleanup needs the topic settings.
+        let candidate = self.inspection.candidate.clone();
+        let read =
+            Inspection::of_any_state(&self.context, candidate, ReadWhileRunning::StructureOnly)
+                .and_then(|mut it| it.read_metadata(&self.context).map(|()| it));
+        let mut inspection = match read {
+            Ok(inspection) => inspection,
+            Err(error) => return Proposal::outside(&error),
+        };
+        inspection.take_snapshot();
+        if self.inspection.skips_batches() {
+            inspection.skip_batches();
+        }
+        inspection.ask_cluster(&self.context);
+        Advisor::new(&self.context, &inspection, None, &mut self.observer)
+            .free_space(&dir, shortage(&inspection, found.facts, &dir, 0))
+            .unwrap_or_else(|| NextStep::NOTHING.into())
+    }
+
+    /// Returns the step for the served volumes that are nearly full or filling. A command goes before waiting.
+    pub(crate) fn for_tight_volume(&mut self) -> Option<Proposal> {
+        let inspection = self.inspection;
+        let volumes = pressures(&self.context, inspection);
+        let tight = volumes
+            .iter()
+            .filter(|it| it.is_tight())
+            .filter_map(|it| it.dirs.first());
+        let mut first = None;
+        for dir in tight.filter(|dir| is_served(inspection, dir)) {
+            let proposal = self.relieve(dir);
+            if proposal.shown.arguments().is_some() {
+                return Some(proposal);
+            }
+            first.get_or_insert(proposal);
+        }
+        first
+    }
+
+    /// Returns the step for the served volume of `dir`: a quota if time is short, then the best row, then a size limit.
+    fn relieve(&mut self, dir: &Path) -> Proposal {
+        let (context, inspection) = (&self.context, self.inspection);
+        let ways = match live_ways(context, inspection, dir, None) {
+            Ok(ways) => ways,
+            Err(error) => return Proposal::outside(&error),
+        };
+        let filling = pressure_on(context, inspection, dir).filter(is_filled_by_producers);
+        let on_cluster = filling.and_then(|pressure| {
+            let inflow = &Inflow::of(&pressure);
+            let quota = needs_quota(&pressure, &ways)
+                .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
+            // While there is time, a limit is proposed only if it deletes nothing yet.
+            let shrinks = |it: &LiveWay| {
+                matches!(it.action, LiveStep::Retention { .. }) && it.topic() == inflow.topic()
+            };
+            let is_calm =
+                ways.best.is_none() && ways.pending == 0 && !ways.ways.iter().any(shrinks);
+            quota.flatten().or_else(|| {
+                inflow.growing_topic().filter(|_| is_calm)?;
+                self.ask(async |client| limit_topic(context, client, inflow).await)
+            })
+        });
+        let found = on_cluster
+            .map(Proposal::from)
+            .or_else(|| self.for_ways(&ways));
+        found.unwrap_or_else(|| {
+            no_space(format!(
+                "Enlarge the volume, or choose what to free: {}",
+                self.list_command(&ways)
+            ))
+        })
+    }
+
+    /// Returns the step after the list that the operator has asked for.
+    pub(crate) fn after_list(&mut self, ways: &LiveWays) -> Proposal {
+        self.for_ways(ways).unwrap_or_else(|| {
+            let choice = if ways.ways.is_empty() {
+                ""
+            } else {
+                " choose one of the listed ways,"
+            };
+            no_space(format!(
+                "Enlarge the volume,{choice} or stop the broker and run this command again."
+            ))
+        })
+    }
+
+    /// Returns the step that takes the best row, or that waits for Kafka.
+    fn for_ways(&mut self, ways: &LiveWays) -> Option<Proposal> {
+        let Some(way) = ways.best_way() else {
+            let (pending, options) = (live::pending_text(ways), repeated_options(&self.context));
+            let text = format!("Wait. {pending} Then check again: krescue{options} status");
+            return (ways.pending > 0)
+                .then(|| NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
+        };
+        let filling = pressure_on(&self.context, self.inspection, &ways.dir)
+            .filter(|it| it.fastest().is_some());
+        // A size limit also ends the growth.
+        let is_limit = matches!(
+            way.action,
+            LiveStep::Retention { .. } | LiveStep::LocalRetention { .. }
+        );
+        let lasts = filling
+            .filter(|_| !is_limit)
+            .and_then(|it| lasts_text(&Inflow::of(&it), ways.pending + way.freed));
+        let action = live::action(way) + &lasts.map(|it| format!(" and {it}")).unwrap_or_default();
+        if let LiveStep::Files(files) = &way.action {
+            let mut proposal = self.propose(files_request(&ways.dir, files), &action, None)?;
+            if let Some(command) = proposal.shown.command() {
+                proposal.shown.code = Some(NextStep::OTHER_FILES.to_owned());
+                // Only the operator knows whether such a file is still needed, so this step has no command.
+                if way.is_unknown_file() {
+                    let list = self.list_command(ways);
+                    let text = format!(
+                        "If nothing needs the file, {action}. `{list}` lists other ways. To delete it, run: {command}"
+                    );
+                    proposal = NextStep::outside(Some(NextStep::OTHER_FILES), text).into();
+                }
+            }
+            return Some(proposal);
+        }
+        let (context, request) = (&self.context, way.request()?);
+        if self
+            .ask(async |client| trial(context, client, &request).await)
+            .is_none()
+        {
+            let command = shell::join(way_arguments(context, &ways.dir, way));
+            let what = sentence(&live::what(way));
+            return Some(no_space(format!(
+                "{what} krescue cannot plan that yet. This shows why: krescue {command}"
+            )));
+        }
+        let code = code_name(FindingCode::NoSpace);
+        Some(
+            (
+                step(context, &action, &request.arguments(), Some(&code)),
+                request,
+            )
+                .into(),
+        )
+    }
+
+    fn list_command(&self, ways: &LiveWays) -> String {
+        let (options, dir) = (repeated_options(&self.context), shell::quote(&ways.dir));
+        format!(
+            "krescue{options} cleanup --free {} --on {dir}",
+            size(ways.target)
+        )
+    }
+
+    /// Asks the running broker. Returns `None` if there is no way to reach it.
+    fn ask<T>(&self, question: impl AsyncFnOnce(&Client) -> Option<T>) -> Option<T> {
+        let live = live_client(&self.context, Ok(self.inspection.candidate.clone())).ok()?;
+        runtime().ok()?.block_on(question(&live.client))
+    }
+}
+
+fn no_space(text: String) -> Proposal {
+    NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into()
+}
+
+fn is_filled_by_producers(pressure: &Pressure) -> bool {
+    pressure
+        .fastest()
+        .is_some_and(|it| matches!(it.cause, Cause::Topic(_) | Cause::DeadCleaner(_)))
+}
+
+/// Checks whether the freed space would come too late or not last. Deleting a file is faster than setting a quota.
+fn needs_quota(pressure: &Pressure, ways: &LiveWays) -> bool {
+    let (inflow, best) = (Inflow::of(pressure), ways.best_way());
+    if best.is_some_and(|it| it.is_harmless() && it.request().is_none()) {
+        return false;
+    }
+    let delay_ms = best.and_then(|it| it.within_ms).unwrap_or(ways.pending_ms);
+    let is_late = pressure.full_in.is_some_and(|it| it <= delay_ms / 1000 * 2);
+
+    is_late
+        || pressure.is_soon_full() && inflow.is_short(ways.pending + best.map_or(0, |it| it.freed))
+}

@@ -1,0 +1,142 @@
+//! The ways to free a volume that a running broker serves, and the choice among them.
+
+use std::path::PathBuf;
+
+use super::{Way, WayAction};
+use crate::format::other_file::OtherFileKind;
+use crate::plan::balance::DEFAULT_TOLERANCE;
+use crate::plan::retention::is_internal;
+use crate::plan::{AdminRequest, RecordsTo};
+use crate::terms::{Offset, TopicPartition};
+
+/// The `segment.ms` that makes Kafka roll the active segments of a topic.
+pub(super) const ROLL_MS: i64 = 300_000;
+
+/// An action that frees space while the broker runs. The variants are in the order of their loss.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LiveStep {
+    /// Deletes closed files that are not Kafka's, or a backup of krescue.
+    Files(Way),
+    /// Moves several partitions, where no single one frees enough.
+    Balance { broker: i32, moves: u64 },
+    Move {
+        partition: TopicPartition,
+        broker: i32,
+        to: PathBuf,
+    },
+    /// Sets `local.retention.bytes` of a tiered topic.
+    LocalRetention { topic: String, bytes: u64 },
+    /// Closes the active segments, so that compaction and retention reach them.
+    Roll { topic: String },
+    /// Sets `retention.bytes`.
+    Retention { topic: String, bytes: u64 },
+    DeleteRecords {
+        partition: TopicPartition,
+        before: Offset,
+    },
+}
+
+/// One row of the list.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LiveWay {
+    pub(crate) action: LiveStep,
+    /// The bytes that this volume gains beyond what Kafka is already freeing. A roll frees at most this much.
+    pub(crate) freed: u64,
+    /// The longest delay by Kafka's timers. A move adds the time of its copy. `None` if it depends on the producers.
+    pub(crate) within_ms: Option<u64>,
+    /// The brokers that gain space. It is empty if they are unknown.
+    pub(crate) brokers: Vec<i32>,
+}
+
+/// Everything that frees one volume.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct LiveWays {
+    pub(crate) dir: PathBuf,
+    /// The bytes that the rows are sized for.
+    pub(crate) target: u64,
+    /// The rows, least loss first.
+    pub(crate) ways: Vec<LiveWay>,
+    /// The row to take now. There is none while waiting is enough, or if only the operator can choose a topic.
+    pub(crate) best: Option<usize>,
+    /// The bytes that Kafka is already moving or deleting, if they are worth waiting for.
+    pub(crate) pending: u64,
+    /// The longest delay of those bytes by Kafka's timers.
+    pub(crate) pending_ms: u64,
+}
+
+impl LiveWays {
+    pub(crate) fn best_way(&self) -> Option<&LiveWay> {
+        self.ways.get(self.best?)
+    }
+}
+
+impl LiveWay {
+    /// Returns its request to the cluster. Files have none, because a cleanup deletes them.
+    pub(crate) fn request(&self) -> Option<AdminRequest> {
+        let set = |topic, key: &str, value| AdminRequest::Configs {
+            topic,
+            set: vec![(key.to_owned(), value)],
+            reset: Vec::new(),
+        };
+        Some(match self.action.clone() {
+            LiveStep::Files(_) => return None,
+            LiveStep::Balance { broker, .. } => AdminRequest::Balance {
+                broker,
+                tolerance: DEFAULT_TOLERANCE,
+            },
+            LiveStep::Move {
+                partition,
+                broker,
+                to,
+            } => AdminRequest::Move {
+                partition,
+                broker,
+                to: Some(to.display().to_string()),
+            },
+            LiveStep::LocalRetention { topic, bytes } => {
+                set(topic, "local.retention.bytes", bytes.to_string())
+            }
+            LiveStep::Roll { topic } => set(topic, "segment.ms", ROLL_MS.to_string()),
+            LiveStep::Retention { topic, bytes } => {
+                set(topic, "retention.bytes", bytes.to_string())
+            }
+            LiveStep::DeleteRecords { partition, before } => AdminRequest::DeleteRecords {
+                partition,
+                to: RecordsTo::Offset(before),
+            },
+        })
+    }
+
+    pub(crate) fn loses_records(&self) -> bool {
+        matches!(
+            self.action,
+            LiveStep::Retention { .. } | LiveStep::DeleteRecords { .. }
+        )
+    }
+
+    pub(crate) fn topic(&self) -> Option<&str> {
+        match &self.action {
+            LiveStep::Files(_) | LiveStep::Balance { .. } => None,
+            LiveStep::Move { partition, .. } | LiveStep::DeleteRecords { partition, .. } => {
+                Some(&partition.topic)
+            }
+            LiveStep::LocalRetention { topic, .. }
+            | LiveStep::Roll { topic }
+            | LiveStep::Retention { topic, .. } => Some(topic),
+        }
+    }
+
+    /// Checks whether it deletes a file that another program may need.
+    pub(crate) fn is_unknown_file(&self) -> bool {
+        matches!(&self.action, LiveStep::Files(way) if matches!(way.action, WayAction::Files { kind: OtherFileKind::Unknown, .. }))
+    }
+
+    /// Checks whether it is known to free space and to lose nothing that is needed.
+    pub(crate) fn is_harmless(&self) -> bool {
+        match &self.action {
+            // Internal topics have few keys. The compaction of another topic may need more space than it frees.
+            LiveStep::Roll { topic } => is_internal(topic),
+            _ => !self.loses_records() && !self.is_unknown_file(),
+        }
+    }
+}
