@@ -1,6 +1,7 @@
 //! Finds the files of a systemd unit and reads their assignments, by the rules of `systemd.unit(5)`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::{OsStr, OsString};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -58,6 +59,39 @@ pub(super) fn is_enabled(root: &Path, unit: &str) -> bool {
         .any(|(_, dir)| dir.join(unit).symlink_metadata().is_ok())
 }
 
+/// The unit directories, each with its names if they are known.
+pub(super) struct UnitDirs([(PathBuf, Option<BTreeSet<OsString>>); UNIT_DIRS.len()]);
+
+impl UnitDirs {
+    /// Lists each directory once. Trying every path of every unit would take thousands of system calls.
+    pub(super) fn listed(root: &Path) -> Self {
+        Self(UNIT_DIRS.map(|dir| {
+            let dir = root.join(dir);
+            // With the dot, a directory that can be listed but not entered fails too.
+            let names = match fs::read_dir(dir.join(".")) {
+                Ok(entries) => entries.map(|it| Some(it.ok()?.file_name())).collect(),
+                Err(error) => (error.kind() == io::ErrorKind::NotFound).then(BTreeSet::new),
+            };
+            (dir, names)
+        }))
+    }
+
+    /// Returns the paths with these names that may exist, highest directory first.
+    fn paths(&self, names: &[String]) -> impl Iterator<Item = PathBuf> {
+        self.0.iter().flat_map(move |(dir, known)| {
+            let may_exist = move |name: &&String| {
+                known
+                    .as_ref()
+                    .is_none_or(|it| it.contains(OsStr::new(name.as_str())))
+            };
+            names
+                .iter()
+                .filter(may_exist)
+                .map(move |name| dir.join(name))
+        })
+    }
+}
+
 /// The contents of a unit and its drop-ins.
 #[derive(Default)]
 pub(super) struct UnitFiles {
@@ -69,6 +103,10 @@ pub(super) struct UnitFiles {
 
 impl UnitFiles {
     pub(super) fn read(root: &Path, unit: &str) -> Self {
+        Self::read_in(&UnitDirs(UNIT_DIRS.map(|dir| (root.join(dir), None))), unit)
+    }
+
+    pub(super) fn read_in(dirs: &UnitDirs, unit: &str) -> Self {
         let stem = unit.strip_suffix(SUFFIX).unwrap_or(unit);
         let (prefix, instance) = stem.split_once('@').unwrap_or((stem, ""));
         let mut names = vec![unit.to_owned()];
@@ -78,10 +116,10 @@ impl UnitFiles {
         // A masked unit is skipped in favor of the file that it hides: operators mask a broker to keep it down.
         let main = names
             .iter()
-            .flat_map(|name| UNIT_DIRS.map(|dir| root.join(dir).join(name)))
+            .flat_map(|name| dirs.paths(std::slice::from_ref(name)))
             .find(|file| fs::metadata(file).is_ok_and(|it| it.is_file() && it.len() > 0));
         let mut found = Self::default();
-        let drop_ins = drop_ins(root, names, prefix, &mut found.unreadable);
+        let drop_ins = drop_ins(dirs, names, prefix, &mut found.unreadable);
         for file in main.into_iter().chain(drop_ins) {
             let text = read_text(&file).unwrap_or_else(|error| {
                 if error.kind() == io::ErrorKind::PermissionDenied {
@@ -121,7 +159,7 @@ pub(in crate::observe) fn assignments(root: &Path, unit: &str) -> Vec<Assignment
 
 /// Returns the drop-ins in the order of their file names. Of files with one name, only the most specific one counts.
 fn drop_ins(
-    root: &Path,
+    dirs: &UnitDirs,
     mut names: Vec<String>,
     prefix: &str,
     unreadable: &mut Vec<(PathBuf, io::Error)>,
@@ -131,13 +169,10 @@ fn drop_ins(
         .rmatch_indices('-')
         .filter_map(|(at, _)| prefix.get(..=at));
     names.extend(families.map(|family| format!("{family}{SUFFIX}")));
-    let specific = UNIT_DIRS.iter().flat_map(|dir| {
-        let names = names.iter();
-        names.map(move |name| root.join(dir).join(format!("{name}.d")))
-    });
-    let general = UNIT_DIRS.map(|dir| root.join(dir).join("service.d"));
+    let specific: Vec<String> = names.iter().map(|name| format!("{name}.d")).collect();
+    let general = ["service.d".to_owned()];
     let mut files = BTreeMap::new();
-    for dir in specific.chain(general) {
+    for dir in dirs.paths(&specific).chain(dirs.paths(&general)) {
         match fs::read_dir(&dir) {
             Ok(_) => {
                 for (name, path) in list(&dir, ".conf") {

@@ -89,7 +89,8 @@ pub fn find_units(root: &Path) -> Vec<BrokerUnit> {
 /// Finds the units under `root` that start a broker or may do so, sorted by name.
 pub(crate) fn unit_starts(root: &Path) -> Vec<UnitStart> {
     let names = files::service_names(root).into_iter();
-    names.filter_map(|name| unit(root, name)).collect()
+    let dirs = files::UnitDirs::listed(root);
+    names.filter_map(|name| unit(root, &dirs, name)).collect()
 }
 
 /// Returns the usual configuration files that exist under `root`.
@@ -102,8 +103,8 @@ pub fn usual_configs(root: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the unit of this name, if its command starts a broker or cannot be read.
-fn unit(root: &Path, name: String) -> Option<UnitStart> {
-    let files = files::UnitFiles::read(root, &name);
+fn unit(root: &Path, dirs: &files::UnitDirs, name: String) -> Option<UnitStart> {
+    let files = files::UnitFiles::read_in(dirs, &name);
     // The environment files of other services hold their secrets, and are not read.
     let names_kafka = |text: &str| text.to_ascii_lowercase().contains("kafka");
     if !names_kafka(&name) && !files.assignments.iter().any(|it| names_kafka(&it.value)) {
