@@ -47,6 +47,8 @@ prepare_machine() {
   need unshare util-linux
   need ip iproute2
   need chattr e2fsprogs
+  need mkfs.xfs xfsprogs
+  need mkfs.btrfs btrfs-progs
   need python3 python3
   need strace strace
 }

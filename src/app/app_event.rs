@@ -13,9 +13,11 @@ use super::state::forms::service::ServiceEvent;
 use super::state::forms::{
     AdminCheck, BrokerResults, ClusterChange, ClusterReview, FormReply, FormRequest, Query,
 };
+use super::state::free_space::FreeFacts;
 use super::state::lifecycle::Lifecycle;
 use super::{Effect, Event};
 use crate::plan::ClusterRequest;
+use crate::plan::volumes::Pressure;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::HostReport;
@@ -31,9 +33,13 @@ pub(crate) enum AppEvent {
     Report(Arc<HostReport>, Option<Arc<Advice>>),
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),
+    /// What fills each volume, after a walk.
+    Pressures(Vec<Pressure>),
     HostChanged,
     /// The gate has begun to compare a confirmed plan with the disk.
     GateStarted,
+    /// The bytes that the job which is about to end was measured to free.
+    SpaceFreed(u64),
     /// The facts of the plan that the next event brings.
     PlanFacts(Arc<PlanFacts>),
     /// The bytes that the requested plan has read, and those that it will read.
@@ -52,6 +58,7 @@ pub(crate) enum AppEvent {
     Service(ServiceEvent),
     CleanupCandidates(Arc<CleanupCandidates>),
     CleanupAlternatives(Box<FreeOffer>),
+    FreeFacts(Box<FreeFacts>),
     /// The bytes that the backup of a cleanup of all log dirs may take.
     BackupSpace(u64),
 }

@@ -26,6 +26,8 @@ pub(super) struct Applied {
     pub(super) cause: Option<String>,
     /// Whether the job may have changed a file.
     pub(super) began: bool,
+    /// The bytes that a cleanup was measured to free.
+    pub(super) freed: Option<u64>,
     /// The last reported state of each partition, by log dir and directory name.
     logs: HashMap<PathBuf, HashMap<String, LogState>>,
 }
@@ -105,6 +107,7 @@ pub(super) fn apply(
         job,
         exit,
         cause,
+        freed: handle.freed(),
         // A killed job may have done more than it reported.
         began: began || is_finished || state == JobState::Killed,
         logs,

@@ -190,10 +190,20 @@ impl WatchedJob {
     }
 
     /// Returns the new events and the progress.
-    pub(super) fn poll(&mut self) -> Vec<Event> {
+    pub(super) fn poll(&mut self) -> Vec<AppEvent> {
         if self.ended {
             return Vec::new();
         }
+        let events = self.new_events().into_iter().map(AppEvent::from);
+        let freed = self.ended.then(|| self.handle.freed()).flatten();
+        freed
+            .map(AppEvent::SpaceFreed)
+            .into_iter()
+            .chain(events)
+            .collect()
+    }
+
+    fn new_events(&mut self) -> Vec<Event> {
         let tail = match self.handle.tail() {
             Ok(tail) => tail,
             Err(error) => {

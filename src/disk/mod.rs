@@ -9,6 +9,7 @@ mod direct;
 mod error;
 pub(crate) mod files;
 mod hang;
+mod held;
 mod io_priority;
 mod links;
 mod listing;
@@ -20,6 +21,7 @@ mod ownership;
 mod packed_listing;
 mod page_cache;
 mod plain_file;
+mod pool;
 mod private_dir;
 mod private_mount;
 mod rate_limit;
@@ -46,6 +48,7 @@ pub(crate) use hang::{
     first_contact, has_stuck_call, is_answering_dir, report_hangs_to, spawn_without_signals,
     unless_hung, watch_failing_dir, watch_log_dirs,
 };
+pub(crate) use held::{HolderSearch, SpaceHolder};
 pub use io_priority::become_idle_reader;
 pub use lock::{LOCK_FILE, LockError, LockState, LogDirLock, lock_state};
 pub use log_dir::{LogDirListing, SubDir};
@@ -53,6 +56,7 @@ pub use mounts::{Mount, mount_of, read_mounts};
 pub(crate) use mounts::{mounts_seen_from_here, parse_mount};
 pub use open_files::{DeletedOpenFile, Writer, deleted_open_files, users_in, writers_in};
 pub use ownership::{Inheritance, Ownership};
+pub(crate) use pool::pool_of;
 pub(crate) use private_dir::PrivateDir;
 #[cfg(feature = "tui")]
 pub(crate) use private_mount::{enter_user_namespace, remount_read_only};

@@ -1,5 +1,6 @@
 //! Finds the files on a volume that are not Kafka's: heap dumps, core files, rotated logs and other large files.
 
+use super::pool_of;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
@@ -48,7 +49,7 @@ pub(crate) fn other_files(
     let Ok(device) = std::fs::metadata(mount).map(|metadata| metadata.dev()) else {
         return Vec::new();
     };
-    let mut found = Vec::new();
+    let (pool, mut found) = (pool_of(mount), Vec::new());
     let mut dirs = std::collections::VecDeque::from([(mount.to_owned(), 0)]);
     let mut names = 0;
     while let Some((dir, depth)) = dirs.pop_front() {
@@ -64,7 +65,9 @@ pub(crate) fn other_files(
             else {
                 continue;
             };
-            if metadata.dev() != device {
+            if metadata.dev() != device
+                && (rustix::fs::major(device) != 0 || pool_of(&entry.path()) != pool)
+            {
                 continue;
             }
             if metadata.is_dir() {

@@ -87,7 +87,7 @@ impl Volume {
         if self.source.starts_with("/dev/") {
             self.source.clone()
         } else {
-            device_numbers(self.device)
+            device_numbers(self.pool())
         }
     }
 

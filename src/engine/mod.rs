@@ -69,6 +69,7 @@ pub use planning::salvage::spec::SalvageSpec;
 pub(crate) use planning::salvage::spec::{AcknowledgedCut, Donor, DonorError};
 pub use planning::undo_plan::plan_undo;
 pub(crate) use planning::{
+    cleanup_held::HeldSpace,
     cleanup_job::{CleanupFiles, PartitionOnDisk, moves_a_log_start},
     cleanup_ways::add_moves,
     relocation_job::make_relocations,

@@ -53,6 +53,8 @@ pub struct Work {
     pub stopping: bool,
     /// Its outcome; `None` while it runs.
     pub outcome: Option<JobOutcome>,
+    /// The bytes that a cleanup was measured to free.
+    pub(crate) freed: Option<u64>,
     samples: VecDeque<Sample>,
 }
 
@@ -66,6 +68,7 @@ impl Work {
             at: started,
             stopping: false,
             outcome: None,
+            freed: None,
             samples: VecDeque::new(),
         }
     }

@@ -47,7 +47,13 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
+        AppEvent::Pressures(all) => state.view.volumes.loads.on_pressures(all),
         AppEvent::HostChanged => volumes::read(state, effects),
+        AppEvent::SpaceFreed(bytes) => {
+            if let Some(work) = &mut state.world.work {
+                work.freed = Some(bytes);
+            }
+        }
         AppEvent::GateStarted => state.world.logs.set_at_gate(true),
         AppEvent::PlanFacts(facts) => dialogs.facts = Some(facts),
         AppEvent::PlanProgress { done, total } => dialogs.progress = Some((done, total)),
@@ -65,6 +71,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::Answered(answer) => tasks::on_answer(state, answer),
         AppEvent::CleanupCandidates(candidates) => free_space::on_candidates(state, candidates),
         AppEvent::CleanupAlternatives(offer) => free_space::on_alternatives(state, *offer),
+        AppEvent::FreeFacts(facts) => free_space::on_facts(state, *facts, effects),
         AppEvent::BackupSpace(bytes) => state.view.segments.backup_space = Some(bytes),
     }
     viewer::after_event(state, effects);

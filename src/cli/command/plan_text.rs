@@ -187,7 +187,12 @@ impl PlanText<'_> {
         output::detail(self.out, format!("Job: {}", applied.job))?;
         self.unresolved()?;
         if let Some(command) = self.way_back(applied) {
-            writeln!(self.out, "To undo: {}", output::command(command))?;
+            let when = if self.plan.is_outside_only() {
+                ", once the broker is stopped"
+            } else {
+                ""
+            };
+            writeln!(self.out, "To undo{when}: {}", output::command(command))?;
         }
         if is_done
             && start_warning(self.plan, &self.inspection.holders()).is_none()

@@ -389,6 +389,7 @@ fn summary_line(summary: &Summary) -> SummaryLine<'_> {
         class: None,
         exit: summary.exit.code(),
         job: summary.job.as_deref(),
+        measured_freed_bytes: summary.freed,
         cause: summary.cause.as_deref(),
         error_code: summary
             .cause

@@ -12,7 +12,7 @@ use crate::ops::cleanup::way_arguments;
 use crate::plan::Class;
 use crate::plan::cleanup::{LiveStep, LiveWay, LiveWays};
 use crate::present::cleanup::live;
-use crate::present::text::{bytes, plural, sentence};
+use crate::present::text::{bytes, capitalized, plural, sentence};
 use crate::terms::shell;
 
 /// How many rows of one kind are listed without `--verbose`.
@@ -65,17 +65,21 @@ pub(crate) fn write_json(
     Ok(())
 }
 
-pub(crate) fn write_text(
+/// Writes the rows, each with its command. Returns how many are hidden.
+pub(crate) fn write_rows(
     out: &mut dyn Write,
     context: &Context,
     list: &LiveWays,
-) -> io::Result<()> {
+) -> io::Result<usize> {
     let (size, dir) = (bytes(list.target), list.dir.display());
     let title = if list.ways.is_empty() {
         format!("krescue found no way to free {dir} while the broker is running.")
     } else {
         format!("Ways to free {size} in {dir} while the broker is running, least loss first:")
     };
+    for text in &list.warnings {
+        output::paragraph(out, 0, output::warning(text))?;
+    }
     output::paragraph(out, 0, output::heading(title))?;
     let limit = if output::verbose() {
         usize::MAX
@@ -86,14 +90,17 @@ pub(crate) fn write_text(
     let shown: Vec<&LiveWay> = groups.flat_map(|it| it.iter().take(limit)).collect();
     for way in &shown {
         let (risk, class) = live::risk(way);
-        let (what, risk) = (sentence(&live::what(way)), risk_style(class).paint(risk));
+        let (what, risk) = (
+            sentence(&live::what(way)),
+            risk_style(class).paint(capitalized(risk)),
+        );
         writeln!(out)?;
         output::paragraph(out, 2, what)?;
         let (size, when, brokers) = (live::frees(way), live::when(way), live::brokers(way));
         output::paragraph(
             out,
             4,
-            format!("Frees {size} {when}. Affects {brokers} ({risk})."),
+            format!("{risk}. Frees {size} {when}. Affects {brokers}."),
         )?;
         let command = format!(
             "krescue {}",
@@ -101,10 +108,19 @@ pub(crate) fn write_text(
         );
         writeln!(out, "    {}", output::command(command))?;
     }
+    Ok(list.ways.len() - shown.len())
+}
+
+pub(crate) fn write_text(
+    out: &mut dyn Write,
+    context: &Context,
+    list: &LiveWays,
+) -> io::Result<()> {
+    let hidden = write_rows(out, context, list)?;
     if output::verbose() {
         return writeln!(out, "\n{}", output::heading("If the broker were stopped"));
     }
-    let more = match list.ways.len() - shown.len() {
+    let more = match hidden {
         0 => String::new(),
         count => format!("{} and ", plural(count as u64, "more way", "more ways")),
     };

@@ -25,15 +25,15 @@ use crate::engine::audit::audit_file::AuditStep;
 use crate::engine::audit::job_audit::{PartitionAudit, action_lengths};
 use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::quarantine::{
-    QuarantineDir, RangeBackup, RemovedRange, restore_to_temp, verify_backup, with_suffix,
+    QuarantineDir, RangeBackup, restore_to_temp, verify_backup, with_suffix,
 };
 use crate::engine::job::context::JobContext;
 use crate::engine::planning::log_target::TEMP_SUFFIX;
 use crate::engine::read::file_owner::ownership;
-use crate::engine::read::file_stamp::{list_log, stamp, stamps_of};
+use crate::engine::read::file_stamp::{list_log, stamps_of};
 use crate::engine::store::plan_store::StoredPlan;
 use crate::engine::store::scans::Trims;
-use crate::plan::{PartitionPlan, Quarantine, SavedFile, Step, StepAction, Verdict};
+use crate::plan::{PartitionPlan, Step, StepAction, Verdict};
 
 /// The state that all partitions of one apply share.
 pub(in crate::engine) struct ApplyShared<'a> {
@@ -47,18 +47,18 @@ pub(in crate::engine) struct ApplyShared<'a> {
 
 /// One partition with steps to apply.
 pub(in crate::engine) struct PartitionApply<'a> {
-    log_dir: &'a Path,
-    plan: &'a PartitionPlan,
-    dir: PathBuf,
+    pub(super) log_dir: &'a Path,
+    pub(super) plan: &'a PartitionPlan,
+    pub(super) dir: PathBuf,
     staging: Option<StagingDir>,
     /// The steps that an interrupted run already applied.
     done: AppliedSteps,
     /// The backups, by step index.
-    backups: BTreeMap<usize, RangeBackup>,
+    pub(super) backups: BTreeMap<usize, RangeBackup>,
     /// Temporary files that have not been renamed yet.
     temp_files: BTreeSet<PathBuf>,
     /// The pending steps with their indexes, grouped by stage. The next stage is last.
-    stages: Vec<Vec<(usize, &'a Step)>>,
+    pub(super) stages: Vec<Vec<(usize, &'a Step)>>,
     /// The applied steps, for the audit log.
     audit_record: PartitionAudit<'a>,
 }
@@ -115,6 +115,10 @@ impl<'a> PartitionApply<'a> {
         &mut self,
         shared: &ApplyShared<'_>,
     ) -> Result<(), ApplyFailure> {
+        // A cleanup backs up each stage just before it runs.
+        if writes_late(self.plan) {
+            return Ok(());
+        }
         self.recreate_dir(shared.storage)?;
         self.staging.take_if(|shelf| !shelf.suits(&self.dir));
         let copies = self
@@ -165,9 +169,7 @@ impl<'a> PartitionApply<'a> {
                     }
                     made.insert(step.file.as_str());
                     let temp = self.temp_path(step);
-                    if !writes_late(self.plan) {
-                        self.write(shared, step, &temp)?;
-                    }
+                    self.write(shared, step, &temp)?;
                     if let StepAction::CopyPart {
                         source, start, len, ..
                     } = &step.action
@@ -198,19 +200,7 @@ impl<'a> PartitionApply<'a> {
                 | StepAction::MoveDir { .. } => {}
             }
         }
-        let kept: Vec<(usize, SavedFile)> = self
-            .backups
-            .iter()
-            .filter_map(|(number, kept)| Some((*number, kept.file.clone()?)))
-            .collect();
-        if !kept.is_empty() {
-            shared.journal.write(&JournalLine::Log {
-                dir: self.log_dir.to_owned(),
-                partition: self.plan.dir_name.clone(),
-                kept,
-            })?;
-        }
-        Ok(())
+        self.record_backups(shared)
     }
 
     /// Recreates a partition directory that the plan being undone removed.
@@ -226,46 +216,6 @@ impl<'a> PartitionApply<'a> {
         storage.create_dir(&self.dir)?;
         storage.set_owner(&self.dir, &owner)?;
         storage.sync_dir(self.log_dir)
-    }
-
-    /// Backs up the byte range that a step removes. Without a quarantine, regenerable bytes are skipped and others only
-    /// hashed.
-    fn back_up(
-        &mut self,
-        shared: &ApplyShared<'_>,
-        number: usize,
-        name: &str,
-        from: u64,
-        until: u64,
-    ) -> Result<(), ApplyFailure> {
-        let Some(step) = self.plan.steps.get(number) else {
-            return Ok(());
-        };
-        let quarantine = shared.quarantine;
-        // An undo needs no backup: applying the original plan again reverses it.
-        let wanted = quarantine.root.is_some() || step.quarantine == Quarantine::Keep;
-        let ours = shared.stored.plan.undoes.is_some() || name.ends_with(TEMP_SUFFIX);
-        if !wanted || ours {
-            return Ok(());
-        }
-        let path = self.dir.join(name);
-        let stat = shared.storage.stat(&path)?;
-        let stamp = stamp(name, &stat);
-        let cut = RemovedRange {
-            path: &path,
-            stamp: &stamp,
-            from,
-            until,
-            in_place: matches!(step.action, StepAction::SetLen { .. }),
-            quarantine: step.quarantine,
-        };
-        // A cleanup is meant to free the file's space.
-        let backup = match self.plan.verdict {
-            Verdict::Delete(_) => quarantine.back_up(cut)?,
-            _ => quarantine.back_up_or_keep(cut, self.log_dir)?,
-        };
-        self.backups.insert(number, backup);
-        Ok(())
     }
 
     /// Returns the temporary path of the file that a step creates.

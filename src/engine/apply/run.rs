@@ -4,6 +4,8 @@
 //! 2. Back up the data that will be deleted, write the temporary files, and sync.
 //! 3. Apply the steps, partitions in parallel, with a sync wherever order matters and at the end.
 //! 4. Write the checkpoints and the clean shutdown markers.
+//!
+//! A cleanup alternates between 2 and 3; see [`Pieces`].
 
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -12,19 +14,20 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use super::apply_log::{ApplyShared, PartitionApply};
+use super::apply_log::{ApplyShared, PartitionApply, writes_late};
 use super::checks::{CheckedPlan, check_and_lock};
 use super::dir_files::{
     back_up_dir_files, begin_arrival, begin_truncation, check_dir_undo, empty_marker,
     finish_log_dir, revert_dir_files,
 };
+use super::journaled::journaled;
 use super::log_failure::ApplyFailure;
 use super::metadata_log::MetadataLog;
+use super::pieces::Pieces;
 use super::staging_dir::{PARTITIONS_PER_STAGING_DIR, assign_staging_dirs};
 use super::unchanged::unchanged_count;
-use crate::disk::{DiskError, Storage};
+use crate::disk::Storage;
 use crate::engine::audit::job_audit::Audit;
-use crate::engine::backup::journal::{Journal, JournalLine};
 use crate::engine::backup::kept_plans::purge_planned;
 use crate::engine::backup::quarantine::QuarantineDir;
 use crate::engine::diagnostics::{log_apply_end, log_apply_start, short_hash};
@@ -36,7 +39,9 @@ use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
 use crate::engine::store::scans::{Trims, discard_scans};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
-use crate::plan::{LogDirPlan, PartitionPlan, Policy, PolicyRequest, RecoveryPlan, Verdict};
+use crate::plan::{
+    LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict,
+};
 
 /// A background sync starts after this many partitions.
 const LOGS_PER_EARLY_SYNC: usize = 128;
@@ -155,64 +160,15 @@ fn audited(
     }
 }
 
-/// Writes the journal's first line, calls `run`, and records its outcome.
-fn journaled(
-    state_dir: &Path,
-    ready: &CheckedPlan,
-    stored: &StoredPlan,
-    spec: &JobSpec,
-    run: impl FnOnce(&Journal) -> JobOutcome,
-) -> JobOutcome {
-    let journal = match Journal::begin(state_dir, stored, spec, ready.quarantine.as_deref()) {
-        Ok(journal) => journal,
-        Err(error) => {
-            let cause = format!("cannot write the journal: {}", error.message());
-            return JobOutcome::Refused { cause };
-        }
-    };
-    let at = spec.started_at;
-    let record_undo = |line: &dyn Fn(String) -> JournalLine| -> Result<(), DiskError> {
-        let Some(undone) = &stored.plan.undoes else {
-            return Ok(());
-        };
-        let journal = Journal::append_to(state_dir, undone)?;
-        journal.write(&line(stored.hash.clone()))?;
-        journal.sync()
-    };
-    if let Err(error) = record_undo(&|by| JournalLine::Undoing { by, at }) {
-        let cause = format!("cannot write the journal: {}", error.message());
-        return JobOutcome::Refused { cause };
-    }
-    let outcome = run(&journal);
-    let ended = || -> Result<(), DiskError> {
-        journal.write(&JournalLine::End {
-            outcome: outcome.clone(),
-        })?;
-        journal.sync()?;
-        match outcome {
-            JobOutcome::Done | JobOutcome::DoneButLeft { .. } => {
-                record_undo(&|by| JournalLine::Undone { by, at })
-            }
-            _ => Ok(()),
-        }
-    };
-    match ended() {
-        Ok(()) => outcome,
-        Err(error) => JobOutcome::Failed {
-            cause: format!("journal: {}", error.message()),
-        },
-    }
-}
-
-struct ApplyJob<'a> {
-    shared: ApplyShared<'a>,
+pub(super) struct ApplyJob<'a> {
+    pub(super) shared: ApplyShared<'a>,
     state_dir: &'a Path,
     audit: &'a Audit<'a>,
     spec: &'a JobSpec,
 }
 
 /// A partition with steps: the index of its log dir, its plan, and the state of its apply.
-type LogSlot<'a> = (usize, &'a PartitionPlan, Mutex<PartitionApply<'a>>);
+pub(super) type LogSlot<'a> = (usize, &'a PartitionPlan, Mutex<PartitionApply<'a>>);
 
 impl<'a> ApplyJob<'a> {
     /// Applies the checked plan. `ready` holds the locks until this returns.
@@ -250,12 +206,19 @@ impl<'a> ApplyJob<'a> {
         if ready.is_resumed() {
             tracing::info!(target: "engine", "An earlier run of this plan was interrupted. Resuming it.");
         }
+        let deletes = slots.iter().any(|(_, plan, _)| writes_late(plan));
+        let mut pieces = (deletes
+            || self.plan().has_move() && self.plan().act == PlanKind::CleanUp)
+            .then(|| Pieces::new(self, &slots));
         let done = self.prepare(&slots, ready).and_then(|()| {
             let by = (&self.spec.who, self.spec.started_at);
             purge_planned(self.state_dir, self.plan(), by)?;
-            self.execute(&slots, ready)
+            self.execute(&slots, pieces.as_mut(), ready)
                 .map_err(ApplyFailure::after_changes)
         });
+        if let Some(bytes) = pieces.and_then(|it| it.freed()) {
+            let _ = context.freed.set(bytes);
+        }
         if done.is_err() {
             for (_, _, log) in &slots {
                 let mut log = lock(log);
@@ -299,7 +262,12 @@ impl<'a> ApplyJob<'a> {
         Ok(())
     }
 
-    fn execute(&self, slots: &[LogSlot<'a>], ready: &CheckedPlan) -> Result<(), ApplyFailure> {
+    fn execute(
+        &self,
+        slots: &[LogSlot<'a>],
+        pieces: Option<&mut Pieces<'_, 'a>>,
+        ready: &CheckedPlan,
+    ) -> Result<(), ApplyFailure> {
         let mut waiting: Vec<&LogSlot<'a>> = slots.iter().collect();
         let storage = self.shared.storage;
         if let Some(log) = MetadataLog::of(storage, self.plan()) {
@@ -311,25 +279,37 @@ impl<'a> ApplyJob<'a> {
             begin_truncation(storage, dir)?;
             begin_arrival(storage, dir)?;
         }
+        if let Some(pieces) = pieces {
+            return pieces.apply(self, ready);
+        }
         // Run one stage of every partition, then sync once. Syncing each partition would take thousands of syncs.
         while !waiting.is_empty() {
-            self.in_parallel(&waiting, ready, |dir, log, plan| {
-                if log.audit_record().steps.is_empty() {
-                    self.emit_state(dir, plan, LogState::Applying);
-                }
-                log.execute(&self.shared)?;
-                if log.is_done() {
-                    self.audit.log(log.audit_record())?;
-                    self.emit_state(dir, plan, LogState::Done);
-                }
-                Ok(())
-            })?;
+            self.run_stage(&waiting, ready)?;
             waiting.retain(|(_, _, log)| !lock(log).is_done());
             if !waiting.is_empty() {
                 self.sync(ready)?;
             }
         }
         Ok(())
+    }
+
+    /// Runs the next stage of each of these partitions.
+    pub(super) fn run_stage(
+        &self,
+        slots: &[&LogSlot<'a>],
+        ready: &CheckedPlan,
+    ) -> Result<(), ApplyFailure> {
+        self.in_parallel(slots, ready, |dir, log, plan| {
+            if log.audit_record().steps.is_empty() {
+                self.emit_state(dir, plan, LogState::Applying);
+            }
+            log.execute(&self.shared)?;
+            if log.is_done() {
+                self.audit.log(log.audit_record())?;
+                self.emit_state(dir, plan, LogState::Done);
+            }
+            Ok(())
+        })
     }
 
     /// Returns the partitions that have steps, and emits the final state of the others.
@@ -365,7 +345,7 @@ impl<'a> ApplyJob<'a> {
     /// Runs `work` on every partition in parallel, and stops at the first failure.
     ///
     /// The calling thread syncs in the background, so that little is left for the final sync.
-    fn in_parallel(
+    pub(super) fn in_parallel(
         &self,
         slots: &[&LogSlot<'a>],
         ready: &CheckedPlan,
@@ -441,7 +421,7 @@ impl<'a> ApplyJob<'a> {
     }
 
     /// Syncs each volume of the plan and of the quarantine once.
-    fn sync(&self, ready: &CheckedPlan) -> Result<(), ApplyFailure> {
+    pub(super) fn sync(&self, ready: &CheckedPlan) -> Result<(), ApplyFailure> {
         for path in ready.sync_paths.values() {
             let started = Instant::now();
             self.shared.storage.sync_volume(path)?;
@@ -476,7 +456,7 @@ fn count(counter: &std::sync::atomic::AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

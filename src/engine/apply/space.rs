@@ -8,7 +8,7 @@ use super::apply_log::writes_late;
 use super::checks::Devices;
 use super::dir_files::written_checkpoints;
 use super::obstacles::{Obstacle, Shortage};
-use crate::disk::{Storage, VolumeSpace};
+use crate::disk::{Storage, VolumeSpace, pool_of};
 use crate::engine::backup::quarantine::with_suffix;
 use crate::engine::job::record_sizes::{JOB_BYTES, LOG_DIR_BYTES, partition_bytes};
 use crate::engine::planning::log_target::TEMP_SUFFIX;
@@ -94,7 +94,18 @@ pub(super) fn check_space(
             scans.clear();
         }
     }
-    needs.values().try_for_each(check)
+    let mut pools: BTreeMap<u64, VolumeNeeds> = BTreeMap::new();
+    for (device, part) in needs {
+        let sum = pools
+            .entry(pool_of(&part.path).unwrap_or(device))
+            .or_default();
+        sum.path = part.path;
+        sum.files.extend(part.files);
+        sum.names += part.names;
+        sum.for_quarantine += part.for_quarantine;
+        sum.for_records += part.for_records;
+    }
+    pools.values().try_for_each(check)
 }
 
 /// Returns what a job writes to a state dir on `device` before it frees anything there.

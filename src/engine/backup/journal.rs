@@ -2,7 +2,7 @@
 //! a resumed run.
 //!
 //! The file has append-only JSON lines. An unterminated last line is the result of a power failure and is ignored. The
-//! backups are synced first, then the journal, and only then does the first step run.
+//! backups are synced first, then the journal, and only then do their steps run.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::File;

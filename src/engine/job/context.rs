@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, OnceLock, PoisonError};
 
 use crate::engine::{DirProgress, EngineError, JobEvent, Phase, Progress};
 
@@ -17,6 +17,8 @@ pub(in crate::engine) struct JobContext {
     steps_total: AtomicU64,
     dirs: Vec<DirCounters>,
     emit: Mutex<Emit>,
+    /// The bytes that a cleanup was measured to free.
+    pub(in crate::engine) freed: OnceLock<u64>,
     /// Whether the plan only tries a step. One check makes many such plans, so their scans are not logged.
     pub(in crate::engine) is_trial: bool,
 }
@@ -53,6 +55,7 @@ impl JobContext {
             steps_total: AtomicU64::new(0),
             dirs,
             emit: Mutex::new(emit),
+            freed: OnceLock::new(),
             is_trial: false,
         }
     }

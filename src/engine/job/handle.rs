@@ -110,6 +110,12 @@ impl JobHandle {
         self.dir.file("stderr")
     }
 
+    /// Returns the bytes that a cleanup was measured to free, once the job has ended.
+    pub(crate) fn freed(&self) -> Option<u64> {
+        let text = std::fs::read_to_string(self.dir.file("freed")).ok()?;
+        text.strip_suffix('\n')?.parse().ok()
+    }
+
     /// Returns the updates since the last call, without blocking.
     pub fn tail(&mut self) -> Result<Tail, EngineError> {
         self.tail_of(|line| serde_json::from_slice(line))

@@ -17,7 +17,7 @@ use super::job_spec::JobId;
 use super::progress_file::ProgressFile;
 use crate::disk::{DiskAction, DiskError, RealStorage, files, report_hangs_to, watch_log_dirs};
 use crate::engine::apply::run::apply;
-use crate::engine::store::plan_store::PlanStore;
+use crate::engine::store::plan_store::{PlanStore, write_synced};
 use crate::engine::{EngineError, JobEvent, JobOutcome, Phase, prune_history};
 use crate::plan::Policy;
 
@@ -82,6 +82,10 @@ tracing::info!(target: "engine", "A stop was requested. The job ends after its c
         watch_log_dirs(&log_dirs);
         apply(&RealStorage, state_dir, &stored, &spec, policy, &context)
     });
+    if let Some(bytes) = context.freed.get() {
+        // Without this file, the result gives the planned figure as an estimate.
+        let _ = write_synced(&dir.file("freed"), format!("{bytes}\n").as_bytes());
+    }
     context.emit(JobEvent::Ended {
         outcome: outcome.clone(),
     });

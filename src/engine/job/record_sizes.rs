@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use crate::plan::{PartitionPlan, Step, StepAction};
+use crate::plan::{PartitionPlan, Quarantine, Step, StepAction, Verdict};
 
 /// The records of a job apart from those of its log dirs and partitions, and the last block of each file.
 pub(in crate::engine) const JOB_BYTES: u64 = 16 << 10;
@@ -43,6 +43,15 @@ pub(in crate::engine) fn partition_bytes(
         });
         EVENT + AUDIT_STEP + place + 2 * step.file.len() + step.reason.len() + backup
     };
+    // A cleanup begins a journal line for each stage.
+    let stages = log
+        .steps
+        .iter()
+        .filter(|it| it.after_sync || it.quarantine == Quarantine::Keep);
+    let lines = match (&log.verdict, quarantine) {
+        (Verdict::Delete(_), Some(_)) => stages.count() * (EVENT + place),
+        _ => 0,
+    };
     let steps: usize = log.steps.iter().map(of_step).sum();
     // A trial plan has no stamps. A segment has up to four files.
     let files = log.stamps.len().max(4 * log.segments.len());
@@ -51,5 +60,5 @@ pub(in crate::engine) fn partition_bytes(
         .verdict
         .salvage()
         .map_or(0, |it| it.lost_offsets().len());
-    (2 * state_event + PARTITION + 4 * place + steps + stamps + losses * LOSS_ENTRY) as u64
+    (2 * state_event + PARTITION + 4 * place + steps + lines + stamps + losses * LOSS_ENTRY) as u64
 }

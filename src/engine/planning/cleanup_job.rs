@@ -9,8 +9,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::cleanup_choice::Choice;
+use super::cleanup_held::HeldSpace;
 use super::cleanup_log::{CleanupLog, is_regular_file, trim_leader_epochs};
 use super::cleanup_ways::{add_ways, removable_bytes};
+use crate::disk::pool_of;
 use crate::disk::{Listed, Storage, SubDir};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::follower_logs::topic_id;
@@ -140,6 +142,7 @@ pub(crate) struct CleanupFiles {
     pub(crate) logs: Vec<FreeableLog>,
     /// The directories that a mount or a link puts on another device. Deleting them frees nothing on this volume.
     elsewhere: BTreeSet<PathBuf>,
+    pub(crate) held: HeldSpace,
 }
 
 impl CleanupFiles {
@@ -148,6 +151,13 @@ impl CleanupFiles {
         let mut dirs = Vec::new();
         for path in &spec.log_dirs {
             dirs.push(CleanupDir::read(storage, path)?);
+        }
+        let mut held = HeldSpace::new(spec);
+        for dir in dirs
+            .iter_mut()
+            .filter(|dir| spec.on.contains(&dir.facts.path))
+        {
+            held.discount_files(spec.wish, &dir.facts.path, &mut dir.logs);
         }
         let mut elsewhere = BTreeSet::new();
         if let CleanupGoal::Free(_) = spec.wish {
@@ -159,7 +169,11 @@ impl CleanupFiles {
             .iter()
             .filter(|dir| spec.on.contains(&dir.facts.path))
             .flat_map(|dir| dir.leftovers(storage, spec))
-            .filter(|of| !elsewhere.contains(&of.log_dir.join(&of.dir_name)))
+            .filter(|of| {
+                let dir = of.log_dir.join(&of.dir_name);
+                let is_held = of.allocated == 0 && held.bytes_in(&dir) > 0;
+                !(elsewhere.contains(&dir) || is_held && matches!(spec.wish, CleanupGoal::Free(_)))
+            })
             .filter(|of| {
                 let key = (of.log_dir.clone(), of.dir_name.clone(), of.kind);
                 spec.only.as_ref().is_none_or(|only| only.contains(&key))
@@ -177,23 +191,30 @@ impl CleanupFiles {
             .filter(|log| spec.on.contains(&log.log_dir))
             .filter(|log| !unfinished.contains(&(log.log_dir.clone(), log.dir_name.clone())))
             .filter(|log| !elsewhere.contains(&log.log_dir.join(&log.dir_name)))
-            .map(|log| with_evidence(spec, log))
+            .map(|log| held.discount_segments(spec.wish, with_evidence(spec, log)))
             .collect();
         Ok(Self {
             dirs,
             leftovers,
             logs,
             elsewhere,
+            held,
         })
     }
 
-    /// Returns the partitions in the log dirs `on`.
+    /// Returns the partitions in the log dirs `on`, except those whose removal would free less than half their space.
     pub(crate) fn partitions<'a>(
         &'a self,
         on: &'a [PathBuf],
     ) -> impl Iterator<Item = PartitionOnDisk<'a>> {
         let dirs = self.dirs.iter().filter(|dir| on.contains(&dir.facts.path));
         dirs.flat_map(|dir| dir.partitions(&self.elsewhere))
+            .filter(|it| {
+                it.allocated
+                    >= self
+                        .held
+                        .bytes_in(&it.log_dir.join(it.partition.to_string()))
+            })
     }
 
     /// Makes the plan that deletes what `selection` marks. It leaves out the moves.
@@ -306,7 +327,10 @@ impl CleanupDir {
     /// Returns the subdirectories that are on a different device than the log dir.
     fn on_other_devices(&self, storage: &dyn Storage) -> Result<Vec<PathBuf>, EngineError> {
         let device = storage.stat(&self.facts.path)?.device;
-        let is_elsewhere = |dir: &PathBuf| storage.stat(dir).is_ok_and(|of| of.device != device);
+        let is_elsewhere = |dir: &PathBuf| {
+            storage.stat(dir).is_ok_and(|of| of.device != device)
+                && pool_of(dir) != pool_of(&self.facts.path)
+        };
         let dirs = self.logs.iter().map(|log| self.facts.path.join(&log.name));
         Ok(dirs.filter(is_elsewhere).collect())
     }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use super::cleanup_log::{is_regular_file, segments_of};
 use super::relocation_checkpoints::moved_checkpoints;
 use crate::disk::is_on_parents_mount;
+use crate::disk::pool_of;
 use crate::disk::{Listed, Storage, SubDir, Volume, VolumeSpace};
 use crate::engine::read::dir_facts::DirFacts;
 use crate::engine::read::file_bytes::same_bytes;
@@ -139,6 +140,7 @@ struct MoveDir {
     /// The bytes of its active segments.
     active_bytes: OnceCell<u64>,
     mount: Option<Mount>,
+    pool: Option<u64>,
 }
 
 impl MoveDir {
@@ -152,6 +154,7 @@ impl MoveDir {
         }
         Self {
             mount: mount_of(&facts.path),
+            pool: pool_of(&facts.path),
             facts,
             names,
             futures,
@@ -223,7 +226,12 @@ impl MovePlanner<'_> {
             id: self.id(&place)?,
             now: self.spec.now,
         };
-        let decided = plan_relocation(&inputs);
+        let mut decided = plan_relocation(&inputs);
+        if let Verdict::Move(it) = &mut decided.verdict
+            && source.pool == target.pool
+        {
+            it.freed = 0;
+        }
         tracing::debug!(
             target: "engine",
             %partition, from = ?inputs.from, to = ?inputs.to, same_volume = inputs.same_volume,

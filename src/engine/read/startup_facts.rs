@@ -353,7 +353,7 @@ fn volume(path: &Path) -> Option<VolumeFacts> {
     let volume = Volume::of(path).ok()?;
     let space = VolumeSpace::of(path).ok()?;
     Some(VolumeFacts {
-        device: volume.device,
+        device: volume.pool(),
         kept: if volume.is_network() {
             VolumeBacking::Elsewhere
         } else if volume.is_memory() {

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use crate::disk::pool_of;
 use crate::disk::{
     DiskError, EntryKind, Listed, LockState, Storage, Volume, lock_state, tree_usage,
 };
@@ -246,7 +247,7 @@ fn measure_dir(
         holes: 0,
         written_at: None,
         written: Written::default(),
-        elsewhere: entry.stat.device != device,
+        elsewhere: entry.stat.device != device && pool_of(&path) != pool_of(log_dir),
         error: None,
         gaps: GapSearch::default(),
     };

@@ -170,7 +170,9 @@ fn read_ways(
             .flat_map(|it| deleted_dirs(inspection, it))
             .collect(),
     };
-    Ok(volume.ways(dir, target, choices))
+    let mut ways = volume.ways(dir, target, choices);
+    ways.warnings.extend(held.warnings());
+    Ok(ways)
 }
 
 /// Returns the size of each `-delete` dir, and when it was renamed. Kafka may remove one at any moment.

@@ -14,6 +14,7 @@ use crate::ops::service::hold_line;
 use crate::plan::RecoveryPlan;
 use crate::plan::cleanup::{Also, Candidates, Choices, Marks, RowName, Selection, Way};
 use crate::plan::preflight::{StartupFacts, missing_inodes};
+use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::files_text;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
 use crate::present::confirm::PlanSummary;
@@ -27,12 +28,12 @@ impl Advisor<'_> {
     /// Returns the step that frees `needed` bytes on the volume of `path`, or `None` if no log dir is on it.
     pub(super) fn free_space(&mut self, path: &Path, needed: u64) -> Option<Proposal> {
         let volume = Volume::of(path).ok()?;
-        let is_on_it = |dir: &&PathBuf| Volume::of(dir).is_ok_and(|it| it.device == volume.device);
+        let is_on_it = |dir: &&PathBuf| Volume::of(dir).is_ok_and(|it| it.pool() == volume.pool());
         let dir = self.inspection.log_dirs.iter().find(is_on_it)?.clone();
         Some(self.least_loss(&dir, needed, headroom(&dir)))
     }
 
-    /// Returns the step that frees `needed` bytes on the volume of `dir`, and `more` as far as that loses nothing.
+    /// Returns the step that frees `needed` bytes on the volume of `dir`, and room for new records unless `more` is 0.
     pub(crate) fn least_loss(&mut self, dir: &Path, needed: u64, more: u64) -> Proposal {
         let is_running = self.inspection.presence.is_running();
         let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
@@ -58,11 +59,43 @@ impl Advisor<'_> {
             }
             proposal = list.propose(needed, more, &in_place);
         }
-        if proposal.files.is_empty() {
-            self.cleanup(dir, &list, proposal.target, proposal.choices)
-        } else {
-            self.ask_about_files(dir, needed, &proposal.files, proposal.choices)
+        if !proposal.files.is_empty() {
+            return self.ask_about_files(dir, needed, &proposal.files, proposal.choices);
         }
+        let inflow = &list.others.inflow;
+        let gain = list
+            .select(proposal.target, &proposal.choices, &Marks::default())
+            .gain;
+        if more > 0
+            && inflow.is_short(gain)
+            && let Some(quota) = self.quota_step(inflow)
+        {
+            return quota;
+        }
+        if more > 0
+            && gain < needed
+            && proposal.choices.topic.is_some()
+            && let Some(limit) = self.limit_step(inflow)
+        {
+            return limit;
+        }
+        if !proposal.choices.is_lossless
+            && let Some(question) = self.ask_about_topic(dir, &read, needed, more)
+        {
+            return question;
+        }
+        if gain < needed
+            && !proposal.choices.is_lossless
+            && let Some(held) = read.held_space()
+        {
+            let text = format!(
+                "Release space on the volume of {}, or enlarge it by {}. {held}",
+                dir.display(),
+                bytes(needed)
+            );
+            return NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into();
+        }
+        self.cleanup(dir, &list, proposal.target, proposal.choices)
     }
 
     /// Returns the step that moves the smallest partitions away until the volume of `dir` has enough free inodes.
@@ -114,7 +147,7 @@ impl Advisor<'_> {
     }
 
     /// Returns the cleanup that frees `target` bytes, with a backup if that is possible.
-    fn cleanup(
+    pub(super) fn cleanup(
         &mut self,
         dir: &Path,
         list: &Candidates<'_>,
@@ -123,14 +156,26 @@ impl Advisor<'_> {
     ) -> Proposal {
         let code = code_name(FindingCode::NoSpace);
         let selection = list.select(target, &choices, &Marks::default());
+        let topic = choices.topic.clone();
         let step = self.step(self.cleanup_request(dir, CleanupAsk::Free(target), choices));
-        let mut why = "there is nothing to delete.".to_owned();
+        let mut why = topic.as_ref().map_or_else(|| "there is nothing to delete.".to_owned(), |topic| {
+            let any = self.cleanup_request(dir, CleanupAsk::Free(target), Choices::default());
+            format!(
+                "topic {topic} fills it, and has no segment left to delete. To give up records of other topics: krescue {}",
+                shell::join(any.arguments(&self.context))
+            )
+        });
+        let lasts = lasts_text(&list.others.inflow, selection.gain);
+        let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
         for step in [Some(step.clone()), step.without_backup()]
             .into_iter()
             .flatten()
         {
             match self.trial(&step) {
-                Ok(Some(plan)) => return step.propose(&action(dir, &plan, &selection), Some(code)),
+                Ok(Some(plan)) => {
+                    let action = action(dir, &plan, &selection, topic.as_deref()) + &lasts;
+                    return step.propose(&action, Some(code));
+                }
                 Ok(None) => {}
                 Err(Refusal { error, .. }) if error.code == ErrorCode::StateDirUnusable => {
                     let purge = selection.marked().find_map(|it| match it.name() {
@@ -162,7 +207,8 @@ impl Advisor<'_> {
         files: &[Way],
         mut choices: Choices,
     ) -> Proposal {
-        choices.is_lossless = false;
+        // The promise is no larger than the file, and the command deletes no record for the rest.
+        let needed = files.first().map_or(0, Way::gain).min(needed);
         let command = |choices| {
             let request = self.cleanup_request(dir, CleanupAsk::Free(needed), choices);
             shell::join(request.arguments(&self.context))
@@ -180,7 +226,7 @@ impl Advisor<'_> {
     }
 }
 
-fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
+pub(super) fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
     CleanupRequest {
         ask,
         on: Some(dir.to_owned()),
@@ -189,9 +235,10 @@ fn request(dir: &Path, ask: CleanupAsk) -> CleanupRequest {
 }
 
 /// Describes what a selection does, as a command in lower case.
-fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection) -> String {
+fn action(dir: &Path, plan: &RecoveryPlan, selection: &Selection, topic: Option<&str>) -> String {
+    let of = topic.map(|it| format!(" of {it}")).unwrap_or_default();
     let how = match selection.marked().filter(|it| it.is_move()).count() as u64 {
-        _ if selection.deletes_records() => "by deleting the oldest records".to_owned(),
+        _ if selection.deletes_records() => format!("by deleting the oldest records{of}"),
         0 if selection.also().contains(&Also::Replicas) => {
             "by dropping replicas that Kafka fetches again".to_owned()
         }

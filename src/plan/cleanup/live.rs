@@ -62,6 +62,8 @@ pub(crate) struct LiveWays {
     pub(crate) pending: u64,
     /// The longest delay of those bytes by Kafka's timers.
     pub(crate) pending_ms: u64,
+    /// Sentences about space that the rows leave out, because a link or a snapshot keeps it in use.
+    pub(crate) warnings: Vec<String>,
 }
 
 impl LiveWays {
@@ -126,9 +128,9 @@ impl LiveWay {
         }
     }
 
-    /// Checks whether it deletes a file that another program may need.
-    pub(crate) fn is_unknown_file(&self) -> bool {
-        matches!(&self.action, LiveStep::Files(way) if matches!(way.action, WayAction::Files { kind: OtherFileKind::Unknown, .. }))
+    /// Checks whether it deletes a file that another program may need, or a backup that may be the only copy.
+    pub(crate) fn may_be_needed(&self) -> bool {
+        matches!(&self.action, LiveStep::Files(way) if matches!(way.action, WayAction::Files { kind: OtherFileKind::Unknown, .. } | WayAction::Backup { .. }))
     }
 
     /// Checks whether it is known to free space and to lose nothing that is needed.
@@ -136,7 +138,7 @@ impl LiveWay {
         match &self.action {
             // Internal topics have few keys. The compaction of another topic may need more space than it frees.
             LiveStep::Roll { topic } => is_internal(topic),
-            _ => !self.loses_records() && !self.is_unknown_file(),
+            _ => !self.loses_records() && !self.may_be_needed(),
         }
     }
 }

@@ -80,7 +80,7 @@ impl ServedVolume<'_> {
         } else {
             target
         };
-        let source = choices.topic.as_deref().or(inflow.growing_topic());
+        let source = choices.topic.as_deref().or(inflow.topic());
         let topics = by_topic(&staying, source);
 
         let file = |way: &Way| self.local(LiveStep::Files(way.clone()), way.freed, 0);
@@ -90,7 +90,7 @@ impl ServedVolume<'_> {
             ways.extend(topics.iter().filter_map(row).take(MAX_TOPICS));
         };
         add(&|it| self.local_retention(it, amount));
-        add(&|it| self.roll(it, amount, inflow.growing_topic() == Some(it.name)));
+        add(&|it| self.roll(it, amount, inflow.topic() == Some(it.name)));
         add(&|it| self.retention(it, amount, asked.is_none().then_some(&inflow)));
         add(&|it| self.deleted_records(it, amount));
 
@@ -102,25 +102,21 @@ impl ServedVolume<'_> {
             !choices.is_lossless
                 && source.map_or(asked.is_some(), |topic| it.topic() == Some(topic))
         };
+        // A deletion does not end the growth, so it is taken only for an amount that the operator has asked for.
+        let is_allowed = |it: &LiveWay| {
+            it.loses_records()
+                && (asked.is_some() || matches!(it.action, LiveStep::Retention { .. }))
+        };
+        let is_roll = |it: &LiveWay| matches!(it.action, LiveStep::Roll { .. });
         let costly = || {
-            find(&|it| it.is_unknown_file() && it.freed >= missing)
-                .or_else(|| {
-                    find(&|it| {
-                        matches!(it.action, LiveStep::Retention { .. })
-                            && may_shrink(it)
-                            && it.freed >= worth
-                    })
-                })
-                .or_else(|| {
-                    find(&|it| {
-                        matches!(it.action, LiveStep::Roll { .. })
-                            && it.topic() == inflow.growing_topic()
-                    })
-                })
+            find(&|it| it.may_be_needed() && it.freed >= missing)
+                .or_else(|| find(&|it| is_allowed(it) && may_shrink(it) && it.freed >= worth))
+                .or_else(|| find(&|it| is_roll(it) && it.topic() == inflow.topic()))
         };
         let best = find(&|it| it.is_harmless() && it.freed >= worth)
             .or_else(|| costly().filter(|_| !waits));
         LiveWays {
+            warnings: Vec::new(),
             dir: dir.to_owned(),
             target,
             best: best.filter(|_| missing > 0),
@@ -254,7 +250,7 @@ impl ServedVolume<'_> {
             .filter(|it| can_shorten(it, &self.pressure.dirs))?;
         let segment = u64::try_from(log.config.segment_bytes.value).unwrap_or(0);
         let lasting = inflow
-            .filter(|it| it.growing_topic() == Some(of.name))
+            .filter(|it| it.topic() == Some(of.name))
             .and_then(|it| it.retention_bytes(segment));
         let bytes = lasting.unwrap_or_else(|| self.limit_for(&of.logs, amount));
         let topic = of.name.to_owned();

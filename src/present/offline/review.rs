@@ -5,7 +5,7 @@ use super::{has_work, metadata};
 use crate::plan::cleanup::DeletionCost;
 use crate::plan::loss::{Cause, LossAccount, LossEntry, RecordState};
 use crate::plan::{
-    Class, OnLoss, PartitionPlan, PlanKind, Quarantine, RecoveryPlan, TruncationTarget, Verdict,
+    Class, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, Step, TruncationTarget, Verdict,
 };
 use crate::present::command_line::short_hash;
 use crate::present::confirm::{PlanSummary, class_word};
@@ -250,10 +250,13 @@ fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
             Tone::Plain,
             "None. To undo the move, move the partition back.".to_owned(),
         ),
-        Some(_) if plan.act == PlanKind::CleanUp && !keeps_a_file(plan) => (
-            Tone::Plain,
-            "None is needed. Stale files are deleted without a copy.".to_owned(),
-        ),
+        Some(dir) if plan.act == PlanKind::CleanUp => {
+            let time = backup_time(plan.partitions().map(copied_bytes).sum());
+            (
+                Tone::Plain,
+                format!("In {}, so the plan can be undone. {time}", dir.display()),
+            )
+        }
         Some(dir) => (
             Tone::Plain,
             format!("In {}, so the plan can be undone.", dir.display()),
@@ -264,9 +267,21 @@ fn backup(plan: &RecoveryPlan) -> Option<PlanLine> {
     Some(line("Backup", tone, text))
 }
 
-fn keeps_a_file(plan: &RecoveryPlan) -> bool {
-    let mut steps = plan.partitions().flat_map(|log| &log.steps);
-    steps.any(|step| step.quarantine == Quarantine::Keep)
+/// Returns about what a cleanup copies of a partition. Indexes are left out, because most of their length can be a hole.
+fn copied_bytes(log: &PartitionPlan) -> u64 {
+    let steps = log
+        .steps
+        .iter()
+        .filter(|it| log.is_outside() || !it.file.contains("index"));
+    steps.map(Step::removed_bytes).sum()
+}
+
+/// Returns a sentence with the time that a backup of `bytes` costs.
+pub(crate) fn backup_time(bytes: u64) -> String {
+    /// The assumed rate of a copy between two volumes, in bytes per second.
+    const COPY_RATE: u64 = 100 << 20;
+    let time = text::duration(bytes.div_ceil(COPY_RATE));
+    format!("Copying {} takes about {time}.", text::bytes(bytes))
 }
 
 const NO_BACKUP: &str = "None. The plan cannot be undone.";

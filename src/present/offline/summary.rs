@@ -28,8 +28,28 @@ pub(super) fn intent(plan: &RecoveryPlan) -> String {
     text::sentence(&format!("{} {}", effect.verb, effect.object))
 }
 
-/// Returns what an apply did that ran to its end.
-pub(crate) fn result(plan: &RecoveryPlan) -> String {
+/// Returns what a cleanup has freed, without a final period.
+pub(crate) fn freed_text(planned: u64, measured: Option<u64>) -> String {
+    /// The file system's own bookkeeping explains a difference of this many bytes.
+    const TOLERANCE: u64 = 64 << 10;
+    match measured {
+        None => format!("Freed about {}", bytes(planned)),
+        Some(freed) if planned.saturating_sub(freed) <= TOLERANCE + planned / 10 => {
+            format!("Freed {}", bytes(freed))
+        }
+        Some(freed) => format!(
+            "Freed only {} of the planned {}. New writes, a snapshot, a link or an open file took the rest",
+            bytes(freed),
+            bytes(planned)
+        ),
+    }
+}
+
+/// Returns what an apply did that ran to its end. `freed` is what the job measured.
+pub(crate) fn result(plan: &RecoveryPlan, freed: Option<u64>) -> String {
+    if plan.act == PlanKind::CleanUp && plan.undoes.is_none() {
+        return with_period(&freed_text(PlanSummary::of(plan).freed_bytes, freed));
+    }
     let effect = Effect::of(plan);
     format!("{} {}.", effect.past, effect.object)
 }

@@ -13,10 +13,10 @@ use crate::support::program::RunOutput;
 use crate::support::volumes::remount_tmpfs;
 
 const DUMP: &str = "data1/java_pid7.hprof";
-const APPLY: &str = "--apply --yes-to-all --json";
+pub(super) const APPLY: &str = "--apply --yes-to-all --json";
 
 /// Runs `cleanup` on the volume of `data1`, with `rows` selected.
-fn cleanup(broker: &Broker, rows: &[String], more: &str) -> RunOutput {
+pub(super) fn cleanup(broker: &Broker, rows: &[String], more: &str) -> RunOutput {
     let mut words = Broker::options();
     words.extend(["cleanup".to_owned(), "--on".to_owned()]);
     words.push(broker.path("data1").display().to_string());
@@ -32,7 +32,7 @@ fn rows(ran: &RunOutput) -> Vec<Value> {
     lines.filter(|it| it["order"].is_u64()).collect()
 }
 
-fn free_bytes(dir: &Path) -> u64 {
+pub(super) fn free_bytes(dir: &Path) -> u64 {
     let stat = nix::sys::statvfs::statvfs(dir).unwrap();
     stat.blocks_available() * stat.block_size()
 }

@@ -13,6 +13,7 @@ use crate::plan::{OnLoss, PartitionPlan, PlanKind, Verdict};
 use crate::present::account;
 use crate::present::confirm::PlanSummary;
 use crate::present::loss::decision;
+use crate::present::offline::summary::freed_text;
 use crate::present::recording::Verified;
 use crate::present::text::{bytes, offset, plural};
 
@@ -24,9 +25,13 @@ fn partitions(count: u64) -> String {
 pub(super) fn job_ended(
     outcome: &JobOutcome,
     applied: Option<(&ShownPlan, &LossAccount)>,
+    freed: Option<u64>,
 ) -> (Level, String) {
-    let done = || applied.map_or_else(|| "The job finished.".to_owned(), changes);
+    let done = || applied.map_or_else(|| "The job finished.".to_owned(), |it| changes(it, freed));
     let undo = match applied {
+        Some((shown, _)) if can_undo(shown) && shown.plan.beside_broker => {
+            " An undo needs a stopped broker."
+        }
         Some((shown, _)) if can_undo(shown) => " Press U to undo.",
         _ => "",
     };
@@ -55,7 +60,7 @@ pub(super) fn job_ended(
 }
 
 /// Describes what an applied plan changed.
-fn changes((shown, loss): (&ShownPlan, &LossAccount)) -> String {
+fn changes((shown, loss): (&ShownPlan, &LossAccount), freed: Option<u64>) -> String {
     let (plan, sum) = (&shown.plan, &shown.sum);
     let mut changed = plan
         .partitions()
@@ -70,7 +75,7 @@ fn changes((shown, loss): (&ShownPlan, &LossAccount)) -> String {
         PlanKind::Recover => format!("Recovered {subject}"),
         PlanKind::Salvage => format!("Salvaged {subject}"),
         PlanKind::Truncate => format!("Truncated {subject}"),
-        PlanKind::CleanUp => format!("Freed {}", bytes(sum.freed_bytes)),
+        PlanKind::CleanUp => freed_text(sum.freed_bytes, freed),
         PlanKind::Mend if plan.accepts_losses() => "Accepted the loss".to_owned(),
         PlanKind::Mend => "Applied the preflight repairs".to_owned(),
         PlanKind::Metadata(_) => "Repaired the metadata log".to_owned(),

@@ -227,8 +227,11 @@ fn on_job_ended(state: &mut State, outcome: &JobOutcome, effects: &mut Effects) 
     work.at = state.now;
     let applied = state.world.plan.as_ref().filter(|shown| shown.hash == plan);
     let facts = applied.map(|shown| state.view.dialogs.facts_of(shown));
-    let (level, text) =
-        messages::job_ended(outcome, applied.zip(facts.as_ref().map(|it| &it.loss)));
+    let (level, text) = messages::job_ended(
+        outcome,
+        applied.zip(facts.as_ref().map(|it| &it.loss)),
+        work.freed,
+    );
     if let Some(facts) = facts.filter(|_| !matches!(outcome, JobOutcome::Refused { .. })) {
         let due = crate::present::account::reports_after(&facts.loss);
         state.view.dialogs.due_reports.extend(due);

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::EvacuationSpec;
+use crate::disk::pool_of;
 use crate::disk::{DiskError, Storage, VolumeSpace};
 use crate::engine::planning::relocation_checkpoints::moved_checkpoints;
 use crate::engine::read::dir_facts::{DirFacts, read_whole};
@@ -95,7 +96,7 @@ impl OtherDir {
         let place = place.unwrap_or(self.path());
         let space = VolumeSpace::of(place)?;
         Ok(Space {
-            device: storage.stat(place)?.device,
+            device: pool_of(place).unwrap_or(storage.stat(place)?.device),
             free_bytes: space.free.min(space.free_user),
         })
     }

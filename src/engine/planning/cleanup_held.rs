@@ -1,0 +1,215 @@
+//! Discounts from a cleanup the space that links, shared extents and open files keep in use.
+
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
+
+use super::cleanup_job::CleanupSpec;
+use super::cleanup_log::CleanupLog;
+use crate::disk::{HolderSearch, Listed, LockState, SpaceHolder, Storage, lock_state};
+use crate::format::file_name::{DirName, PartitionFile, leading_offset};
+use crate::format::quantity::size_text;
+use crate::plan::cleanup::{CleanupGoal, FreeableLog, FreeableSegment};
+use crate::plan::retention::{LogFacts, RetainedLog};
+use crate::plan::{RecoveryPlan, Verdict};
+use crate::terms::Offset;
+
+/// About this many segments of a log dir are opened to ask for their extents, the oldest of each partition first. A
+/// snapshot or a copy includes the oldest, and a partition with any held file is checked whole.
+const MAX_OPENED: usize = 2000;
+
+/// The space on a volume that deleting Kafka's files does not free.
+#[derive(Default)]
+pub(crate) struct HeldSpace {
+    search: HolderSearch,
+    dirs: HashMap<PathBuf, HeldInDir>,
+    /// The bytes of each holder, and the first directory with such files.
+    holders: BTreeMap<SpaceHolder, (u64, PathBuf)>,
+}
+
+#[derive(Default)]
+struct HeldInDir {
+    bytes: u64,
+    /// The held bytes of each segment's files, and whether they include most of its records.
+    segments: BTreeMap<Offset, (u64, bool)>,
+}
+
+impl HeldInDir {
+    fn of_segment(&self, base: Offset) -> (u64, bool) {
+        self.segments.get(&base).copied().unwrap_or_default()
+    }
+}
+
+impl HeldSpace {
+    pub(super) fn new(spec: &CleanupSpec) -> Self {
+        // A running broker has every segment open, but closes it before the deletion.
+        let is_locked = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Held { .. }));
+        let mut held = Self::default();
+        if !spec.beside_broker && !spec.log_dirs.iter().any(is_locked) {
+            held.search = HolderSearch::with_open_files(|name| leading_offset(name).is_some());
+        }
+        held
+    }
+
+    /// Checks the partitions that a running broker serves from the log dirs `on`, and lowers what their segments free.
+    pub(crate) fn of_served(
+        storage: &dyn Storage,
+        on: &[PathBuf],
+        logs: &mut [RetainedLog],
+    ) -> Self {
+        let mut held = Self::default();
+        for dir in on {
+            let here = logs
+                .iter()
+                .map(|it| &it.facts)
+                .filter(|it| it.log_dir == *dir);
+            let mut listed: Vec<_> = here
+                .map(|it| CleanupLog {
+                    name: it.dir_name.clone(),
+                    parsed: DirName::parse(&it.dir_name),
+                    files: storage.list(&dir.join(&it.dir_name)).unwrap_or_default(),
+                    error: None,
+                })
+                .collect();
+            held.discount_files(CleanupGoal::PastRetention, dir, &mut listed);
+        }
+        held.discount_facts(logs);
+        held
+    }
+
+    /// Lowers what each segment frees in the facts from which a shorter retention is proposed.
+    pub(crate) fn discount_facts(&self, logs: &mut [RetainedLog]) {
+        for RetainedLog { facts, .. } in logs {
+            let Some(dir) = self.dirs.get(&facts.log_dir.join(&facts.dir_name)) else {
+                continue;
+            };
+            for segment in &mut facts.segments {
+                segment.freed = segment
+                    .freed
+                    .saturating_sub(dir.of_segment(segment.base_offset).0);
+            }
+        }
+    }
+
+    /// Returns the held bytes of the `count` oldest segments of a log.
+    pub(crate) fn of_oldest(&self, log: &LogFacts, count: usize) -> u64 {
+        self.dirs
+            .get(&log.log_dir.join(&log.dir_name))
+            .map_or(0, |dir| {
+                log.segments
+                    .iter()
+                    .take(count)
+                    .map(|it| dir.of_segment(it.base_offset).0)
+                    .sum()
+            })
+    }
+
+    /// Lowers the allocated size of each file in a log dir to what its deletion frees.
+    pub(super) fn discount_files(
+        &mut self,
+        goal: CleanupGoal,
+        log_dir: &Path,
+        logs: &mut [CleanupLog],
+    ) {
+        let has_extents = HolderSearch::reports_extents(log_dir);
+        let opened = MAX_OPENED.div_ceil(logs.len().max(1));
+        let takes_segments = matches!(goal, CleanupGoal::Free(_) | CleanupGoal::PastRetention);
+        for log in logs
+            .iter_mut()
+            .filter(|it| !it.parsed.is_cluster_metadata())
+        {
+            let dir = log_dir.join(&log.name);
+            let find = |file: &Listed, may_open: bool| {
+                self.search
+                    .find(
+                        &dir.join(&file.name),
+                        file.stat.allocated,
+                        has_extents && may_open,
+                    )
+                    .filter(|(_, bytes)| *bytes > 0)
+            };
+            let has_records = |file: &&Listed| match PartitionFile::parse(&file.name) {
+                PartitionFile::Deleted | PartitionFile::Cleaned { .. } => true,
+                parsed => parsed.is_log() && (takes_segments || log.is_deleted_whole()),
+            };
+            let mut large = log.files.iter().filter(has_records).enumerate();
+            if large.all(|(at, file)| find(file, at < opened).is_none()) {
+                continue;
+            }
+            let mut held = HeldInDir::default();
+            for file in &mut log.files {
+                let Some((holder, bytes)) = find(file, true) else {
+                    continue;
+                };
+                file.stat.allocated -= bytes;
+                held.bytes += bytes;
+                let parsed = PartitionFile::parse(&file.name);
+                if let PartitionFile::Segment { offset, .. } = &parsed {
+                    let (sum, is_most) = held.segments.entry(*offset).or_default();
+                    *sum += bytes;
+                    *is_most |= parsed.is_log() && bytes > file.stat.allocated;
+                }
+                let first = || (0, dir.clone());
+                self.holders.entry(holder).or_insert_with(first).0 += bytes;
+            }
+            self.dirs.insert(dir, held);
+        }
+    }
+
+    /// Lowers what each segment frees. A request for space gives up no valid record whose space stays in use.
+    pub(super) fn discount_segments(&self, goal: CleanupGoal, mut log: FreeableLog) -> FreeableLog {
+        let Some(dir) = self.dirs.get(&log.log_dir.join(&log.dir_name)) else {
+            return log;
+        };
+        let held = |it: &FreeableSegment| dir.of_segment(it.base_offset);
+        for segment in &mut log.segments {
+            segment.freed = segment.freed.saturating_sub(held(segment).0);
+        }
+        if let CleanupGoal::Free(_) = goal {
+            let reachable = log
+                .segments
+                .iter()
+                .take_while(|it| it.past_retention || !held(it).1);
+            let useful = (1..).zip(reachable).filter(|(_, it)| !held(it).1);
+            let count = useful.last().map_or(0, |(count, _)| count);
+            log.segments.truncate(count);
+        }
+        log
+    }
+
+    /// Lowers what each move of a plan frees.
+    pub(crate) fn discount_moves(&self, plan: &mut RecoveryPlan) {
+        for dir in &mut plan.log_dirs {
+            for log in &mut dir.partitions {
+                if let Verdict::Move(it) = &mut log.verdict {
+                    it.freed = it
+                        .freed
+                        .saturating_sub(self.bytes_in(&dir.path.join(&log.dir_name)));
+                }
+            }
+        }
+    }
+
+    /// Returns the held bytes of a partition directory.
+    pub(super) fn bytes_in(&self, dir: &Path) -> u64 {
+        self.dirs.get(dir).map_or(0, |it| it.bytes)
+    }
+
+    /// Returns a sentence for each holder, with the way to release its space.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.holders.iter().map(|(holder, (bytes, first))| {
+            let cause = match holder {
+                SpaceHolder::SymbolicLink => "they are symbolic links".to_owned(),
+                SpaceHolder::HardLink => "they have hard links elsewhere. Remove those other links first".to_owned(),
+                SpaceHolder::SharedExtents => {
+                    "a snapshot or a reflink copy shares their blocks. Remove the snapshot or the copy first".to_owned()
+                }
+                SpaceHolder::Process(pid) => format!("process {pid} has them open. End that process first"),
+            };
+            format!(
+                "Deleting {} of Kafka's files, such as those in {}, would free nothing, because {cause}.",
+                size_text(*bytes),
+                first.display()
+            )
+        })
+    }
+}

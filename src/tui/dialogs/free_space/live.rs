@@ -1,0 +1,102 @@
+//! The rows of the form that frees space while the broker serves the volume.
+
+use crossterm::event::KeyCode;
+use ratatui::layout::Rect;
+use ratatui::text::Span;
+
+use super::{FIELD_COUNT, OTHER_LINES, Page, risk_style};
+use crate::app::state::free_space::LiveList;
+use crate::plan::Class;
+use crate::plan::cleanup::{LiveStep, LiveWay};
+use crate::present::cleanup::live::{brokers, frees, risk, what, when};
+use crate::present::confirm::class_word;
+use crate::present::text::bytes;
+
+use crate::tui::drawn::Target;
+
+impl Page<'_> {
+    /// Adds the rows around the focus. Each has two lines.
+    pub(super) fn live_rows(&mut self, list: &LiveList, screen: Rect) {
+        let (theme, all, focused) = (self.theme, &list.all.ways, self.form.focused_row());
+        self.dialog.body.blank();
+        for text in &list.all.warnings {
+            self.dialog.body.text(text.clone(), theme.warn);
+        }
+        if all.is_empty() {
+            let text = "  Nothing here can be freed while the broker is running.";
+            self.dialog.body.text(text, theme.warn);
+            return;
+        }
+        let height = usize::from((screen.height.saturating_sub(OTHER_LINES) / 2).clamp(4, 12));
+        let first = focused.map_or(0, |it| (it + 2).min(all.len()).saturating_sub(height));
+        let header = format!("{:>14}  {:<13}  WHAT", "FREES", "RISK");
+        self.dialog.body.text(header, theme.heading());
+        for (at, way) in all.iter().enumerate().skip(first).take(height) {
+            let (has_focus, (risk, class)) = (focused == Some(at), risk(way));
+            let mut start = self.row_start(list.marked.contains(&at), has_focus, way.freed);
+            start.push(Span::styled(
+                format!("{risk:<15}"),
+                risk_style(class, theme),
+            ));
+            let indent = Span::raw(" ".repeat(start.iter().map(Span::width).sum()));
+            let target = if has_focus {
+                self.dialog.keep_visible = Some(self.dialog.body.len() + 1);
+                Target::Key(KeyCode::Char(' '))
+            } else {
+                Target::row(FIELD_COUNT + at, self.place())
+            };
+            let body = &mut self.dialog.body;
+            body.hanging(start, vec![Span::raw(what(way))])
+                .clickable(target);
+            let effect = format!("{}, on {}", when(way), brokers(way));
+            body.hanging(vec![indent], vec![Span::styled(effect, theme.dim)]);
+        }
+        if let hidden @ 1.. = all.len().saturating_sub(height) {
+            self.dialog
+                .body
+                .text(format!("  ↑↓ {hidden} more"), theme.text);
+        }
+    }
+
+    /// Pins what the selection frees and loses.
+    pub(super) fn live_effect(&mut self, list: &LiveList) {
+        let (theme, dialog) = (self.theme, &mut self.dialog);
+        if list.all.pending > 0 {
+            let text = format!("Kafka is already freeing {}.", bytes(list.all.pending));
+            dialog.pinned.text(text, theme.busy);
+        }
+        if self.form.error.is_some() {
+            return;
+        }
+        if list.amount != self.form.fields.target {
+            dialog
+                .pinned
+                .text("Press Enter to list the ways for this amount.", theme.title);
+        } else if !list.marked.is_empty() {
+            let (class, loss) = if list.selected().any(LiveWay::loses_records) {
+                dialog.border = Some(theme.danger);
+                (Class::C, "Every replica loses valid records.")
+            } else if list
+                .selected()
+                .any(|it| matches!(it.action, LiveStep::Roll { .. }))
+            {
+                (Class::B, "Only expired or replaced records are deleted.")
+            } else {
+                (Class::A, "No record is lost.")
+            };
+            let only = list.selected().next().filter(|_| list.marked.len() == 1);
+            let freed = only.map_or_else(|| bytes(self.form.freed()), frees);
+            let style = risk_style(class, theme);
+            dialog.badge = Some(Span::styled(class_word(Some(class)), style));
+            dialog.pinned.line(vec![
+                Span::styled(format!("Frees {freed}. "), theme.title),
+                Span::styled(loss, style),
+            ]);
+        } else if !list.all.ways.is_empty() {
+            dialog.pinned.text(
+                "Nothing is selected. Press Space to select a row.",
+                theme.title,
+            );
+        }
+    }
+}
