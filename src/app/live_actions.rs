@@ -1,8 +1,8 @@
 //! The actions on the running cluster: their commands, their menu rows, and why one is not available.
 
 use crate::plan::{
-    AdminRequest, Class, LivePlan, QuotaLimit, RecordsTo, parse_partition, parse_rate, parse_size,
-    parse_time, parse_topic_setting,
+    AdminRequest, Class, ClusterRequest, LivePlan, QuotaLimit, RecordsTo, parse_partition,
+    parse_rate, parse_size, parse_time, parse_topic_setting,
 };
 use crate::terms::{Offset, TopicPartition};
 
@@ -104,8 +104,28 @@ pub(super) fn parse(
     })
 }
 
+/// Parses a command that keeps a temporary change. Returns `None` for any other command.
+pub(super) fn parse_keep(name: &str, words: &[String], state: &State) -> Option<ClusterRequest> {
+    let words: Vec<&str> = words
+        .iter()
+        .map(String::as_str)
+        .filter(|it| *it != "--apply")
+        .collect();
+    Some(match (name, words.as_slice()) {
+        ("retention", ["keep"]) => ClusterRequest::KeepConfigs(subject(state).topic?),
+        ("retention", [topic, "keep" | "--keep"]) => {
+            ClusterRequest::KeepConfigs((*topic).to_owned())
+        }
+        ("quota", ["keep" | "--keep"]) => ClusterRequest::KeepQuota(None),
+        ("quota", ["keep", id] | ["--client-id", id, "--keep"]) => {
+            ClusterRequest::KeepQuota(Some((*id).to_owned()))
+        }
+        _ => return None,
+    })
+}
+
 fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, String> {
-    const VERBS: [&str; 3] = ["set", "reset", "restore"];
+    const VERBS: [&str; 4] = ["set", "reset", "restore", "keep"];
     let (topic, words) = match words {
         [verb, ..] if VERBS.contains(verb) => (subject.topic, words),
         [topic, rest @ ..] => (Some((*topic).to_owned()), rest),
@@ -127,7 +147,7 @@ fn retention(words: &[&str], subject: LiveSubject) -> Result<AdminRequest, Strin
             set: Vec::new(),
             reset: keys.iter().map(|key| (*key).to_owned()).collect(),
         }),
-        _ => Err("Expected set KEY=VALUE.., reset KEY.. or restore.".to_owned()),
+        _ => Err("Expected set KEY=VALUE.., reset KEY.., restore or keep.".to_owned()),
     }
 }
 
@@ -172,7 +192,7 @@ fn quota(words: &[&str]) -> Result<AdminRequest, String> {
         ["none", client @ ..] => (QuotaLimit::None, client),
         ["restore", client @ ..] => (QuotaLimit::Restore, client),
         [rate, client @ ..] => (QuotaLimit::Rate(parse_rate(rate)?), client),
-        [] => return Err("Expected a rate such as 10MiB, none or restore.".to_owned()),
+        [] => return Err("Expected a rate such as 10MiB, none, restore or keep.".to_owned()),
     };
     let client_id = match client {
         [] => None,

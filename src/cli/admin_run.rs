@@ -33,6 +33,7 @@ use crate::present::text::sentence;
 use crate::present::{account, admin, replicas};
 use crate::terms::shell;
 
+pub(super) const KEEP_LIMIT: &str = "To keep this limit (--restore removes it):";
 const RESTORE_LATER: &str = "To restore the previous value later:";
 
 /// The result of [`run_request`].
@@ -263,16 +264,25 @@ impl AdminRun<'_> {
             Err(error) => return self.fail(hash, made, error),
         };
         self.applied = Some(AppliedChange::of(plan, &done));
-        let restore = self.restore_command(plan);
+        let keep = plan
+            .keep_request()
+            .filter(|_| plan.limits_size() && plan.can_be_restored());
+        let (label, later) = match keep {
+            Some(keep) => {
+                let arguments = format!("{} --apply", shell::join(keep.arguments()));
+                (KEEP_LIMIT, Some(krescue_command(self.context, &arguments)))
+            }
+            None => (RESTORE_LATER, self.restore_command(plan)),
+        };
         if !self.json {
             self.write_result(&made.loss, &done)?;
-            if let Some(command) = &restore {
-                output::next_command(self.out, RESTORE_LATER, command)?;
+            if let Some(command) = &later {
+                output::next_command(self.out, label, command)?;
             }
         }
         // A restore is no command to run now: it would undo the change before that has had its effect.
-        let next = restore.map_or(NextStep::NOTHING, |it| {
-            NextStep::outside(None, format!("{RESTORE_LATER} {it}"))
+        let next = later.map_or(NextStep::NOTHING, |it| {
+            NextStep::outside(None, format!("{label} {it}"))
         });
         self.end((hash, made), &done, &next)
     }

@@ -291,9 +291,9 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         }
         Command::Watch(args) => command::watch(&plain()?, args, global.record.as_deref(), out),
         Command::Replay(args) => command::replay(args, global, out),
-        Command::Retention(args) => command::retention(&plain()?, args, out),
+        Command::Retention { args, keep } => command::retention(&plain()?, args, *keep, out),
         Command::DeleteRecords(args) => command::delete_records(&plain()?, args, out),
-        Command::Quota(args) => command::quota(&plain()?, args, out),
+        Command::Quota { args, keep } => command::quota(&plain()?, args, *keep, out),
         Command::Move(args) => command::move_replica(&plain()?, args, out),
         Command::Balance(args) => command::balance(&plain()?, args, out),
         Command::Transactions(args) => command::transactions(&plain()?, args, out),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::inspect::{Message, spawn_event};
-use super::live::{one_line, with_cluster};
+use super::live::{kept_changes, one_line, with_cluster};
 use crate::app::state::forms::ClusterReview;
 use crate::app::{AppEvent, Event};
 use crate::engine::Confirmed;
@@ -66,7 +66,7 @@ pub(super) fn apply_cluster(
     hash: String,
     messages: &UnboundedSender<Message>,
 ) {
-    let context = Arc::clone(context);
+    let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let result = with_cluster(&context, candidate, async |live| {
             let made = find_plan(&context, &hash)?;
@@ -83,6 +83,7 @@ pub(super) fn apply_cluster(
                 .map(|it| format!("check :{}", it.command()));
             Ok(done.lines.into_iter().chain(next).collect())
         });
+        let _ = listener.send(Message::of(Event::InForce(kept_changes(&context))));
         let result = result.map_err(|error| one_line(&error));
         Event::LiveEnded { hash, result }
     });

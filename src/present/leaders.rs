@@ -9,7 +9,7 @@ use super::replicas::ids;
 use super::text::{offset, plural, sentence};
 use crate::plan::election::RankedReplica;
 use crate::plan::loss::{Cause, Count, GroupEffect, LossAccount};
-use crate::plan::{Class, ClusterAction, ClusterPlan, Election, Reassignment};
+use crate::plan::{Class, ClusterAction, ClusterPlan, ClusterRequest, Election, Reassignment};
 use crate::terms::{Offset, TopicPartition, shell};
 
 /// How many replicas that truncate get a note with their export command.
@@ -65,6 +65,7 @@ fn object(plan: &ClusterPlan) -> String {
             names_of(reassignments.iter().map(|it| &it.partition))
         }
         ClusterAction::ResetGroups { changes } => plural(changes.len() as u64, "commit", "commits"),
+        ClusterAction::Keep { plans, .. } => plural(plans.len() as u64, "change", "changes"),
     }
 }
 
@@ -82,6 +83,10 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
             None => format!("elect the best running replica of {object}"),
         },
         ClusterAction::CancelReassignments { .. } => format!("cancel the reassignment of {object}"),
+        ClusterAction::Keep { .. } => match &plan.request {
+            ClusterRequest::KeepConfigs(topic) => format!("keep {object} of topic {topic}"),
+            _ => "keep the quota".to_owned(),
+        },
         ClusterAction::ResetGroups { .. } => {
             format!("reset {object} of consumer groups that would skip new records")
         }
@@ -92,6 +97,7 @@ pub(crate) fn action_text(plan: &ClusterPlan) -> String {
 pub(crate) fn nothing_text(plan: &ClusterPlan) -> &'static str {
     match plan.action {
         ClusterAction::Elect { .. } => "There is nothing to elect: the partitions have leaders.",
+        ClusterAction::Keep { .. } => "There is nothing to keep: this host saved no such change.",
         ClusterAction::ResetGroups { .. } => {
             "There is nothing to reset: no commit is known to be beyond a cut."
         }
@@ -152,6 +158,10 @@ pub(crate) fn change_lines(plan: &ClusterPlan) -> Vec<PlanLine> {
             });
             changes.collect()
         }
+        ClusterAction::Keep { settings, .. } => settings
+            .iter()
+            .map(|it| row("Keeps", sentence(it)))
+            .collect(),
         ClusterAction::CancelReassignments { reassignments } => (reassignments.iter())
             .map(|it| {
                 row(
@@ -226,6 +236,7 @@ pub(crate) fn kafka_command(plan: &ClusterPlan, options: &str) -> String {
             "kafka-leader-election.sh {options} --election-type unclean --path-to-json-file FILE (after \
              kafka-reassign-partitions.sh has put the best replica first)"
         ),
+        ClusterAction::Keep { .. } => String::new(),
         ClusterAction::ResetGroups { .. } => format!(
             "kafka-consumer-groups.sh {options} --group GROUP --topic TOPIC:PARTITION --reset-offsets --to-offset N --execute"
         ),

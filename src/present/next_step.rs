@@ -46,8 +46,14 @@ impl NextStep {
     /// The code of the step that asks whether files that are not Kafka's are still needed.
     pub(crate) const OTHER_FILES: &str = "other_files";
 
+    /// The code of the step that waits until Kafka has moved or deleted segments.
+    pub(crate) const FREEING_SPACE: &str = "freeing_space";
+
     /// The code of the step that restarts a broker, because it has taken a log dir offline.
     pub(crate) const DIR_OFFLINE: &str = "dir_offline";
+
+    /// The code of the step that stops the producers and then starts the broker.
+    pub(crate) const STOP_PRODUCERS: &str = "stop_producers";
 
     pub(crate) const NOTHING: Self = Self {
         kind: StepKind::Nothing,

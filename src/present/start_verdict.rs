@@ -22,6 +22,8 @@ pub(crate) const BATCHES_UNREAD: &str = "batches_unread";
 pub(crate) const HALF_SPLIT: &str = "half_split";
 /// The rule that reports an interrupted job which only its own command can finish.
 pub(crate) const UNFINISHED_JOB: &str = "unfinished_job";
+/// The rule that reports a volume which the producers would soon fill.
+pub(crate) const REFILLS: &str = "refills";
 /// The rule name of the findings that come from reading the partitions.
 pub(crate) const LOG_RULE: &str = "log";
 
@@ -58,6 +60,7 @@ impl Assessment {
             .or_else(|| loss_reason(&loss))
             .or_else(|| unreadable_reason(&unchecked))
             .or_else(|| damage_reason(&damage))
+            .or_else(|| refill_reason(&warnings))
             .or_else(|| last_stop_reason(&warnings));
         let (reason, cause) = match main {
             Some((reason, cause)) => (reason, Some(cause)),
@@ -267,6 +270,15 @@ fn damage_reason<'a>(damage: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     let first = damage.first()?;
     let text = damage_text(&subject(first)?, first.finding.damage?, damage.len() - 1);
     Some((format!("{text}. Startup does not repair it"), first))
+}
+
+fn refill_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem)> {
+    let first = warnings.iter().find(|it| it.rule == REFILLS)?;
+    let text = first.finding.text.trim_end_matches('.');
+    Some((
+        format!("the volume of {} may soon be full. {text}", subject(first)?),
+        first,
+    ))
 }
 
 fn last_stop_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem)> {

@@ -107,7 +107,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
     help("undo", "[PLAN]", "Undo an applied plan"),
     help(
         "retention",
-        "[TOPIC] set KEY=VALUE..|reset KEY..|restore",
+        "[TOPIC] set KEY=VALUE..|reset KEY..|restore|keep",
         "Change a topic's config on the running cluster",
     ),
     help(
@@ -122,7 +122,7 @@ pub const COMMANDS: [CommandHelp; 50] = [
     ),
     help(
         "quota",
-        "RATE|none|restore [CLIENT]",
+        "RATE|none|restore|keep [CLIENT]",
         "Limit the producers with a quota",
     ),
     help("cordon", "DIR [lift]", "Keep new replicas off a log dir"),

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 
 use super::options::Arguments;
 use super::{log, log_dir};
-use crate::app::operation;
 use crate::app::state::State;
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Report, Rescue, RescueSubject};
+use crate::app::{live_actions, operation};
 use crate::plan::salvage::choices::{SalvageChoices, parse_transaction};
 use crate::plan::{AdminRequest, ClusterRequest, parse_partition};
 use crate::terms::Offset;
@@ -47,6 +47,9 @@ pub(crate) fn parse_task(line: &str, state: &State) -> Option<Result<Task, Strin
     let plain = || line.split_whitespace().map(str::to_owned).collect();
     let words: Vec<String> = shlex::split(line).unwrap_or_else(plain);
     let (command, words) = words.split_first()?;
+    if let Some(request) = live_actions::parse_keep(command, words, state) {
+        return Some(Ok(Task::Cluster(request)));
+    }
     let arguments = Arguments::parse(command, options_of(command)?, words);
     arguments
         .and_then(|it| task(command, it, state))

@@ -62,6 +62,22 @@ pub(super) fn see_full_volume() -> Next {
     )
 }
 
+/// Returns the step for the newest temporary change. Restoring a size limit would fill the volume again.
+pub(super) fn settle_setting(state: &State) -> Next {
+    let plan = state.shown().emergency_settings().last().map(|it| &it.plan);
+    let Some((plan, keep)) = plan.and_then(|it| Some((it, it.keep_request()?))) else {
+        return press('U', "to restore the old value.");
+    };
+    let keep = shell::join(keep.arguments());
+    if plan.limits_size() {
+        return format!("type :{keep} to keep this limit.").into();
+    }
+    press(
+        'U',
+        &format!("to restore it once its cause is gone, or type :{keep}"),
+    )
+}
+
 impl Next {
     /// Puts `words` before the step.
     pub(super) fn after(self, words: &str) -> Self {
@@ -86,10 +102,14 @@ impl Next {
 pub(super) fn advised(state: &State) -> Option<Next> {
     let advice = state.shown().logs.advice()?;
     Some(match (&advice.offer, &advice.step) {
-        (Some(Offer::Plan { action, .. }), _) if state.session.forbidden().is_some() => press(
-            'R',
-            &format!("to preview the plan to {action}. This session cannot apply it."),
-        ),
+        (Some(Offer::Plan { action, .. } | Offer::Admin { action, .. }), _)
+            if state.session.forbidden().is_some() =>
+        {
+            press(
+                'R',
+                &format!("to preview the plan to {action}. This session cannot apply it."),
+            )
+        }
         (Some(Offer::Version), _) => press(
             'R',
             "to enter the broker's Kafka version. The repair depends on it.",
@@ -102,6 +122,18 @@ pub(super) fn advised(state: &State) -> Option<Next> {
         (None, StepKind::Outside(text)) => service_step(state).unwrap_or_else(|| text.into()),
         (None, _) => return None,
     })
+}
+
+/// Returns the step for a volume that the broker serves. Where the check has no plan, the operator chooses from the list.
+pub(super) fn free_served_volume(state: &State) -> Next {
+    let logs = &state.shown().logs;
+    if logs.is_kafka_freeing_space() {
+        return "wait. Kafka is freeing space. F lists more ways.".into();
+    }
+    let has_plan = logs.advice().is_some_and(|it| it.offer.is_some());
+    advised(state)
+        .filter(|_| has_plan)
+        .unwrap_or_else(|| press('F', "to free space."))
 }
 
 /// Returns the check's step with its key, if it ends in a start or is a stop, and this session can run that.
@@ -121,6 +153,9 @@ fn service_step(state: &State) -> Option<Next> {
             "to stop the broker. Only a restart brings its offline log dir back.",
         )),
         _ if report.assessment.verdict == StartVerdict::DoNotStart => None,
+        NextStep::STOP_PRODUCERS => {
+            Some(press(START_KEY, "to start the broker.").after("stop the producers, then"))
+        }
         code => {
             let failure = report
                 .problems

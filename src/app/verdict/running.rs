@@ -1,6 +1,6 @@
 //! Gives the rules of a starting or running broker the dashboard's newest samples, and finds the key of their step.
 
-use super::next::{advised, open, see_full_volume};
+use super::next::{advised, free_served_volume, open, see_full_volume};
 use super::wording::dir_label;
 use super::{HostVerdict, Label, Next, press};
 use crate::app::action::PaneId;
@@ -8,11 +8,11 @@ use crate::app::state::forms::service::STOP_KEY;
 use crate::app::state::lifecycle::Phase;
 use crate::app::state::replicas::local_broker;
 use crate::app::state::{Boot, State, Subject, World};
-use crate::app::volume_pane::Projection;
+use crate::app::volume_pane::pressure;
 use crate::observe::CatchUp;
 use crate::observe::cluster::InSyncIn;
-use crate::plan::balance::exceeds_share;
-use crate::plan::volumes::{DirState, VolumeReport, VolumeRow};
+
+use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::health::cluster::{ClusterHealth, Membership};
 use crate::present::health::{
@@ -76,7 +76,7 @@ pub(super) fn verdict(state: &State) -> HostVerdict {
         Some(command) if health.label == Label::Healthy && !facts.is_remote => {
             format!("type :{command} to check what the lost records have affected.").into()
         }
-        _ => key_of(state, health.step, health.label),
+        _ => key_of(state, health.step),
     };
     let verdict = HostVerdict::new(health.label, health.reason, next).with_urgency(health.urgency);
     let is_unrecorded = state.setup.subject == Subject::Recording && verdict.is(Label::Checking);
@@ -105,7 +105,7 @@ fn facts(state: &State) -> HealthFacts<'_> {
     let asked_at = Timestamp(state.now.0 - ANSWER_MS);
     let is_lost = world.cluster.lost.is_some() && !world.logs.is_before_startup(asked_at);
     let volumes = world.volumes.iter().map(|it| &it.report);
-    let dirs = volumes.flat_map(|all| all.rows.iter().map(move |row| dir(state, all, row)));
+    let dirs = volumes.flat_map(|all| &all.rows).map(|row| dir(state, row));
     let settings = world.emergency_settings();
     let settings = settings.map(|it| (age(it.since, state.now), it.plan.description()));
     HealthFacts {
@@ -141,7 +141,7 @@ fn facts(state: &State) -> HealthFacts<'_> {
 }
 
 /// The preflight rules decide whether a volume is full. Until they have run, the measured space does.
-fn dir(state: &State, all: &VolumeReport, row: &VolumeRow) -> DirHealth {
+fn dir(state: &State, row: &VolumeRow) -> DirHealth {
     let (advice, path) = (state.shown().logs.advice(), &row.facts.dir);
     let full = advice.and_then(|it| it.full_dir.as_ref().filter(|it| it.path == *path));
     let is_full = full.is_some() || advice.is_none() && row.is_full();
@@ -150,18 +150,11 @@ fn dir(state: &State, all: &VolumeReport, row: &VolumeRow) -> DirHealth {
         name: dir_label(state.shown(), path),
         state: offline.map_or(row.state, |_| DirState::Offline),
         full_at: row.facts.space.filter(|_| is_full).map(|it| it.free),
-        full_in: Projection::of(state, row).map(|it| it.seconds),
-        relief: if is_full && advice.is_none() {
-            Some(HealthStep::FreeSpace)
-        } else if exceeds_share(all, path) {
-            Some(HealthStep::Balance)
-        } else {
-            (!is_full && row.foreign > Some(row.kafka())).then_some(HealthStep::OtherFiles)
-        },
+        pressure: pressure(state, row),
     }
 }
 
-fn key_of(state: &State, step: HealthStep, label: Label) -> Next {
+fn key_of(state: &State, step: HealthStep) -> Next {
     let partitions = |purpose| open(PaneId::Recovery, purpose, "select a partition for details.");
     let volumes = |purpose, then| open(PaneId::Volumes, purpose, then);
     match step {
@@ -190,27 +183,13 @@ fn key_of(state: &State, step: HealthStep, label: Label) -> Next {
         HealthStep::RecoverOffline(None) => {
             press('R', "to recover it offline.").after("stop the broker, then")
         }
-        HealthStep::Balance => volumes(
-            "and then b to move partitions to a log dir with more space.",
-            "press b to move partitions to a log dir with more space.",
-        ),
-        HealthStep::OtherFiles => volumes(
-            "to see what fills it. Most of the used space is not Kafka's.",
-            "press F to free space. Most of the used space is not Kafka's.",
-        ),
-        HealthStep::LowerRetention if label == Label::DiskFull => {
-            press('W', "to lower retention, or enlarge the volume.")
-        }
-        HealthStep::LowerRetention => {
-            press('W', "to lower retention, or press 4 to see what fills it.")
-                .in_pane(PaneId::Volumes, "press W to lower retention.")
-        }
+        HealthStep::FreeWhileServed => free_served_volume(state),
         HealthStep::FreeSpace => see_full_volume(),
         HealthStep::RepairDisk(_) => volumes(
             "to see the cause.",
             "repair or replace the disk, then restart the broker.",
         ),
-        HealthStep::RestoreSetting => press('U', "to restore the old value."),
+        HealthStep::RestoreSetting => super::next::settle_setting(state),
         HealthStep::SeeLosses => partitions("to see what was lost."),
         HealthStep::SeeDamage => partitions("for details."),
     }

@@ -66,11 +66,23 @@ pub(in crate::cli) enum Command {
         choices: CleanupChoiceArgs,
     },
     /// Show, change or restore a topic's retention
-    Retention(RetentionArgs),
+    Retention {
+        #[command(flatten)]
+        args: RetentionArgs,
+        /// Keep krescue's changes of the topic for good, and forget the old values
+        #[arg(long, conflicts_with_all = ["set", "reset", "restore", "wait_freed"])]
+        keep: bool,
+    },
     /// Delete a partition's records before an offset or a time
     DeleteRecords(DeleteRecordsArgs),
     /// Limit how fast producers can write
-    Quota(QuotaArgs),
+    Quota {
+        #[command(flatten)]
+        args: QuotaArgs,
+        /// Keep krescue's quota for good, and forget the old value
+        #[arg(long, group = "cap")]
+        keep: bool,
+    },
     /// Move a replica to another log dir of the same broker
     Move(MoveArgs),
     /// Even out the log dirs of a broker with the fewest moves

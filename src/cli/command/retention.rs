@@ -4,8 +4,9 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use super::jobs::report_unreadable;
-use crate::cli::admin_run::run_request;
+use crate::cli::admin_run::{KEEP_LIMIT, run_request};
 use crate::cli::args::RetentionArgs;
+use crate::cli::cluster_run::run_cluster_request;
 use crate::cli::freed_report::FreedReport;
 use crate::cli::output::{self, Align, Table};
 use crate::cli::report::{ConfigLine, JsonReport, Line};
@@ -17,6 +18,7 @@ use crate::ops::admin::workflow::krescue_command;
 use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::AdminRequest;
+use crate::plan::ClusterRequest;
 use crate::present::admin::report::{changed_values, readable_value, retention_summary};
 use crate::present::text::age;
 use crate::terms::{Timestamp, shell};
@@ -24,8 +26,13 @@ use crate::terms::{Timestamp, shell};
 pub(in crate::cli) fn retention(
     context: &Context,
     args: &RetentionArgs,
+    keep: bool,
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
+    if keep {
+        let request = ClusterRequest::KeepConfigs(args.topic.clone());
+        return run_cluster_request(context, &request, (&args.answers, args.json), out);
+    }
     let live = BlockingClient::new(context)?;
     if let Some(request) = change_request(args) {
         let exit = run_request(context, &live, &request, &args.answers, args.json, out)?.exit;
@@ -55,13 +62,15 @@ pub(in crate::cli) fn retention(
         writeln!(out, "No segments will be deleted because of this.")?;
     }
     if !args.json {
-        let arguments = format!(
-            "retention {} --restore --apply",
-            shell::quote(shell::name_argument(&args.topic))
-        );
-        let command = krescue_command(context, &arguments);
+        let (label, flag) = if changes.iter().all(|it| it.plan.limits_size()) {
+            (KEEP_LIMIT, "--keep")
+        } else {
+            ("To restore the previous config:", "--restore")
+        };
+        let topic = shell::quote(shell::name_argument(&args.topic));
+        let command = krescue_command(context, &format!("retention {topic} {flag} --apply"));
         writeln!(out)?;
-        output::next_command(out, "To restore the previous config:", command)?;
+        output::next_command(out, label, command)?;
     }
     Ok(Exit::Findings)
 }

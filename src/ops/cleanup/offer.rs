@@ -14,6 +14,7 @@ use crate::plan::preflight::SpaceNeed;
 use crate::plan::{Class, Verdict};
 #[cfg(feature = "tui")]
 use crate::present::account::cleanup_copies_text;
+use crate::present::cleanup::lasting::lasts_sentence;
 #[cfg(feature = "tui")]
 use crate::present::cleanup::offer::CleanupCandidates;
 use crate::present::cleanup::offer::{FreeOffer, KeptLeftover, ranked_lines};
@@ -39,6 +40,8 @@ impl CleanupInspection {
         };
         let mut notes = self.warnings.clone();
         notes.extend(made.groups.gaps());
+        let (inflow, gain) = (&self.others.inflow, self.selection.gain);
+        notes.extend(lasts_sentence(inflow, gain).filter(|_| inflow.wanted() > 0));
         if inspection.presence != Presence::Down && !spec.beside_broker {
             notes.push(running_broker_text(dir, target, &planning_options(context)));
         }

@@ -1,6 +1,6 @@
 //! Chooses the next step after a sample of replicas.
 
-use crate::client::Client;
+use crate::client::{Client, OffsetSpec};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
 use crate::ops::admin::freed::FreedWatch;
@@ -8,6 +8,7 @@ use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
 use crate::ops::leaders::route::Route;
 use crate::ops::{Context, leaders};
+use crate::plan::AdminRequest;
 use crate::plan::DeletionTimes;
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
@@ -21,6 +22,8 @@ pub(crate) const HIDDEN_TOPICS: &str = "hidden_topics";
 const TEMPORARY_CHANGE: &str = "temporary_change";
 /// A temporary change may be what keeps a volume from filling, so it stays while one is fuller than this.
 const MAX_USED_PERCENT: u64 = 80;
+/// Producers that have been silent for this many ms have stopped. A quota silences them for a shorter time.
+const QUIET_MS: i64 = 300_000;
 
 /// Returns the step for the worst problem in `report`. Without one, it is about a temporary change that is in effect.
 pub(crate) async fn after_sample(
@@ -28,7 +31,7 @@ pub(crate) async fn after_sample(
     report: &ReplicaReport,
     scope: &ReplicaScope,
 ) -> NextStep {
-    let (context, client) = (route.context, route.client);
+    let context = route.context;
     let is_whole = scope.broker.is_none() && scope.topics.is_empty();
     if let Some(text) = report.new_id_text().filter(|_| is_whole) {
         return NextStep::outside(Some("broker_id_changed"), text);
@@ -43,7 +46,7 @@ pub(crate) async fn after_sample(
     if !is_whole {
         return NextStep::NOTHING;
     }
-    let restored = for_temporary_change(context, client, report).await;
+    let restored = for_temporary_change(route, report).await;
     restored.unwrap_or(NextStep::NOTHING)
 }
 
@@ -153,19 +156,28 @@ fn code_of(cause: &Cause) -> Option<&'static str> {
 }
 
 /// Returns the step about the newest temporary change of this cluster, if there is one.
-async fn for_temporary_change(
-    context: &Context,
-    client: &Client,
-    report: &ReplicaReport,
-) -> Option<NextStep> {
-    let store = LiveStore::new(&context.settings.state_dir.as_ref()?.value);
-    let changes = store.active_changes().into_iter().rev();
-    let changes = changes.filter(|it| !it.plan.only_keeps_more());
-    let mut ours = changes.filter(|it| it.plan.cluster_id == report.sample.metadata.cluster_id);
-    let (request, change) = ours.find_map(|it| Some((it.plan.restore_request()?, it)))?;
+async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Option<NextStep> {
+    let (context, client) = (route.context, route.client);
+    let mut ours = LiveStore::new(&context.settings.state_dir.as_ref()?.value).active_changes();
+    ours.retain(|it| {
+        !it.plan.only_keeps_more() && it.plan.cluster_id == report.sample.metadata.cluster_id
+    });
+    let change = ours
+        .iter()
+        .rfind(|it| it.plan.keep_request().is_some())?
+        .clone();
+    let (request, keep) = (change.plan.restore_request()?, change.plan.keep_request()?);
+    ours.retain(|it| it.plan.keep_request().as_ref() == Some(&keep));
+    if ours.iter().all(|it| it.plan.limits_size())
+        && let Some(step) = route.propose(&keep, TEMPORARY_CHANGE).await
+    {
+        return Some(step);
+    }
     let what = change.plan.description();
     let reason = if !has_free_space(report) {
         "Restore it once every volume is known to have free space"
+    } else if change.plan.limits_size() || is_written_to(client, report, &request).await {
+        "Restore it once the producers cannot fill a volume again"
     } else if !has_finished(client, change).await {
         "Restore it once Kafka has deleted the segments"
     } else if (trial(context, client, &request).await)
@@ -178,8 +190,36 @@ async fn for_temporary_change(
         "Its restore may delete records or be refused, so read that plan first"
     };
     let command = krescue_command(context, &request.command_text());
-    let text = format!("A temporary change is in effect: {what}. {reason}: {command}");
+    let text = format!(
+        "A temporary change is in effect: {what}. With --keep it stays for good. {reason}: {command}"
+    );
     Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
+}
+
+/// Checks whether a topic that `restore` would set free has recent records, or that is unknown.
+async fn is_written_to(client: &Client, report: &ReplicaReport, restore: &AdminRequest) -> bool {
+    let is_affected = |name: &str| match restore {
+        AdminRequest::Restore { topic } => name == topic,
+        _ => !name.starts_with("__"),
+    };
+    let since = report.sample.at.0.saturating_sub(QUIET_MS);
+    for id in report.sample.brokers.keys() {
+        let led = report
+            .rows
+            .iter()
+            .filter(|it| it.broker == *id && it.leader == Some(*id));
+        let led: Vec<_> = led.filter(|it| is_affected(&it.partition.topic)).collect();
+        let partitions: Vec<_> = led.iter().map(|it| it.partition.clone()).collect();
+        let found = client
+            .offsets(*id, OffsetSpec::Since(since), &partitions)
+            .await
+            .unwrap_or_default();
+        let is_quiet = |row: &&ReplicaRow| matches!(found.get(&row.partition), Some(Ok(first)) if first.is_none() || *first >= row.log_end);
+        if !led.iter().all(is_quiet) {
+            return true;
+        }
+    }
+    false
 }
 
 /// Checks whether every broker has reported every log dir as online and not nearly full.

@@ -3,7 +3,7 @@
 //! | Module | Job |
 //! |---|---|
 //! | `logs` | Asks replicas for their offsets and epochs |
-//! | `elect`, `reassignments`, `reset` | Plan and apply one change each |
+//! | `elect`, `keep`, `reassignments`, `reset` | Plan and apply one change each |
 //! | `losses` | Makes the loss account of an election |
 //! | `route` | Stores, checks and audits those plans, for both front ends |
 //! | `groups`, `cuts` | Find the commits that are beyond a cut |
@@ -12,6 +12,7 @@
 mod cuts;
 mod elect;
 pub(crate) mod groups;
+mod keep;
 mod logs;
 mod losses;
 pub(crate) mod next_step;

@@ -1,6 +1,6 @@
 //! The route of a [`ClusterRequest`]: plan, store, gate, apply and audit.
 
-use super::{elect, reassignments, reset};
+use super::{elect, keep, reassignments, reset};
 use crate::client::{Client, ClusterMetadata};
 use crate::engine::{AuditAction, ClusterStore, Confirmed, audit_change};
 use crate::ops::admin::account::AdminPlan;
@@ -44,6 +44,9 @@ impl Route<'_> {
         let planned = match request {
             ClusterRequest::Elect(named) | ClusterRequest::ElectBroker(_, named) => {
                 elect::plan(self, &metadata, named, request.chosen_broker()).await?
+            }
+            ClusterRequest::KeepConfigs(_) | ClusterRequest::KeepQuota(_) => {
+                keep::plan(self.context, &metadata, request)?
             }
             ClusterRequest::ResetGroups(named) => reset::plan(self, named).await?,
             ClusterRequest::CancelReassignments(named) => {
@@ -117,6 +120,7 @@ impl Route<'_> {
             ClusterAction::ResetGroups { changes } => {
                 Ok(reset::apply(self.client, (&store, cluster), changes).await)
             }
+            ClusterAction::Keep { plans, .. } => keep::apply(state_dir, plans),
             ClusterAction::CancelReassignments { reassignments } => {
                 reassignments::cancel(self.client, reassignments).await
             }
@@ -197,6 +201,9 @@ impl Change for ClusterPlan {
         if route.plan(&request).await?.plan.action == plan.action {
             return Ok(());
         }
-        Err(gate.stale("the state of the replicas"))
+        Err(gate.stale(match plan.action {
+            ClusterAction::Keep { .. } => "the list of temporary changes",
+            _ => "the state of the replicas",
+        }))
     }
 }

@@ -4,11 +4,13 @@ use std::path::{Path, PathBuf};
 
 use super::{Advisor, Proposal};
 use crate::disk::Volume;
+use crate::engine::StoredPlan;
 use crate::log::FindingCode;
 use crate::ops::ErrorCode;
 use crate::ops::cleanup::{CleanupInspection, headroom};
 use crate::ops::offline::gate::Refusal;
 use crate::ops::offline::request::Request;
+use crate::ops::offline::resume_command;
 use crate::ops::offline::{location_options, repeated_options};
 use crate::ops::service::hold_line;
 use crate::plan::RecoveryPlan;
@@ -35,6 +37,15 @@ impl Advisor<'_> {
 
     /// Returns the step that frees `needed` bytes on the volume of `dir`, and room for new records unless `more` is 0.
     pub(crate) fn least_loss(&mut self, dir: &Path, needed: u64, more: u64) -> Proposal {
+        if let Some(state_dir) = &self.context.settings.state_dir
+            && let Some(stored) = StoredPlan::stalled(&state_dir.value, &[dir.to_owned()])
+        {
+            let text = format!(
+                "The last cleanup freed no space. Remove the snapshots or other links of its files, or close them. Then resume it: {}",
+                resume_command(&self.context, &stored.plan, &stored.hash)
+            );
+            return NextStep::outside(Some(&code_name(FindingCode::NoSpace)), text).into();
+        }
         let is_running = self.inspection.presence.is_running();
         let listed = (&request(dir, CleanupAsk::Free(0)), &Choices::default());
         let read = match CleanupInspection::read(&self.context, self.inspection, listed, is_running)

@@ -18,6 +18,10 @@ pub(crate) enum ClusterRequest {
     ElectBroker(i32, Vec<TopicPartition>),
     ResetGroups(Vec<String>),
     CancelReassignments(Vec<TopicPartition>),
+    /// Keeps the temporary changes of this topic.
+    KeepConfigs(String),
+    /// Keeps the temporary quota of this client, or the default one.
+    KeepQuota(Option<String>),
 }
 
 impl ClusterRequest {
@@ -53,6 +57,16 @@ impl ClusterRequest {
                 let groups = groups.iter().flat_map(|it| shell::option("--group", it));
                 ("groups", groups.chain(["--reset".to_owned()]).collect())
             }
+            Self::KeepConfigs(topic) => (
+                "retention",
+                vec![shell::name_argument(topic), "--keep".to_owned()],
+            ),
+            Self::KeepQuota(client) => {
+                let client = client
+                    .iter()
+                    .flat_map(|id| shell::option("--client-id", id));
+                ("quota", client.chain(["--keep".to_owned()]).collect())
+            }
             Self::CancelReassignments(partitions) => {
                 let option = |it| shell::option("--cancel-reassignment", it);
                 ("replicas", partitions.iter().flat_map(option).collect())
@@ -85,6 +99,12 @@ pub(crate) enum ClusterAction {
     },
     CancelReassignments {
         reassignments: Vec<Reassignment>,
+    },
+    Keep {
+        /// The hashes of the plans that made the changes, oldest first.
+        plans: Vec<String>,
+        /// What each of them changed.
+        settings: Vec<String>,
     },
 }
 
@@ -139,6 +159,7 @@ impl ClusterPlan {
             ClusterAction::Elect { elections, orders } => elections.is_empty() && orders.is_empty(),
             ClusterAction::ResetGroups { changes } => changes.is_empty(),
             ClusterAction::CancelReassignments { reassignments } => reassignments.is_empty(),
+            ClusterAction::Keep { plans, .. } => plans.is_empty(),
         }
     }
 }

@@ -1,11 +1,34 @@
 //! Tells the changes that an operator must restore from those that may stay.
 
-use super::{KeyChange, LiveAction, LivePlan};
+use super::{ClusterRequest, KeyChange, LiveAction, LivePlan};
 
 impl LivePlan {
     /// Checks whether the plan only makes Kafka keep records longer. Restoring the old values would delete them.
     pub(crate) fn only_keeps_more(&self) -> bool {
         matches!(&self.act, LiveAction::TopicConfigs { changes, .. } if changes.iter().all(raises_limit))
+    }
+
+    /// Checks whether the plan limits a topic by size and by no time. That is a lasting fix for a full volume.
+    pub(crate) fn limits_size(&self) -> bool {
+        let is_limit = |it: &KeyChange| {
+            matches!(it.key.as_str(), "retention.bytes" | "local.retention.bytes")
+                && it.value.iter().any(|it| it.parse::<u64>().is_ok())
+        };
+        matches!(&self.act, LiveAction::TopicConfigs { changes, .. }
+            if changes.iter().any(is_limit) && changes.iter().all(|it| is_limit(it) || it.key == "segment.bytes"))
+    }
+
+    /// Returns the request that makes this change permanent.
+    pub(crate) fn keep_request(&self) -> Option<ClusterRequest> {
+        match &self.act {
+            LiveAction::TopicConfigs { topic, .. } => {
+                Some(ClusterRequest::KeepConfigs(topic.clone()))
+            }
+            LiveAction::ProducerQuota { client_id, .. } => {
+                Some(ClusterRequest::KeepQuota(client_id.clone()))
+            }
+            _ => None,
+        }
     }
 
     /// Checks whether the plan is known to be for another cluster than `cluster_id`.

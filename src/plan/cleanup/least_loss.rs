@@ -10,7 +10,6 @@ use super::{
     CleanupChoice, CleanupPlan, DeletionCost, FreeableLog, GroupCommits, MoveDestination,
     StaleFiles, StaleProof,
 };
-use crate::format::other_file::OtherFileKind;
 use crate::log::UsageKind;
 use crate::terms::{Offset, Timestamp, TopicPartition};
 
@@ -34,6 +33,8 @@ pub(crate) struct Choices {
     pub(crate) is_lossless: bool,
     /// The rows that are selected whatever the amount is.
     pub(crate) rows: Vec<RowName>,
+    /// The only topic whose valid records are selected for the amount.
+    pub(crate) topic: Option<String>,
 }
 
 impl Choices {
@@ -42,7 +43,7 @@ impl Choices {
         Self {
             also: Also::ALL.into(),
             is_lossless,
-            rows: Vec::new(),
+            ..Self::default()
         }
     }
 }
@@ -85,15 +86,6 @@ impl Selection {
     pub(crate) fn is_empty(&self) -> bool {
         self.plan.choices.is_empty() && self.marked().next().is_none()
     }
-}
-
-/// What krescue proposes for a volume that lacks space.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Proposal {
-    pub(crate) target: u64,
-    pub(crate) choices: Choices,
-    /// The files to ask the operator about before any valid record is deleted, largest first.
-    pub(crate) files: Vec<Way>,
 }
 
 /// How much deleting a segment of valid records loses, in ascending order.
@@ -177,50 +169,9 @@ impl Candidates<'_> {
         ways(&mut selector, Also::Moves);
         ways(&mut selector, Also::Replicas);
         if !choices.is_lossless {
-            selector.fill_with_records();
+            selector.fill_with_records(choices.topic.as_deref());
         }
         selector.finish()
-    }
-
-    /// Returns the way to gain `needed` bytes that loses the least, with the `allowed` kinds. It gains `more` bytes as far
-    /// as that loses nothing.
-    pub(crate) fn propose(&self, needed: u64, more: u64, allowed: &Choices) -> Proposal {
-        let select = |target, choices: &Choices| self.select(target, choices, &Marks::default());
-        let mut choices = Choices {
-            is_lossless: true,
-            ..allowed.clone()
-        };
-        let lossless = select(needed, &choices);
-        let missing = lossless.plan.missing;
-        // No backup or replica is given up only for the space that is not needed.
-        choices.also = lossless.also();
-        let (mut target, mut files) = (needed, Vec::new());
-        if missing == 0 {
-            let wanted = needed.saturating_add(more);
-            target = select(wanted, &choices).gain.min(wanted);
-        } else if !lossless.marked().any(Way::is_move) {
-            // Moves come first in a plan of their own, so that the deletion of the rest can have a backup.
-            files.extend(
-                self.others
-                    .ways
-                    .iter()
-                    .filter(|it| it.also().is_none())
-                    .cloned(),
-            );
-            // A file of an unknown kind may be needed. It is worth a question only if it spares all records.
-            if files.iter().map(Way::gain).sum::<u64>() < missing {
-                let unknown = OtherFileKind::Unknown;
-                files.retain(
-                    |it| !matches!(it.action, WayAction::Files { kind, .. } if kind == unknown),
-                );
-            }
-            choices.is_lossless = !files.is_empty();
-        }
-        Proposal {
-            target,
-            choices,
-            files,
-        }
     }
 }
 
@@ -417,12 +368,15 @@ impl<'a> Selector<'a> {
 
     /// Takes segments of valid records one at a time, by risk and then by age. Only a prefix of a log can be deleted, so
     /// a segment ranks by the newest timestamp in it or before it.
-    fn fill_with_records(&mut self) {
+    fn fill_with_records(&mut self, topic: Option<&str>) {
         if self.is_done() {
             return;
         }
         let mut order = Vec::new();
         for (at, log) in self.all.logs.iter().enumerate() {
+            if topic.is_some_and(|it| it != log.topic_partition.topic) {
+                continue;
+            }
             let mut newest = Timestamp(i64::MIN);
             for (index, segment) in log.segments.iter().enumerate() {
                 newest = newest.max(segment.largest_timestamp);
@@ -493,7 +447,9 @@ impl<'a> Selector<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::other_file::OtherFileKind;
     use crate::plan::cleanup::FreeableSegment;
+    use crate::plan::cleanup::inflow::{Flood, Inflow};
 
     fn partition(topic: &str) -> TopicPartition {
         TopicPartition::new(topic, 0)
@@ -666,6 +622,31 @@ mod tests {
             _ => "",
         });
         assert_eq!(to.collect::<Vec<_>>(), ["/d3", "/d2", "/d3"]);
+    }
+
+    #[test]
+    fn a_flood_gives_up_its_own_records_even_if_that_is_not_enough() {
+        let mut volume = Volume {
+            logs: vec![log("orders", 0, 0), log("bulk", 50, 0)],
+            ..Volume::default()
+        };
+        volume.others.inflow = Inflow {
+            total: 100,
+            bytes_per_second: 1,
+            flood: Some(Flood {
+                topic: "bulk".to_owned(),
+                bytes: 30,
+                partitions: 1,
+                is_growing: true,
+            }),
+            ..Inflow::default()
+        };
+        for (needed, more, rows) in [(5, 5, "bulk-0:2"), (50, 5, "bulk-0:3"), (5, 0, "bulk-0:1")] {
+            let it = volume
+                .candidates()
+                .propose(needed, more, &Choices::all(true));
+            assert_eq!(volume.select(it.target, &it.choices), rows);
+        }
     }
 
     #[test]

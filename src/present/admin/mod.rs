@@ -339,10 +339,13 @@ pub(crate) fn result_lines(
 
 /// Returns the reminder of a temporary change that is still in effect.
 pub fn reminder(plan: &LivePlan, since: Timestamp, now: Timestamp) -> String {
+    let (verb, arguments) = match plan.keep_request().filter(|_| plan.limits_size()) {
+        Some(keep) => ("keep it", shell::join(keep.arguments())),
+        None => ("restore", restore_arguments(plan)),
+    };
     format!(
-        "Temporary change, set {}: {}. To restore: krescue {} --apply",
+        "Temporary change, set {}: {}. To {verb}: krescue {arguments} --apply",
         age(since, now),
         plan.description(),
-        restore_arguments(plan)
     )
 }

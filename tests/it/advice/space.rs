@@ -168,3 +168,58 @@ fn a_full_log_dir_that_is_online_is_not_changed() {
     assert_eq!(broker.step(&status), None);
     assert_eq!(status["next_code"], "no_space");
 }
+
+/// Returns a full broker on which topic `plain` has grown by 19 MiB in its last minute.
+fn flooded() -> Broker {
+    let broker = Broker::sole_on_one_volume();
+    let segment = |base: i64| broker.partition("plain-0").join(format!("{base:020}.log"));
+    let end = fs::metadata(segment(130)).unwrap().modified().unwrap();
+    // These segments are flushed, so no startup reads them.
+    for (base, age) in [(0, 40), (47, 30), (77, 20), (95, 10)] {
+        let (path, modified) = (segment(base), end - std::time::Duration::from_secs(age));
+        fs::write(&path, fs::read(&path).unwrap().repeat(330)).unwrap();
+        fs::File::open(&path)
+            .unwrap()
+            .set_modified(modified)
+            .unwrap();
+    }
+    broker.fill_volume(0);
+    broker
+}
+
+#[test]
+fn a_flood_loses_only_its_own_records_and_its_producers_are_stopped_before_the_start() {
+    if !inside() {
+        return;
+    }
+    let broker = flooded();
+    let verdict = broker.verdict();
+    assert!(
+        broker
+            .step(&verdict)
+            .unwrap()
+            .contains("--from-topic plain"),
+        "{verdict}"
+    );
+    assert!(verdict["next_text"].as_str().unwrap().contains("lasts"));
+    let words = super::broker::next_command(&verdict).unwrap();
+    let misspelled: Vec<_> = words
+        .iter()
+        .map(|it| it.replace("plain", "plian"))
+        .collect();
+    broker.run_exactly(&misspelled, "").exits(2);
+    let applied = broker.follow(&verdict);
+    let lost = losses(&applied)
+        .iter()
+        .filter(|it| it["cause"] == "plan" && it["state"] != "expired");
+    let lost: Vec<_> = lost.map(|it| it["partition"].as_str().unwrap()).collect();
+    assert!(
+        !lost.is_empty() && lost.iter().all(|it| it.starts_with("plain-")),
+        "{lost:?}"
+    );
+    let stat = nix::sys::statvfs::statvfs(&broker.path("data1")).unwrap();
+    assert!(stat.blocks_free() * 4 >= stat.blocks());
+    let verdict = broker.verdict();
+    assert_eq!(verdict["verdict"], "start_with_care", "{verdict}");
+    assert_eq!(verdict["next_code"], "stop_producers", "{verdict}");
+}

@@ -124,6 +124,45 @@ fn a_temporary_change_stays_while_it_may_be_needed() {
 }
 
 #[test]
+fn a_quota_is_not_lifted_while_producers_write() {
+    let cluster = healthy(500_000);
+    cluster.run(LIMIT).exits(0);
+    cluster.script().first_since = Some(100);
+    assert_outside(&replicas(&cluster, 0), "temporary_change");
+}
+
+#[test]
+fn a_kept_change_stays_in_effect_and_is_no_unfinished_work() {
+    let cluster = healthy(500_000);
+    let run = |line: &str| cluster.run(&format!("--state-dir kept {line}"));
+    let unfinished = || {
+        run("status --json").lines()[0]["in_force"]
+            .as_array()
+            .unwrap()
+            .len()
+    };
+    cluster.run(LIMIT).exits(0);
+    run("retention t --set retention.ms=1h --apply --yes-to-all").exits(0);
+    run("retention other --keep --apply --yes-to-all").exits(0);
+    run("quota --client-id other --keep --apply --yes-to-all").exits(0);
+    for (command, before) in [("quota", 2), ("retention t", 1)] {
+        run(&format!("{command} --keep --restore")).exits(2);
+        run(&format!(
+            "--read-only {command} --keep --apply --yes-to-all"
+        ))
+        .exits(4);
+        let plan = run(&format!("{command} --keep --json")).exits(3).summary();
+        assert_eq!(unfinished(), before);
+        follow(&cluster, &plan).exits(0);
+        assert_eq!(unfinished(), before - 1);
+        run(&format!("{command} --restore")).exits(4);
+    }
+    assert_eq!(cluster.script().changes.len(), 2);
+    assert_eq!(replicas(&cluster, 0).get("next_text"), Some(&Value::Null));
+    assert!(run("audit --json").out.contains("keep the quota"));
+}
+
+#[test]
 fn a_sole_replica_is_not_sent_to_another_broker() {
     let cluster = Scripted::start();
     let mut script = cluster.script();

@@ -50,6 +50,22 @@ fn the_replicas_pane_elects_the_selected_partition() {
 }
 
 #[test]
+fn a_quota_is_kept_without_another_change() {
+    let cluster = Scripted::start();
+    let mut terminal = open(&cluster);
+    terminal.see("Next: ");
+    terminal.type_keys(":quota 1MiB\r");
+    terminal.see("w Enable changes");
+    confirm(&mut terminal);
+    terminal.see("enforce the quota");
+    terminal.type_keys(":quota --keep --apply\r");
+    terminal.see("Keep the quota");
+    confirm(&mut terminal);
+    terminal.see("change is kept");
+    assert_eq!(cluster.script().changes.len(), 1);
+}
+
+#[test]
 fn only_the_named_group_is_reset() {
     let cluster = with_groups(100);
     cluster.script().commits.push(("audit", 300));

@@ -1,0 +1,76 @@
+//! The steps against producers that fill a volume: a quota buys time, and a size limit lasts.
+
+use super::facts::topic_values;
+use super::next_step::{step, trial};
+use crate::client::Client;
+use crate::ops::Context;
+use crate::plan::AdminRequest;
+use crate::plan::cleanup::Inflow;
+use crate::present::next_step::NextStep;
+use crate::present::text::bytes;
+
+const SLOW_PRODUCERS: &str = "slow_producers";
+const LIMIT_TOPIC: &str = "limit_topic";
+const RETENTION_BYTES: &str = "retention.bytes";
+
+/// Checks whether a quota that is low enough is in effect.
+pub(crate) async fn is_slowed(client: &Client, inflow: &Inflow) -> bool {
+    matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_slowed_by(quota))
+}
+
+/// Returns the step that sets a quota, unless one is in effect or the gate refuses it.
+pub(crate) async fn slow_producers(
+    context: &Context,
+    client: &Client,
+    inflow: &Inflow,
+) -> Option<(NextStep, AdminRequest)> {
+    if is_slowed(client, inflow).await {
+        return None;
+    }
+    let request = inflow.quota();
+    trial(context, client, &request).await?;
+    let action = format!(
+        "slow every producer to {}/s, so that freed space lasts",
+        bytes(inflow.quota_rate())
+    );
+    Some((
+        step(context, &action, &request.arguments(), Some(SLOW_PRODUCERS)),
+        request,
+    ))
+}
+
+/// Returns the step that limits the size of the flooding topic, unless it has such a limit or Kafka would ignore one.
+pub(crate) async fn limit_topic(
+    context: &Context,
+    client: &Client,
+    inflow: &Inflow,
+) -> Option<(NextStep, AdminRequest)> {
+    let topic = inflow.topic()?;
+    let values = topic_values(client, topic).await.ok()?;
+    let value = |key: &str| values.get(key)?.value.as_deref();
+    let number = |key: &str| value(key)?.parse::<u64>().ok();
+    let limit = inflow.retention_bytes(number("segment.bytes")?)?;
+    // The margin keeps the growth of the other topics from asking for a new limit at once.
+    let is_limited =
+        number(RETENTION_BYTES).is_some_and(|it| it <= limit.saturating_add(limit / 8));
+    // The limit of a tiered topic would delete its remote segments too.
+    let is_plain =
+        value("cleanup.policy") == Some("delete") && value("remote.storage.enable") != Some("true");
+    if is_limited || !is_plain {
+        return None;
+    }
+    let request = AdminRequest::Configs {
+        topic: topic.to_owned(),
+        set: vec![(RETENTION_BYTES.to_owned(), limit.to_string())],
+        reset: Vec::new(),
+    };
+    trial(context, client, &request).await?;
+    let action = format!(
+        "limit each partition of {topic} to {}, beyond which Kafka deletes its oldest records",
+        bytes(limit)
+    );
+    Some((
+        step(context, &action, &request.arguments(), Some(LIMIT_TOPIC)),
+        request,
+    ))
+}

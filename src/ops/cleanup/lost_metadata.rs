@@ -1,0 +1,140 @@
+//! Decides whose records a cleanup may delete when this host's metadata does not know their topic.
+//!
+//! Kafka 4 can empty its metadata log on a full volume, and the repair of that log needs free space. A topic is then
+//! offered if the controllers or a backup know it, or if the operator names it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use super::deletable::{Deletable, deletable_logs};
+use crate::ops::broker::Inspection;
+use crate::ops::retention::HostLogs;
+use crate::ops::retention::extent::Extent;
+use crate::ops::retention::host_logs::ask_and_read;
+use crate::ops::{Context, OpError};
+use crate::plan::cleanup::freeable;
+use crate::plan::retention::{PolicyEvidence, RetainedLog, WhatIf, plan_retention};
+use crate::present::cleanup::request::CleanupAsk;
+
+/// The question which segments can be deleted.
+pub(super) struct SegmentQuery<'a> {
+    pub(super) ask: &'a CleanupAsk,
+    /// The topic of `--from-topic`.
+    pub(super) topic: Option<&'a str>,
+    /// The log dirs on the volume to be freed.
+    pub(super) on: &'a [PathBuf],
+    /// Whether batches may be read.
+    pub(super) may_read: bool,
+}
+
+impl SegmentQuery<'_> {
+    /// Reads the partitions with the best settings that can be found, and selects their deletable segments.
+    pub(super) fn answer(
+        &self,
+        context: &Context,
+        own: &Inspection,
+    ) -> Result<(HostLogs, Deletable), OpError> {
+        let substitute = own.with_substitute_settings(context);
+        let inspection = substitute.as_ref().unwrap_or(own);
+        let (shortened, limits) = match self.ask {
+            CleanupAsk::Shorten(it) => (it.names.as_slice(), it.limits),
+            _ => (&[][..], WhatIf::default()),
+        };
+        let mut read = ask_and_read(
+            context,
+            inspection,
+            None,
+            Extent::Cleanup(shortened, limits),
+        )?;
+        let is_here = |topic: &str| {
+            read.host
+                .logs
+                .iter()
+                .any(|it| it.facts.topic_partition.topic == topic)
+        };
+        if let Some(topic) = self.topic.filter(|it| !is_here(it)) {
+            return Err(
+                OpError::usage(format!("this broker has no partition of topic {topic}"))
+                    .hint("krescue segments lists its topics."),
+            );
+        }
+        let mut unnamed = self.unknown_topics(context, inspection, &read.host.logs);
+        let shortened = shortened.iter().filter(|_| !limits.is_empty());
+        let names = shortened
+            .map(|it| it.trim_end_matches(':'))
+            .chain(self.topic);
+        let named: BTreeSet<&str> = names.filter(|it| unnamed.remove(*it).is_some()).collect();
+        let mut notes = BTreeSet::new();
+        for RetainedLog { facts, limits, .. } in &mut read.host.logs {
+            let topic = facts.topic_partition.topic.as_str();
+            if named.contains(topic) && limits.evidence.policy != PolicyEvidence::Known {
+                limits.evidence.policy = PolicyEvidence::NeverCompacted;
+                notes.insert(format!(
+                    "The cleanup.policy of {topic} is unknown. If it is compact, this plan can delete the only value of a key."
+                ));
+            }
+        }
+        let mut deletable =
+            deletable_logs(context, inspection, self.ask, self.on, &read, self.may_read)?;
+        let image = substitute
+            .as_ref()
+            .and_then(|it| it.topics.image.as_deref());
+        let image = image.filter(|_| !matches!(self.ask, CleanupAsk::PastRetention(_)));
+        for log in &mut deletable.logs {
+            let topic = log.topic_partition.topic.as_str();
+            if named.contains(topic) || image.is_some_and(|it| it.topic(topic).is_some()) {
+                // Where the other replicas are unknown, the planner offers only this many segments.
+                log.presumed_past = log.segments.len();
+            }
+        }
+        notes.extend(substitute.iter().map(|it| {
+            format!(
+                "This host's metadata log is incomplete, so the topic settings are from {}.",
+                it.topics.source
+            )
+        }));
+        if !unnamed.is_empty() && named.is_empty() && matches!(self.ask, CleanupAsk::Free(_)) {
+            notes.insert("To delete records of a topic that no metadata describes, name it with --from-topic TOPIC.".to_owned());
+        }
+        deletable.notes.extend(notes);
+        deletable.unnamed = unnamed;
+        Ok((read, deletable))
+    }
+
+    /// Returns the topics that only the operator can choose, with the bytes that each would free.
+    fn unknown_topics(
+        &self,
+        context: &Context,
+        inspection: &Inspection,
+        logs: &[RetainedLog],
+    ) -> BTreeMap<String, u64> {
+        let (topics, replicas) = (&inspection.topics, inspection.replicas());
+        let (mut found, mut protected) = (BTreeMap::<String, u64>::new(), BTreeSet::new());
+        for RetainedLog { facts, limits, .. } in logs {
+            let topic = &facts.topic_partition.topic;
+            let has_no_policy = limits.evidence.policy == PolicyEvidence::Unknown;
+            // A name overrules neither a sign of compaction nor a mistake in the settings.
+            let has_settings = || {
+                topics.named.contains_key(topic)
+                    || topics
+                        .image
+                        .as_ref()
+                        .is_some_and(|it| it.topic(topic).is_some())
+            };
+            if has_no_policy
+                && (facts.cleaner_offset.is_some() || topics.damage.is_none() || has_settings())
+            {
+                protected.insert(topic);
+            } else if self.on.contains(&facts.log_dir)
+                && (has_no_policy || replicas(&facts.topic_partition).is_none())
+                && let Some(log) =
+                    freeable(facts, limits, &plan_retention(facts, limits, context.now))
+            {
+                *found.entry(topic.clone()).or_default() +=
+                    log.segments.iter().map(|it| it.freed).sum::<u64>();
+            }
+        }
+        found.retain(|topic, _| !protected.contains(topic));
+        found
+    }
+}

@@ -1,0 +1,189 @@
+//! Turns the growth of a volume into decisions: how much to free, from which topic, and how long that lasts.
+
+use crate::plan::volumes::{Cause, Pressure};
+use crate::plan::{AdminRequest, QuotaLimit};
+
+/// A cleanup makes room for this many seconds of growth.
+const GOAL_SECONDS: u64 = 3600;
+/// Room for fewer seconds than this leaves no time to remove the cause.
+const SHORT_SECONDS: u64 = 900;
+/// A size limit leaves one part in this many of the volume free.
+const RESERVE_DIVISOR: u64 = 4;
+/// Quotas and size limits are multiples of this.
+const KIB: u64 = 1024;
+
+/// What producers write to one volume. The default stands for a volume that is not known to grow.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub(crate) struct Inflow {
+    pub(crate) total: u64,
+    pub(crate) free: u64,
+    /// The bytes that a startup and its catch-up write before any new record.
+    pub(crate) startup: u64,
+    pub(crate) bytes_per_second: u64,
+    pub(crate) flood: Option<Flood>,
+}
+
+/// The topic that fills a volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Flood {
+    pub(crate) topic: String,
+    /// Its size on the volume.
+    pub(crate) bytes: u64,
+    /// The number of its partitions on the volume.
+    pub(crate) partitions: u64,
+    pub(crate) is_growing: bool,
+}
+
+impl Inflow {
+    pub(crate) fn of(pressure: &Pressure) -> Self {
+        let other = pressure
+            .shares
+            .iter()
+            .find(|it| it.cause == Cause::OtherFiles);
+        Self {
+            total: pressure.space.used().saturating_add(pressure.space.free),
+            free: pressure.space.free,
+            startup: 0,
+            bytes_per_second: pressure
+                .bytes_per_s
+                .saturating_sub(other.map_or(0, |it| it.bytes_per_s)),
+            flood: pressure.flood().map(|(topic, share)| Flood {
+                topic: topic.to_owned(),
+                bytes: share.bytes,
+                partitions: share.partitions,
+                is_growing: share.bytes_per_s > 0,
+            }),
+        }
+    }
+
+    /// Returns the bytes to free so that the volume has room for an hour.
+    pub(crate) fn wanted(&self) -> u64 {
+        let hour = self.bytes_per_second.saturating_mul(GOAL_SECONDS);
+        let room = hour.saturating_add(self.startup).min(self.total);
+        room.saturating_sub(self.free)
+    }
+
+    /// Returns how much to free if `most` is possible. If even that is short, the hour is one of slowed producers.
+    pub(crate) fn wanted_of(&self, most: u64) -> u64 {
+        let reserve = (self.total / RESERVE_DIVISOR).saturating_add(self.startup);
+        let limit = if self.is_short(most) {
+            reserve.saturating_sub(self.free)
+        } else {
+            most
+        };
+        self.wanted().min(most).min(limit)
+    }
+
+    /// Returns the seconds until the volume is full once it has gained `freed` bytes, or `None` if it does not grow.
+    pub(crate) fn lasts(&self, freed: u64) -> Option<u64> {
+        let room = self.free.saturating_add(freed).saturating_sub(self.startup);
+        room.checked_div(self.bytes_per_second)
+    }
+
+    /// Checks whether the producers must slow down, because `freed` bytes are soon used up.
+    pub(crate) fn is_short(&self, freed: u64) -> bool {
+        self.lasts(freed).is_some_and(|it| it < SHORT_SECONDS)
+    }
+
+    /// Returns the topic that floods the volume. While there is one, no step deletes records of another topic.
+    pub(crate) fn topic(&self) -> Option<&str> {
+        self.flood.as_ref().map(|it| it.topic.as_str())
+    }
+
+    /// Returns that topic if it was still being written to.
+    pub(crate) fn growing_topic(&self) -> Option<&str> {
+        self.topic()
+            .filter(|_| self.flood.iter().any(|it| it.is_growing))
+    }
+
+    /// Returns the rate at which one client needs an hour for the reserve, or for the free space if that is more.
+    pub(crate) fn quota_rate(&self) -> u64 {
+        let rate = (self.total / RESERVE_DIVISOR).max(self.free) / GOAL_SECONDS;
+        // A quota above the current rate would slow nobody.
+        rounded(rate.min(self.bytes_per_second / 4))
+    }
+
+    /// Checks whether `quota` is low enough. That does not depend on the growth, which the quota itself lowers.
+    pub(crate) fn is_slowed_by(&self, quota: u64) -> bool {
+        quota <= (self.total / GOAL_SECONDS).max(KIB)
+    }
+
+    /// Returns the request for the quota. Kafka has no quota for a topic, so it is the default of all clients.
+    pub(crate) fn quota(&self) -> AdminRequest {
+        AdminRequest::Quota {
+            client_id: None,
+            cap: QuotaLimit::Rate(self.quota_rate()),
+        }
+    }
+
+    /// Returns the `retention.bytes` with which the flooding topic fits for good. A partition exceeds that limit by up
+    /// to one segment, of `segment_bytes`.
+    pub(crate) fn retention_bytes(&self, segment_bytes: u64) -> Option<u64> {
+        let reserve = (self.total / RESERVE_DIVISOR).min(self.room() / 4 * 3);
+        let share = (self.room() - reserve).checked_div(self.flood.as_ref()?.partitions)?;
+        Some(rounded(share - segment_bytes.min(share / 2)))
+    }
+
+    /// Returns the bytes that nothing but the flooding topic uses.
+    fn room(&self) -> u64 {
+        (self.free).saturating_add(self.flood.as_ref().map_or(0, |it| it.bytes))
+    }
+}
+
+/// Rounds down to whole KiB, MiB or GiB, by at most a tenth, and to no less than 1 KiB.
+fn rounded(bytes: u64) -> u64 {
+    let mut units = [KIB * KIB * KIB, KIB * KIB].into_iter();
+    let unit = units.find(|it| bytes / it >= 10).unwrap_or(KIB);
+    (bytes / unit * unit).max(KIB)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+    const GIB: u64 = 1 << 30;
+
+    fn flooded() -> Inflow {
+        Inflow {
+            total: 1000 * GIB,
+            free: 50 * GIB,
+            startup: 0,
+            bytes_per_second: 128 * MIB,
+            flood: Some(Flood {
+                topic: "bulk".to_owned(),
+                bytes: 800 * GIB,
+                partitions: 10,
+                is_growing: true,
+            }),
+        }
+    }
+
+    #[test]
+    fn the_amount_lasts_an_hour_after_the_catch_up() {
+        let inflow = Inflow {
+            startup: 60 * GIB,
+            ..flooded()
+        };
+        assert_eq!(inflow.wanted(), 460 * GIB);
+        assert_eq!(inflow.lasts(460 * GIB), Some(3600));
+        assert!(inflow.is_short(100 * GIB) && !inflow.is_short(200 * GIB));
+        let idle = Inflow::default();
+        assert_eq!((idle.wanted(), idle.is_short(0)), (0, false));
+    }
+
+    #[test]
+    fn a_quota_slows_the_flood_and_is_not_lowered_by_its_own_effect() {
+        assert_eq!(flooded().quota_rate(), 32 * MIB);
+        let slowed = Inflow {
+            bytes_per_second: MIB,
+            ..flooded()
+        };
+        assert!(slowed.is_slowed_by(32 * MIB) && !slowed.is_slowed_by(GIB));
+    }
+
+    #[test]
+    fn the_size_limit_leaves_a_quarter_free() {
+        assert_eq!(flooded().retention_bytes(GIB), Some(59 * GIB));
+    }
+}
