@@ -8,14 +8,16 @@ use std::path::{Path, PathBuf};
 use super::quarantine::quarantine_ls;
 use crate::cli::args::{GlobalArgs, Incomplete, LsArgs};
 use crate::cli::output::{self, paragraph};
+use crate::cli::report::live_ways::write_rows;
 use crate::disk::VolumeSpace;
 use crate::engine::CleanupDraft;
 use crate::ops::broker::{Inspection, ReadWhileRunning};
-use crate::ops::cleanup::CleanupInspection;
+use crate::ops::cleanup::{CleanupInspection, is_served, live_ways};
 use crate::ops::offline::gate::check_stopped;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::{Observer, Planner, Purpose, Unobserved};
 use crate::ops::offline::request::Request;
+use crate::ops::volumes::pressure::pressures;
 use crate::ops::{Context, ErrorCode, Exit, OpError};
 use crate::plan::cleanup::Choices;
 use crate::plan::{RecoveryPlan, TruncationTarget, Verdict};
@@ -66,13 +68,20 @@ impl Observer for Freeable {
 }
 
 fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> Result<(), OpError> {
-    let inspection = stopped_broker(context).map_err(|error| {
-        when_running(
-            error,
-            "To free space on a running broker, use krescue retention or krescue delete-records. For a log dir that \
-             the broker has taken offline, use krescue cleanup --while-running.",
-        )
-    })?;
+    let inspection = match stopped_broker(context) {
+        Ok(inspection) => inspection,
+        Err(error)
+            if error.code == ErrorCode::BrokerRunning && list_live_ways(context, on, err)? =>
+        {
+            return Ok(());
+        }
+        Err(error) => {
+            return Err(when_running(
+                error,
+                "For a log dir that the broker has taken offline, use krescue cleanup --while-running.",
+            ));
+        }
+    };
     let mut choices = vec![
         ("Stale files", CleanupAsk::Leftovers, on),
         ("Past retention", CleanupAsk::PastRetention(Vec::new()), on),
@@ -127,6 +136,27 @@ fn list_cleanups(context: &Context, on: Option<&Path>, err: &mut dyn Write) -> R
         }
     }
     Ok(paragraph(err, 0, "Each command only shows a plan.")?)
+}
+
+/// Lists the ways to free the volume of `on`, or the fullest one. Returns `false` if the broker does not serve it.
+fn list_live_ways(
+    context: &Context,
+    on: Option<&Path>,
+    err: &mut dyn Write,
+) -> Result<bool, OpError> {
+    let inspection = Inspection::open(context, ReadWhileRunning::StructureOnly)?;
+    inspection.take_snapshot();
+    let volumes = pressures(context, &inspection);
+    let fullest = volumes
+        .first()
+        .and_then(|it| it.dirs.first())
+        .map(PathBuf::as_path);
+    let Some(dir) = on.or(fullest).filter(|dir| is_served(&inspection, dir)) else {
+        return Ok(false);
+    };
+    write_rows(err, context, &live_ways(context, &inspection, dir, None)?)?;
+    writeln!(err, "\nEach command only shows a plan.")?;
+    Ok(true)
 }
 
 fn list_truncations(

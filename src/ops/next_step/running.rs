@@ -15,7 +15,7 @@ use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
 use crate::ops::volumes::pressure::{pressure_on, pressures};
-use crate::plan::cleanup::{Inflow, LiveStep, LiveWay, LiveWays};
+use crate::plan::cleanup::{Inflow, LiveStep, LiveWays};
 use crate::plan::volumes::{Cause, Pressure};
 use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::{live, size};
@@ -102,16 +102,16 @@ impl Advisor<'_> {
             let inflow = &Inflow::of(&pressure);
             let quota = needs_quota(&pressure, &ways)
                 .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
-            // While there is time, a limit is proposed only if it deletes nothing yet.
-            let shrinks = |it: &LiveWay| {
-                matches!(it.action, LiveStep::Retention { .. }) && it.topic() == inflow.topic()
+            // While there is time, a limit is proposed only if it deletes nothing yet on any broker.
+            let limit = async |client: &Client| {
+                let found = limit_topic(context, client, inflow).await?;
+                let made = trial(context, client, &found.1).await?;
+                (made.plan.loss.records == Some(0)).then_some(found)
             };
-            let is_calm =
-                ways.best.is_none() && ways.pending == 0 && !ways.ways.iter().any(shrinks);
-            quota.flatten().or_else(|| {
-                inflow.growing_topic().filter(|_| is_calm)?;
-                self.ask(async |client| limit_topic(context, client, inflow).await)
-            })
+            let is_calm = ways.best.is_none() && ways.pending == 0;
+            quota
+                .flatten()
+                .or_else(|| is_calm.then(|| self.ask(limit)).flatten())
         });
         let found = on_cluster
             .map(Proposal::from)
@@ -162,10 +162,10 @@ impl Advisor<'_> {
             if let Some(command) = proposal.shown.command() {
                 proposal.shown.code = Some(NextStep::OTHER_FILES.to_owned());
                 // Only the operator knows whether such a file is still needed, so this step has no command.
-                if way.is_unknown_file() {
+                if way.may_be_needed() {
                     let list = self.list_command(ways);
                     let text = format!(
-                        "If nothing needs the file, {action}. `{list}` lists other ways. To delete it, run: {command}"
+                        "If it is no longer needed, {action}. `{list}` lists other ways. To delete it, run: {command}"
                     );
                     proposal = NextStep::outside(Some(NextStep::OTHER_FILES), text).into();
                 }

@@ -86,6 +86,14 @@ fn a_heap_dump_is_deleted_while_kafka_writes_and_undo_brings_it_back() {
         "{text}"
     );
 
+    assert!(
+        broker
+            .run("cleanup")
+            .exits(2)
+            .err
+            .contains("java_pid7.hprof")
+    );
+
     let plan = broker.run_exactly(&command, "--json").summary();
     assert!(losses(&plan).is_empty());
     let hash = plan["plan"].as_str().unwrap();
@@ -213,4 +221,42 @@ fn a_large_active_segment_of_the_offsets_topic_is_rolled() {
         [&way["what"], &way["topic"]],
         ["roll", "__consumer_offsets"]
     );
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_dashboard_selects_a_loss_only_for_the_operator_and_one_at_a_time() {
+    use crate::support::terminal::Terminal;
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    pad(&segments(&broker, "plain-0")[..3]);
+    let _locks = serve(&broker);
+    let paths = ["server.properties", "kept"].map(|it| broker.path(it));
+    let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
+    let words = [
+        "--config",
+        config,
+        "--state-dir",
+        state,
+        "--kafka-version",
+        "4.4.0",
+    ];
+    let mut terminal = Terminal::krescue(&words, broker.home(), (80, 24));
+    terminal.see("Next: press F to free space.");
+    terminal.type_keys("F");
+    let screen = terminal.see("Nothing is selected.");
+    assert!(!screen.contains("[x]"), "{screen}");
+    for (keys, is_first) in [("g ", true), ("j ", false), ("k ", true)] {
+        terminal.type_keys(keys);
+        terminal.wait_for("one selected row", |screen| {
+            let selected: Vec<_> = screen.lines().filter(|it| it.contains("[x]")).collect();
+            matches!(selected.as_slice(), [only] if only.contains("limit plain to") == is_first)
+        });
+    }
+    terminal.type_keys("W");
+    terminal.see("Scope           plain ");
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
 }

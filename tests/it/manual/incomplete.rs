@@ -76,9 +76,12 @@ fn truncate_offers_no_point_after_the_damage() {
 fn a_running_broker_gets_the_commands_for_a_running_cluster() {
     let host = Host::crashed();
     let _lock = hold_lock(&host.broker.log_dirs[0]);
-    for line in ["cleanup", "truncate orders-1"] {
+    for (line, command) in [
+        ("cleanup", "delete-records orders-0 --to-offset"),
+        ("truncate orders-1", "krescue delete-records"),
+    ] {
         let ran = host.run(line).exits(2);
-        assert!(ran.err.contains("krescue delete-records"), "{}", ran.err);
+        assert!(ran.err.contains(command), "{}", ran.err);
     }
 }
 
