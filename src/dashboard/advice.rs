@@ -23,10 +23,11 @@ pub(super) struct Offered {
 
 impl Offered {
     pub(super) fn of(shown: &NextStep, step: Option<Step>) -> Option<Box<Self>> {
-        Some(Box::new(Self {
-            arguments: shown.arguments()?.to_vec(),
-            step: step?,
-        }))
+        let step = step?;
+        let arguments = shown
+            .arguments()
+            .map_or_else(|| step.request.arguments(&step.context), <[String]>::to_vec);
+        Some(Box::new(Self { arguments, step }))
     }
 }
 
@@ -38,10 +39,13 @@ pub(super) fn advice(inspection: &Inspection, checked: &Checked) -> Option<Advic
     Some(Advice {
         step: next.kind.clone(),
         offer: match (offer(next), step) {
-            // The only step that is no offline plan is the election.
-            (Some(Offer::Plan { action, .. }), None) => {
-                election_for(&report.problems).map(|request| Offer::Cluster { action, request })
-            }
+            (Some(Offer::Plan { action, .. }), None) => match checked.admin.clone() {
+                Some(request) => Some(Offer::Admin { action, request }),
+                None => {
+                    election_for(&report.problems).map(|request| Offer::Cluster { action, request })
+                }
+            },
+            (None, Some(step)) => topic_question(step),
             (offer, _) => offer,
         },
         repairs: checked.repairs.clone(),
@@ -52,6 +56,20 @@ pub(super) fn advice(inspection: &Inspection, checked: &Checked) -> Option<Advic
         }),
         asks_about_files: next.code.as_deref() == Some(NextStep::OTHER_FILES),
         at: now(),
+    })
+}
+
+/// A script gets no command for a topic whose settings are unknown. Here the operator confirms that plan.
+fn topic_question(step: &Step) -> Option<Offer> {
+    let Request::Cleanup { choices, .. } = &step.request else {
+        return None;
+    };
+    Some(Offer::Plan {
+        action: format!(
+            "delete the oldest records of {}, if that topic is not compacted",
+            choices.topic.as_ref()?
+        ),
+        arguments: step.request.arguments(&step.context),
     })
 }
 

@@ -8,24 +8,33 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::clock::now;
 use super::inspect::{Message, Opened, with_current_time};
 use super::request::is_beside_broker;
+use crate::app::state::free_space::FreeFacts;
 use crate::app::{AppEvent, Event};
-use crate::ops::cleanup::CleanupInspection;
+use crate::ops::broker::Inspection;
+use crate::ops::cleanup::{CleanupInspection, backup_space, dirs_of_volume, is_served, live_ways};
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::Choices;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+
+/// The amount to free, and whether the operator gave it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Amount {
+    pub(super) bytes: u64,
+    pub(super) is_given: bool,
+}
 
 /// Finds what can be deleted from the volume of a log dir, in a thread.
 pub(super) fn offer(
     context: &Arc<Context>,
     opened: Opened,
     dir: PathBuf,
-    target: u64,
+    amount: Amount,
     messages: &UnboundedSender<Message>,
 ) {
     let context = with_current_time(context);
     let messages = messages.clone();
     std::thread::spawn(move || {
-        if let Err(error) = send_offer(&context, &opened, &dir, target, &messages) {
+        if let Err(error) = send_offer(&context, &opened, &dir, amount, &messages) {
             let _ = messages.send(Message::of(Event::FreeOffer(Err(error.in_one_line()))));
         }
     });
@@ -36,11 +45,11 @@ fn send_offer(
     context: &Context,
     opened: &Opened,
     dir: &Path,
-    target: u64,
+    amount: Amount,
     messages: &UnboundedSender<Message>,
 ) -> Result<(), OpError> {
     let request = CleanupRequest {
-        ask: CleanupAsk::Free(target),
+        ask: CleanupAsk::Free(amount.bytes),
         on: Some(dir.to_owned()),
         copies: Copies::Kept,
     };
@@ -48,6 +57,12 @@ fn send_offer(
     let mut inspection = opened.for_plan(context)?;
     inspection.take_snapshot();
     inspection.read_metadata(context)?;
+    let facts = facts(context, &inspection, dir, amount)?;
+    let is_live = facts.live.is_some();
+    let _ = messages.send(Message::of(AppEvent::FreeFacts(Box::new(facts))));
+    if is_live {
+        return Ok(());
+    }
     inspection.ask_cluster(context);
     let inspection = &inspection;
     let beside_broker = is_beside_broker(inspection, &request);
@@ -67,4 +82,23 @@ fn send_offer(
     cleanup.add_alternatives(context, inspection, &mut offer);
     let _ = messages.send(Message::of(AppEvent::CleanupAlternatives(Box::new(offer))));
     Ok(())
+}
+
+fn facts(
+    context: &Context,
+    inspection: &Inspection,
+    dir: &Path,
+    amount: Amount,
+) -> Result<FreeFacts, OpError> {
+    let dirs = dirs_of_volume(inspection, Some(dir))?;
+    let real = |it: &PathBuf| Some((it.clone(), it.canonicalize().ok()?));
+    let amount = amount.is_given.then_some(amount.bytes);
+    let live = is_served(inspection, dir).then(|| live_ways(context, inspection, dir, amount));
+    Ok(FreeFacts {
+        dir: dir.to_owned(),
+        real_dirs: dirs.iter().filter_map(real).collect(),
+        backup_space: backup_space(context, inspection, &dirs),
+        amount,
+        live: live.transpose()?,
+    })
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use crate::app::state::Overlay;
 use crate::app::state::forms::query::Question;
 use crate::app::{AppEffect, AppEvent, Effect, Event, Level};
 use crate::disk::files;
@@ -15,7 +16,7 @@ use crate::tui::to_text;
 
 use super::advice::error_text;
 use super::bytes::read_bytes;
-use super::cleanup::offer;
+use super::cleanup::{Amount, offer};
 use super::clock::now;
 use super::cluster::ClusterWatch;
 use super::failover::make_checklist;
@@ -26,7 +27,7 @@ use super::log_view;
 use super::retention::read_retention;
 use super::run::Dashboard;
 use super::undo::send_backups;
-use super::volumes::{list_files, read_volumes};
+use super::volumes::read_volumes;
 use super::work::{RunningGate, WatchedJob, kind};
 
 impl Dashboard {
@@ -72,7 +73,7 @@ impl Dashboard {
             Effect::ReadRetention => self.read_retention(),
             Effect::ReadVolumes => self.read_volumes(),
             Effect::SampleVolumes => self.sample_volumes(),
-            Effect::ListFiles { dir, name } => list_files(dir, name, &self.messages),
+            Effect::ListFiles { dir, name } => self.list_files(dir, name),
             Effect::OfferFree { dir, target } => self.offer_free(dir, target),
             Effect::Plan(request) => self.plan(request),
             Effect::Preflight => self.request_check(),
@@ -189,7 +190,11 @@ impl Dashboard {
             let cause = "no broker is open".to_owned();
             return self.update(Event::FreeOffer(Err(cause)));
         };
-        offer(&self.context, inspection, dir, target, &self.messages);
+        let amount = Amount {
+            bytes: target,
+            is_given: matches!(self.state.view.top(), Some(Overlay::FreeSpace(it)) if it.fields.is_given && it.fields.target.is_some()),
+        };
+        offer(&self.context, inspection, dir, amount, &self.messages);
     }
 
     /// Asks the gate and starts the job, in a thread: the gate reads the disk and waits for other brokers.

@@ -19,6 +19,7 @@ mod inspect;
 mod leaders;
 mod live;
 mod log_view;
+mod outside;
 mod planning;
 mod query;
 mod replay;

@@ -5,7 +5,7 @@ use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Rescue, RescueSubject};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
-use crate::ops::cleanup::dirs_of_volume;
+use crate::ops::cleanup::{dirs_of_volume, spares_broker};
 use crate::ops::metadata::recommended_request;
 use crate::ops::offline::evacuation::EvacuationRequest;
 use crate::ops::offline::gate::check_dirs_offline;
@@ -92,7 +92,8 @@ pub(super) fn cleanup_request(
 ) -> Request {
     let has_move = rows.iter().any(|row| matches!(row, RowName::Move(_)));
     Request::Cleanup {
-        beside_broker: !has_move && is_beside_broker(inspection, request),
+        beside_broker: spares_broker(inspection, request, rows)
+            || !has_move && is_beside_broker(inspection, request),
         request: request.clone(),
         choices: Choices {
             rows: rows.to_vec(),

@@ -24,7 +24,7 @@ pub(super) fn read_retention(
     let (context, listener) = (Arc::clone(context), messages.clone());
     spawn_event(messages, move || {
         let inspection = opened.for_pane();
-        let space = backup_space(&context, &inspection);
+        let space = backup_space(&context, &inspection, &inspection.log_dirs);
         let _ = listener.send(Message::of(AppEvent::BackupSpace(space)));
         let is_wanted = || !listener.is_closed();
         let (answer, failure) = match &inspection.presence {

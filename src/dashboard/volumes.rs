@@ -11,15 +11,18 @@ use tokio::sync::mpsc::UnboundedSender;
 use super::clock::now;
 use super::inspect::{Message, Opened, spawn_event, with_current_time};
 use super::run::Dashboard;
-use crate::app::Event;
 use crate::app::state::volumes::VolumeUpdate;
-use crate::disk::{RealStorage, VolumeSpace};
+use crate::app::{AppEvent, Event};
+use crate::disk::RealStorage;
 use crate::engine::log_files;
 use crate::ops::Context;
 use crate::ops::cleanup::reclaimable;
+use crate::ops::volumes::load::space_of;
+use crate::ops::volumes::pressure::{Examine, read_pressures};
 use crate::ops::volumes::usage;
 use crate::ops::volumes::usage::FailureLog;
 use crate::ops::volumes::walk::Walk;
+use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::SpaceFacts;
 use crate::present::volumes::VolumesFacts;
 use crate::terms::Timestamp;
@@ -43,6 +46,9 @@ pub(super) fn read_volumes(
     let failures = Arc::clone(failures);
     std::thread::spawn(move || {
         let inspection = opened.for_pane();
+        if !opened.shares_snapshot {
+            inspection.take_snapshot();
+        }
         let facts = {
             let mut failures = failures.lock().unwrap_or_else(PoisonError::into_inner);
             usage::reinspect_volumes(&inspection, &mut failures)
@@ -69,10 +75,31 @@ pub(super) fn read_volumes(
         send_progress(&walk, &messages);
         let dirs = walk.facts.into_iter().map(|facts| facts.dir);
         send_update(&messages, measure(dirs, with_current_time(&context).now));
+        let pressures = read_pressures(&context, &inspection, Examine::Always);
+        let _ = messages.send(Message::of(AppEvent::Pressures(pressures)));
     });
 }
 
 impl Dashboard {
+    /// Lists the files of a partition dir, or of a directory outside the log dirs, in a thread.
+    pub(super) fn list_files(&self, dir: PathBuf, name: String) {
+        let walked = self.state.world.volumes.iter();
+        let rows = walked.flat_map(|facts| &facts.report.rows);
+        let dirs: Vec<PathBuf> = rows.map(|row| row.facts.dir.clone()).collect();
+        spawn_event(&self.messages, move || {
+            let files = if is_outside_dir(name.as_ref()) {
+                let real: Vec<_> = dirs
+                    .iter()
+                    .filter_map(|it| it.canonicalize().ok())
+                    .collect();
+                super::outside::list(name.as_ref(), &real).map_err(|error| error.to_string())
+            } else {
+                log_files(&RealStorage, &dir, &name)
+            };
+            Event::Files { dir, name, files }
+        });
+    }
+
     /// Measures the free space of all log dirs in a thread.
     pub(super) fn sample_volumes(&self) {
         let walked = self.state.world.volumes.iter();
@@ -86,18 +113,9 @@ impl Dashboard {
 }
 
 fn measure(dirs: impl Iterator<Item = PathBuf>, at: Timestamp) -> VolumeUpdate {
-    let space_of = |dir: PathBuf| {
-        let space = VolumeSpace::of(&dir).ok()?;
-        let space = SpaceFacts {
-            total: space.total,
-            free: space.free_user,
-            free_root: space.free_root,
-            inodes: space.inodes,
-            free_inodes: space.free_inodes,
-        };
-        Some((dir, space))
-    };
-    let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs.filter_map(space_of).collect();
+    let dirs: BTreeMap<PathBuf, SpaceFacts> = dirs
+        .filter_map(|dir| space_of(&dir).map(|it| (dir, it)))
+        .collect();
     VolumeUpdate::Space { at, dirs }
 }
 
@@ -113,12 +131,4 @@ fn send_progress(walk: &Walk, messages: &UnboundedSender<Message>) -> Instant {
     let _ = messages.send(Message::of(Event::Volumes(Ok(Arc::new(facts)))));
     // A report that takes long to build is sent less often.
     Instant::now() + REPORT_INTERVAL + begun.elapsed() * 4
-}
-
-/// Lists the files of a partition dir in a thread.
-pub(super) fn list_files(dir: PathBuf, name: String, messages: &UnboundedSender<Message>) {
-    spawn_event(messages, move || {
-        let files = log_files(&RealStorage, &dir, &name);
-        Event::Files { dir, name, files }
-    });
 }

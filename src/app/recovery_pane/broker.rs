@@ -165,6 +165,9 @@ fn applied(world: &World, ended: &FinishedJob, when: &str) -> String {
     };
     let changed = text::plural(did.changed, "partition", "partitions");
     let is_undo = (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.undoes.is_some());
+    if !is_undo && (world.plan.as_ref()).is_some_and(|it| it.applied && it.plan.is_outside_only()) {
+        return format!("Removed files that are not Kafka's{time}, {when}.");
+    }
     let effect = if is_undo {
         "Restored the files from the backup.".to_owned()
     } else {

@@ -50,6 +50,11 @@ pub(crate) enum Offer {
         action: String,
         request: crate::plan::ClusterRequest,
     },
+    /// A move, a limit or a quota on the running cluster.
+    Admin {
+        action: String,
+        request: crate::plan::AdminRequest,
+    },
     /// The question for the broker's Kafka version.
     Version,
 }
@@ -58,7 +63,9 @@ impl Offer {
     /// Returns what it does, as a command in lower case.
     pub(crate) fn action(&self) -> &str {
         match self {
-            Self::Plan { action, .. } | Self::Cluster { action, .. } => action,
+            Self::Plan { action, .. }
+            | Self::Cluster { action, .. }
+            | Self::Admin { action, .. } => action,
             Self::Version => "enter the broker's Kafka version",
         }
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::log::{Usage, UsageKind};
+use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, LogUsage, VolumeRow};
 use crate::terms::Timestamp;
 
@@ -19,7 +20,7 @@ pub enum UsageKey {
     Topic(String),
     /// A partition dir.
     Log(String),
-    /// A file or directory that is not Kafka's.
+    /// A file or directory that is not Kafka's. One outside the log dir has an absolute path.
     Entry(String),
     /// A segment, by its base offset.
     Segment(i64),
@@ -32,9 +33,12 @@ impl UsageKey {
     pub(crate) fn name(&self) -> String {
         match self {
             Self::Kind(kind) => kind_name(*kind).to_owned(),
-            Self::Topic(name) | Self::Log(name) | Self::Entry(name) | Self::File(name) => {
-                name.clone()
-            }
+            Self::Entry(path) => path
+                .split_inclusive('/')
+                .next_back()
+                .unwrap_or_default()
+                .to_owned(),
+            Self::Topic(name) | Self::Log(name) | Self::File(name) => name.clone(),
             Self::Segment(base) => format!("{base:020}"),
         }
     }
@@ -44,7 +48,8 @@ impl UsageKey {
         match self {
             Self::Kind(kind) => *kind != UsageKind::Own,
             Self::Topic(_) | Self::Log(_) => true,
-            Self::Entry(_) | Self::Segment(_) | Self::File(_) => false,
+            Self::Entry(path) => is_outside_dir(path.as_ref()),
+            Self::Segment(_) | Self::File(_) => false,
         }
     }
 }
@@ -123,7 +128,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    fn new(key: UsageKey) -> Self {
+    pub(super) fn new(key: UsageKey) -> Self {
         let item = UsageItem {
             key,
             usage: Usage::default(),

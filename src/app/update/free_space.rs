@@ -1,23 +1,25 @@
 //! The keys of the free-space form, and the offer that arrives for it.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
+use crate::app::operation::Operation;
+use crate::app::state::advice::Offer;
 use crate::app::state::forms::CleanupSelection;
-use crate::app::state::free_space::{AfterRead, CANCEL, FreeFocus};
+use crate::app::state::free_space::{ADD_RECORDS, AfterRead, CANCEL, FreeFacts, FreeFocus};
 use crate::app::state::{
     Field, FreeDialog, FreeStage, Overlay, Pending, State, Subject, Work, row_of,
 };
 use crate::app::{Effects, volume_pane};
-use crate::plan::cleanup::Way;
+use crate::plan::cleanup::{LiveWay, Way};
 use crate::present::cleanup;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 use crate::present::cleanup::request::Copies;
 
-use super::{acts, forms, keys, notify, volumes};
+use super::{acts, forms, notify, segments, volumes};
 
 /// Without an amount, the other ways to free space are worked out for one part in this many of the volume.
 const DEFAULT_SHARE: u64 = 10;
@@ -29,7 +31,7 @@ fn form(state: &mut State) -> Option<&mut FreeDialog> {
     }
 }
 
-/// Opens the form. Without `dir` it uses the selected volume, or else the fullest one.
+/// Opens the form. Without `dir` it uses the selected volume, the one with marks, or else the fullest one.
 pub(super) fn open(
     state: &mut State,
     target: Option<u64>,
@@ -39,9 +41,9 @@ pub(super) fn open(
     if let Some(refusal) = refusal(state) {
         return notify(state, effects, Level::Warn, refusal);
     }
-    let marked = Some(state.view.volumes.marked().1).filter(|bytes| *bytes > 0);
+
     let mut dialog = FreeDialog::new(PathBuf::new(), "");
-    dialog.propose(target.or(marked));
+    dialog.propose(target);
     dialog.fields.is_given = dialog.fields.target.is_some();
     if target.is_some() {
         dialog.fields.focus = FreeFocus::Lines;
@@ -78,7 +80,12 @@ pub(super) fn start_if_waiting(state: &mut State, effects: &mut Effects) {
         .error
         .as_ref()
         .or(world.list_error.as_ref());
-    match selected.or_else(|| volume_pane::fullest_dir(world)) {
+    let marks = state.view.volumes.marks_in(|_| true);
+    let marked = marks.first().map(|it| it.log_dir.as_path());
+    match selected
+        .or(marked)
+        .or_else(|| volume_pane::fullest_dir(world))
+    {
         Some(dir) => read(state, dir.to_owned(), effects),
         None if report.is_some() || error.is_some() => {
             let error = error
@@ -101,7 +108,10 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
         let index = report.rows.iter().position(|row| row.facts.dir == dir)?;
         view.reclaimable(view.volume_of(index)?.dirs(report))
     });
+    let volume = |dir: &Path| row_of(report?, dir)?.facts.volume.as_ref();
+    let marks = view.marks_in(|it| it == dir || volume(it).is_some() && volume(it) == volume(&dir));
     let Some(dialog) = form(state) else { return };
+    (dialog.fields.marks, dialog.fields.left_out) = (marks, None);
     if !dialog.fields.is_given {
         dialog.propose(reclaimable.filter(|bytes| *bytes > 0));
     }
@@ -113,11 +123,32 @@ fn read(state: &mut State, dir: PathBuf, effects: &mut Effects) {
     let target = dialog.fields.target.unwrap_or(share.max(1));
     dialog.dir.clone_from(&dir);
     dialog.stage = FreeStage::Looking;
-    dialog.fields.candidates = None;
+    (dialog.fields.candidates, dialog.fields.live) = (None, None);
     dialog.lines.clear();
     dialog.fields.ways.clear();
     dialog.error = None;
     effects.push(Effect::OfferFree { dir, target });
+}
+
+/// Takes the facts of the volume. With the ways of a running broker, no offer follows.
+pub(super) fn on_facts(state: &mut State, facts: FreeFacts, effects: &mut Effects) {
+    let step = match state.world.logs.advice().and_then(|it| it.offer.clone()) {
+        Some(Offer::Admin { request, .. }) => Some(request),
+        _ => None,
+    };
+    let Some(dialog) =
+        form(state).filter(|it| it.stage == FreeStage::Looking && it.dir == facts.dir)
+    else {
+        return;
+    };
+    dialog.fields.real_dirs = facts.real_dirs;
+    dialog.fields.backup_space = Some(facts.backup_space);
+    if let Some(ways) = facts.live {
+        dialog.show_live(ways, facts.amount, step.as_ref());
+        if std::mem::replace(&mut dialog.next, AfterRead::Show) == AfterRead::Plan {
+            submit(state, effects);
+        }
+    }
 }
 
 /// Takes the candidates, which arrive just before their offer.
@@ -156,7 +187,7 @@ pub(super) fn on_offer(
         Ok(offer) => {
             dialog.show(offer);
             let next = std::mem::replace(&mut dialog.next, AfterRead::Show);
-            select(state);
+            select(dialog);
             if next == AfterRead::Plan {
                 submit(state, effects);
             }
@@ -169,15 +200,9 @@ pub(super) fn on_offer(
     }
 }
 
-/// Selects lines for the amount. What is marked in the Volumes pane is preferred.
-fn select(state: &mut State) {
-    let Some(Overlay::FreeSpace(dialog)) = state.view.overlays.last_mut() else {
-        return;
-    };
+fn select(dialog: &mut FreeDialog) {
     dialog.reselect();
-    if let Some(facts) = &state.world.volumes {
-        dialog.prefer(|line| state.view.volumes.covers(&facts.report, line));
-    }
+    dialog.propose_backup();
     if dialog.fields.focus == FreeFocus::Lines {
         dialog.focus_row(0);
     }
@@ -191,14 +216,20 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Enter, _) => submit(state, effects),
         (Action::Choose(CANCEL), _) => close(state),
         (Action::OpenForm(FormKind::Retention), _) => {
+            let topic = dialog.focused_topic();
             close(state);
-            keys::dispatch(state, action.clone(), effects);
+            segments::open_form(state, None, topic, effects);
+        }
+        (Action::Choose(ADD_RECORDS), _) if dialog.can_add_records() => {
+            dialog.allow_records(true);
+            dialog.error = None;
+            select(dialog);
         }
         (Action::Edit(request), _) => {
             let before = dialog.fields.target;
             dialog.edit(*request);
             if dialog.fields.target != before {
-                select(state);
+                select(dialog);
             }
         }
         (Action::Complete(step), _) => next_section(dialog, *step),
@@ -211,10 +242,10 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::Choose('-' | 'h'), FreeFocus::Volume) => next_volume(state, -1, effects),
         (Action::Choose(' ' | '+' | '-' | 'h' | 'l'), FreeFocus::Backup)
         | (Action::Choose('n'), _) => {
-            dialog.copies = match dialog.copies {
+            dialog.fields.backup = Some(match dialog.copies {
                 Copies::Kept => Copies::None,
                 Copies::None => Copies::Kept,
-            };
+            });
             dialog.error = None;
         }
         (Action::Choose('t'), _) => set_focus(dialog, FreeFocus::Amount),
@@ -231,6 +262,9 @@ pub(super) fn on_action(state: &mut State, action: &Action, effects: &mut Effect
         (Action::First, _) => move_cursor(dialog, isize::MIN),
         (Action::Last, _) => move_cursor(dialog, isize::MAX),
         _ => {}
+    }
+    if let Some(dialog) = form(state) {
+        dialog.propose_backup();
     }
 }
 
@@ -334,7 +368,19 @@ fn submit(state: &mut State, effects: &mut Effects) {
         dialog.error = dialog.amount().err();
         return set_focus(dialog, FreeFocus::Amount);
     }
-    let offered = dialog.offer().map(|offer| offer.target);
+    let mut offered = dialog.offer().map(|offer| offer.target);
+    if let Some(live) = &dialog.fields.live {
+        if live.amount != target {
+            let dir = dialog.dir.clone();
+            return read(state, dir, effects);
+        }
+        let request = live.selected().find_map(LiveWay::request);
+        if let Some(request) = request {
+            state.view.dialogs.origin = state.view.overlays.pop();
+            return acts::on_operation(state, Operation::Live(request), effects);
+        }
+        offered = Some(target.unwrap_or(0));
+    }
     let Some(offered) = offered.filter(|it| target.is_none_or(|target| target == *it)) else {
         dialog.next = AfterRead::Plan;
         if dialog.stage != FreeStage::Looking && !dialog.dir.as_os_str().is_empty() {
@@ -347,7 +393,7 @@ fn submit(state: &mut State, effects: &mut Effects) {
         let text = if dialog.row_count() == 0 {
             "There is nothing on this volume that krescue can delete."
         } else {
-            "Nothing is selected. Type an amount, or move to a line and press Space to select it."
+            "Nothing is selected. Move to a row and press Space."
         };
         dialog.error = Some(text.to_owned());
     } else if dialog.backup_obstacle().is_some() {

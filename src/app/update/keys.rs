@@ -141,7 +141,7 @@ fn open_form(state: &mut State, kind: FormKind, effects: &mut Effects) {
     match kind {
         FormKind::Recover => forms::open_recover(state, partition, effects),
         FormKind::Truncate => forms::open_truncate(state, partition, effects),
-        FormKind::Retention => segments::open_form(state, partition, effects),
+        FormKind::Retention => segments::open_form(state, partition, None, effects),
         FormKind::FreeSpace => free_space::open(state, None, None, effects),
         FormKind::AcceptLoss => forms::open_accept_loss(state, effects),
         FormKind::Evacuate => forms::open_evacuation(state, effects),

@@ -6,9 +6,11 @@ use crate::app::action::PaneId;
 use crate::app::effect::{Effect, Target};
 use crate::app::event::Level;
 use crate::app::plan_text::{self, PlanText};
+use crate::app::state::advice::Offer;
 use crate::app::state::forms::review::{Review, Unfolded};
 use crate::app::state::{LiveDialog, LiveWork, Overlay, State, TemporaryChange};
 use crate::app::{AppEffect, Effects, live_actions};
+use crate::plan::volumes::Pressure;
 use crate::plan::{LiveAction, LivePlan};
 use crate::present::admin;
 use crate::present::admin::freeing::Freeing;
@@ -158,7 +160,16 @@ pub(super) fn on_applied(
     effects.push(Effect::AskCluster);
     // The verdict on a stopped broker depends on the leaders.
     let is_election = (state.view.dialogs.cluster_plan.as_ref()).is_some_and(|it| it.hash == hash);
-    if is_election && state.world.presence() == Some(&Presence::Down) {
+    // A move, a limit or a quota changes the next step for a volume.
+    let logs = &state.world.logs;
+    let is_about_space = logs
+        .advice()
+        .is_some_and(|it| matches!(it.offer, Some(Offer::Admin { .. })))
+        || logs
+            .report()
+            .is_some_and(|it| it.pressure.iter().any(Pressure::is_tight));
+    if is_about_space || is_election && state.world.presence() == Some(&Presence::Down) {
+        state.world.logs.on_check_started();
         effects.push(Effect::List);
     }
     if state.view.pane == PaneId::Mirror && state.world.mirror.is_some() {

@@ -7,9 +7,10 @@ use std::sync::Arc;
 use crate::app::action::{Action, PaneId};
 use crate::app::effect::Effect;
 use crate::app::event::Level;
-use crate::app::state::volumes::{Loads, VolumeUpdate};
+use crate::app::state::volumes::VolumeUpdate;
 use crate::app::state::{FilesOfLog, Filter, Overlay, State, Subject, UsageKey};
 use crate::app::{Effects, cluster_volumes, volume_pane};
+use crate::plan::cleanup::is_outside_dir;
 use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
 use crate::present::facts::Presence;
 use crate::present::volumes::VolumesFacts;
@@ -62,7 +63,7 @@ pub(super) fn on_tick(state: &mut State, now: Timestamp, effects: &mut Effects) 
         PaneId::Volumes => WALK_MS,
         _ => BACKGROUND_WALK_MS,
     };
-    if has_changed_much(state) {
+    if has_changed_much(state) || state.view.volumes.loads.needs_walk {
         let took = state.view.volumes.polling.walk_ms;
         walk_ms = took
             .saturating_mul(PAUSE_PER_WALK)
@@ -188,23 +189,27 @@ fn on_space(state: &mut State, at: Timestamp, dirs: &BTreeMap<PathBuf, SpaceFact
         row.foreign = other;
     }
     if is_stopped {
-        view.loads = Loads::default();
+        view.loads.on_stopped();
     } else {
-        let host = state.world.retention.as_ref().map(|facts| &facts.host);
-        view.loads.note(report, host);
+        view.loads.note(report);
     }
 }
 
-/// Takes the files of a partition.
+/// Takes the files of a partition, or of a directory outside the log dirs.
 pub(super) fn on_files(
     state: &mut State,
     dir: PathBuf,
     name: String,
     files: Result<Vec<FileUsage>, String>,
 ) {
-    let files = files.map(Arc::from);
-    state.view.volumes.files = Some(FilesOfLog { dir, name, files });
-    state.view.volumes.touch();
+    let view = &mut state.view.volumes;
+    if is_outside_dir(name.as_ref()) {
+        view.outside.insert(name, files);
+    } else {
+        let files = files.map(Arc::from);
+        view.files = Some(FilesOfLog { dir, name, files });
+    }
+    view.touch();
 }
 
 /// Switches between the log dirs of this host and those of the whole cluster.

@@ -33,6 +33,9 @@ pub(super) fn in_progress(world: &World) -> Option<HostVerdict> {
     };
     let next = "wait for the job. krescue then checks the host again.";
     let label = match world.presence() {
+        Some(Presence::Running { .. }) if plan.is_some_and(|it| it.is_outside_only()) => {
+            Label::DiskFilling
+        }
         Some(Presence::Running { .. }) if plan.is_some_and(|it| it.beside_broker) => {
             Label::DiskFull
         }

@@ -4,11 +4,13 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use super::Dashboard;
 use crate::app::event::CheckEvent;
 use crate::app::state::Pending;
 use crate::app::verdict::CheckStage;
+use crate::app::volume_pane::pressure;
 use crate::app::{AppEvent, Event, PlanRequest};
 use crate::dashboard::advice::Offered;
 use crate::dashboard::check::{CheckMessage, CheckWorker, Reported, RunningCheck};
@@ -24,6 +26,10 @@ use crate::plan::volumes::DirState;
 use crate::present::facts::LogDirFacts;
 use crate::present::host_report::Stage;
 use crate::present::start_verdict::LOG_RULE;
+
+/// The step for a running broker's volume is chosen again after this pause, or after this many times what it took.
+const RENEWAL_PAUSE: Duration = Duration::from_secs(5);
+const PAUSE_PER_CHECK: u32 = 8;
 
 /// The state of the automatic check outside of the screen's state.
 #[derive(Default)]
@@ -45,9 +51,12 @@ pub(in crate::dashboard) struct AutoCheck {
     pub(super) bans: Option<Bans>,
     /// The next step that the screen names.
     pub(super) advised: Option<Box<Offered>>,
+    started_at: Option<Instant>,
+    /// When the step for a running broker's volume is out of date.
+    renew_at: Option<Instant>,
     /// The request that is planned when the check has ended.
     pub(super) waiting: Option<PlanRequest>,
-    /// The log dirs that were full or offline when the advice was last compared with them, and whether each was full.
+    /// The log dirs that were tight, full or offline when the advice was last compared with them, and whether each was full.
     short_of_space: Vec<(PathBuf, bool)>,
 }
 
@@ -112,6 +121,25 @@ impl Dashboard {
             is_cancelled: Arc::default(),
         };
         self.check.worker = Some(worker.start());
+        (self.check.started_at, self.check.renew_at) = (Some(Instant::now()), None);
+    }
+
+    /// Checks a running broker again while a volume is tight, because producers and Kafka's deletions change its step.
+    pub(super) fn renew_step(&mut self) {
+        let is_free = !self.is_inspecting() && self.state.view.overlays.is_empty();
+        let is_due = self
+            .check
+            .renew_at
+            .take_if(|at| is_free && *at <= Instant::now());
+        if is_due.is_some()
+            && let Some(running) = self
+                .inspection
+                .clone()
+                .filter(|it| it.presence.is_running())
+        {
+            self.check.listing.clear();
+            self.check.due = Some(running);
+        }
     }
 
     pub(super) fn on_check_message(&mut self, id: u64, message: CheckMessage) {
@@ -141,6 +169,27 @@ impl Dashboard {
     fn on_report(&mut self, reported: Reported) {
         let (stage, pending) = (reported.report.stage, self.state.view.pending);
         self.list_problems(&reported.report.problems);
+        if self
+            .inspection
+            .as_ref()
+            .is_some_and(|it| it.presence.is_running())
+        {
+            // The step on screen stays until the new one is known.
+            if stage != Stage::Complete && self.state.world.logs.advice().is_some() {
+                return;
+            }
+            let is_tight = reported
+                .report
+                .pressure
+                .iter()
+                .any(crate::plan::volumes::Pressure::is_tight);
+            let started = self
+                .check
+                .started_at
+                .filter(|_| is_tight && stage == Stage::Complete);
+            self.check.renew_at = started
+                .map(|at| Instant::now() + RENEWAL_PAUSE.max(at.elapsed() * PAUSE_PER_CHECK));
+        }
         let scan = reported
             .plan
             .filter(|_| stage > Stage::Rules && self.is_check_scanning());
@@ -250,7 +299,11 @@ impl Dashboard {
     pub(super) fn watch_space(&mut self) {
         let world = &self.state.world;
         let rows = world.volumes.iter().flat_map(|facts| &facts.report.rows);
-        let short = rows.filter(|row| row.is_full() || row.state == DirState::Offline);
+        let is_tight = |row| {
+            !self.is_broker_down() && pressure(&self.state, row).is_some_and(|it| it.is_tight())
+        };
+        let short =
+            rows.filter(|&row| row.is_full() || row.state == DirState::Offline || is_tight(row));
         let short: Vec<_> = short
             .map(|row| (row.facts.dir.clone(), row.is_full()))
             .collect();

@@ -94,7 +94,10 @@ fn dir(dir: &LogDirFacts, report: &HostReport) -> DirHealth {
             .as_ref()
             .filter(|_| is_full)
             .map(|it| it.available),
-        full_in: None,
-        relief: None,
+        pressure: report
+            .pressure
+            .iter()
+            .find(|it| it.holds(&dir.path))
+            .cloned(),
     }
 }

@@ -149,7 +149,7 @@ pub(crate) fn is_uneven(report: &VolumeReport) -> bool {
 }
 
 /// Checks whether `dir` exceeds its share, and by at least 5% of its space.
-pub(crate) fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
+fn exceeds_share(report: &VolumeReport, dir: &Path) -> bool {
     let loads: Vec<DirLoad> = report.rows.iter().filter_map(DirLoad::of).collect();
     report.is_whole()
         && shares(&loads).iter().filter(|it| it.dir == dir).any(|it| {

@@ -53,7 +53,11 @@ impl LogUsage {
 
     /// Returns the topic that it belongs to, if its name gives one.
     pub fn topic(&self) -> Option<String> {
-        let name = crate::format::file_name::DirName::parse(&self.name);
+        Self::topic_of_dir(&self.name)
+    }
+
+    pub(crate) fn topic_of_dir(dir_name: &str) -> Option<String> {
+        let name = crate::format::file_name::DirName::parse(dir_name);
         name.partition().map(|partition| partition.topic.clone())
     }
 }

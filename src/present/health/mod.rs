@@ -13,7 +13,7 @@ use super::start_verdict::StartVerdict;
 use super::text::capitalized;
 use super::urgency::Urgency;
 use crate::observe::{BootReport, CatchUp, History};
-use crate::plan::volumes::DirState;
+use crate::plan::volumes::{DirState, Pressure};
 
 /// The `next_code` of the step that stops a startup, or a supervisor's restarts.
 pub(crate) const STOP_BROKER: &str = "stop_broker";
@@ -131,10 +131,7 @@ pub(crate) struct DirHealth {
     pub(crate) state: DirState,
     /// The free bytes, if they are too few.
     pub(crate) full_at: Option<u64>,
-    /// The seconds until it is full, if its growth was measured.
-    pub(crate) full_in: Option<u64>,
-    /// A way to make room that loses no record.
-    pub(crate) relief: Option<HealthStep>,
+    pub(crate) pressure: Option<Pressure>,
 }
 
 /// What the verdict rests on. A fact that was not measured keeps its default, and raises no alarm.
@@ -173,9 +170,7 @@ pub(crate) enum HealthStep {
     StopNow(String),
     /// A stop, with this command of the service, and then the offline recovery.
     RecoverOffline(Option<String>),
-    Balance,
-    OtherFiles,
-    LowerRetention,
+    FreeWhileServed,
     FreeSpace,
     RepairDisk(DirState),
     RestoreSetting,
@@ -208,9 +203,9 @@ impl HealthStep {
                     "Stop the broker{stop}, then recover it offline: {krescue} recover --hand-over clean"
                 ));
             }
-            Self::LowerRetention => ("Enlarge the volume, or lower retention", "retention"),
+
             Self::RepairDisk(_) => ("Repair or replace the disk. See the cause", "volumes"),
-            Self::Balance | Self::OtherFiles | Self::FreeSpace => ("See what fills it", "volumes"),
+            Self::FreeWhileServed | Self::FreeSpace => ("See what fills it", "volumes"),
         };
         Some(format!("{what}: {krescue} {command}"))
     }

@@ -5,12 +5,13 @@ use super::startup::{is_overcome, may_recover, stop_now};
 use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label, Startup};
 use crate::observe::BootReport;
 use crate::observe::server_log::BootPhase;
-use crate::plan::volumes::DirState;
+use crate::plan::volumes::{DirState, Pressure};
+use crate::present::pressure::{filling_text, with_cause};
 use crate::present::startup::crash_loop::{
     forecast_report, is_kill_ahead, recovery_killer, without_label,
 };
 use crate::present::text::{
-    bytes, clock, count, duration, first_sentence, percent, plural, progress, sentence,
+    bytes, clock, count, first_sentence, percent, plural, progress, sentence,
 };
 use crate::present::urgency::Urgency;
 
@@ -38,10 +39,12 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Disk, failed_volume),
     (Area::Cluster, absent),
     (Area::Cluster, unavailable),
-    (Area::Space, |facts| full_within(facts, 3_600)),
+    (Area::Space, |facts| {
+        filling(facts, |it| it.full_in.is_some_and(|left| left <= 3_600))
+    }),
     (Area::Cluster, catching_up),
     (Area::Cluster, under_replicated),
-    (Area::Space, |facts| full_within(facts, 86_400)),
+    (Area::Space, |facts| filling(facts, Pressure::is_tight)),
     (Area::Settings, emergency_setting),
     (Area::Records, damaged),
 ];
@@ -229,11 +232,14 @@ fn full_volume(facts: &HealthFacts<'_>) -> Option<Health> {
         let effect = "Kafka has taken it offline, and runs no retention there.";
         (effect, HealthStep::FreeSpace)
     } else {
-        let step = dir.relief.clone().unwrap_or(HealthStep::LowerRetention);
-        ("Kafka takes a full log dir offline.", step)
+        (
+            "Kafka takes a full log dir offline.",
+            HealthStep::FreeWhileServed,
+        )
     };
     let reason = format!("{} has {} free. {effect}", dir.name, bytes(free));
-    Some(verdict(Label::DiskFull, reason, step))
+    let explained = dir.pressure.as_ref().map(|it| with_cause(&reason, it));
+    Some(verdict(Label::DiskFull, explained.unwrap_or(reason), step))
 }
 
 fn failed_volume(facts: &HealthFacts<'_>) -> Option<Health> {
@@ -245,13 +251,20 @@ fn failed_volume(facts: &HealthFacts<'_>) -> Option<Health> {
     Some(danger(Label::Degraded, reason, step))
 }
 
-fn full_within(facts: &HealthFacts<'_>, limit_s: u64) -> Option<Health> {
-    let filling = facts.dirs.iter().filter_map(|it| Some((it, it.full_in?)));
-    let (dir, seconds) = filling.min_by_key(|it| it.1).filter(|it| it.1 <= limit_s)?;
-    let left = duration(seconds);
-    let reason = format!("{} will be full in {left} at the current rate.", dir.name);
-    let step = dir.relief.clone().unwrap_or(HealthStep::LowerRetention);
-    Some(verdict(Label::DiskFilling, reason, step))
+fn filling(facts: &HealthFacts<'_>, applies: fn(&Pressure) -> bool) -> Option<Health> {
+    let dirs = facts
+        .dirs
+        .iter()
+        .filter_map(|it| Some((it, it.pressure.as_ref()?)));
+    let dirs = dirs.filter(|(dir, it)| dir.state != DirState::Offline && applies(it));
+    let (dir, pressure) = dirs.min_by_key(|it| it.1.rank())?;
+    let reason = filling_text(&dir.name, pressure);
+
+    Some(verdict(
+        Label::DiskFilling,
+        reason,
+        HealthStep::FreeWhileServed,
+    ))
 }
 
 /// The cluster does not use this broker.

@@ -120,23 +120,13 @@ impl FormView<'_> {
         self.add_field(body, FormRow::Size, &form.size, size);
         if self.state.world.presence() == Some(&Presence::Down) {
             let space = self.state.view.segments.backup_space;
-            let can_back_up = form.can_back_up(space);
-            let (value, note) = match (form.copies, can_back_up) {
-                (Copies::Kept, true) => ("keep a copy", "allows undo"),
-                (Copies::Kept, false) => {
-                    ("keep a copy", "needs --quarantine DIR on another volume")
-                }
-                (Copies::None, true) => ("keep no copy", "cannot be undone"),
-                (Copies::None, false) => (
-                    "keep no copy",
-                    "cannot be undone: no other volume has space",
-                ),
-            };
+            let room = form.backup_room(space);
+            let (value, note) = room.text(form.copies);
             let note = match form.focus {
                 FormRow::Backup => format!("{note} (Space changes this)"),
-                _ => note.to_owned(),
+                _ => note,
             };
-            let style = if form.copies == Copies::None || !can_back_up {
+            let style = if form.copies == Copies::None || !room.fits() {
                 theme.warn
             } else {
                 theme.text

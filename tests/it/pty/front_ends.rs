@@ -108,7 +108,8 @@ const CASES: [Case; 7] = [
         command: "cleanup --free 2500KiB --on {}/data1 --also backups,moves,replicas --quarantine none",
         keys: &[
             (CHECKED, ":free 2500KiB data1\r"),
-            ("of valid records are lost", "n\r"),
+            ("Press A to add", "A"),
+            ("of valid records are lost", "\r"),
         ],
         loss: "partitions delete the same records.",
         ..TRUNCATION

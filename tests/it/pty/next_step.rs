@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::*;
 use crate::support::fake_broker::unreachable_cluster;
-use crate::support::lock::hold_lock;
+use crate::support::lock::{hold_lock, hold_lock_as_broker};
 use crate::support::namespace::{mount_tmpfs, needs_root};
 use crate::support::terminal::{confirmation_phrase, shows_whole};
 
@@ -405,7 +405,7 @@ fn a_full_log_dir_that_is_offline_is_cleaned_up_beside_the_broker() {
 }
 
 #[test]
-fn a_full_log_dir_that_is_served_is_left_to_retention() {
+fn a_full_log_dir_that_is_served_waits_for_kafka_to_remove_deleted_segments() {
     if !inside() {
         return;
     }
@@ -424,8 +424,87 @@ fn a_full_log_dir_that_is_served_is_left_to_retention() {
     }
     assert!(
         terminal
-            .see("Next: press W to lower retention")
+            .see("Next: wait. Kafka is freeing space.")
             .contains("DISK FULL")
     );
     quit(terminal);
+}
+
+/// Returns a broker whose volume is nearly full of two heap dumps outside the log dir, and its dashboard.
+fn with_heap_dumps(is_running: bool) -> (Tree, impl Sized, Terminal) {
+    let tree = Tree::t4();
+    mount_tmpfs(&tree.path("v"), "size=16m");
+    tree.add_log_dir("v/d2", 2);
+    tree.add_partition("v/d2", "u-0", 1);
+    fs::create_dir(tree.path("v/dumps")).unwrap();
+    fs::write(tree.path("v/dumps/large.hprof"), vec![7; 12 << 20]).unwrap();
+    fs::write(tree.path("v/dumps/small.hprof"), vec![7; 3 << 20]).unwrap();
+    let (dir, state) = (tree.path("v/d2"), tree.path("state"));
+    let lock = is_running.then(|| hold_lock_as_broker(&dir));
+    let words = [
+        "--state-dir",
+        state.to_str().unwrap(),
+        "--log-dirs",
+        dir.to_str().unwrap(),
+        "--kafka-version",
+        "4.4.0",
+    ];
+    let terminal = Terminal::krescue(&words, &tree.path("."), SIZE);
+    (tree, lock, terminal)
+}
+
+fn dumps(tree: &Tree) -> [bool; 2] {
+    ["large", "small"].map(|name| tree.path(&format!("v/dumps/{name}.hprof")).exists())
+}
+
+#[test]
+fn four_keys_free_a_running_broker_of_a_heap_dump() {
+    if !inside() {
+        return;
+    }
+    let (tree, _lock, mut terminal) = with_heap_dumps(true);
+    for (text, key) in [
+        ("Next: press R to delete large.hprof", "F"),
+        ("No record is lost.", "\r"),
+    ] {
+        terminal.see(text);
+        terminal.type_keys(key);
+    }
+    terminal.see("w Enable changes");
+    terminal.type_keys("w");
+    assert_eq!(confirmation_phrase(&mut terminal), None);
+    terminal.type_keys("y");
+    terminal.wait_for("space", |it| {
+        it.contains("Freed ") && !it.contains("DISK F")
+    });
+    assert_eq!(dumps(&tree), [false, true]);
+    quit(terminal);
+}
+
+#[test]
+fn only_the_marked_heap_dump_is_deleted() {
+    if !inside() {
+        return;
+    }
+    for is_running in [false, true] {
+        let (tree, _lock, mut terminal) = with_heap_dumps(is_running);
+        let files = || fs::read_dir(tree.path("v/d2/u-0")).unwrap().count();
+        let before = files();
+        for (text, keys) in [
+            ("4 Volumes", "4"),
+            ("15.0 MiB", "\r"),
+            ("› other files", "\r"),
+            ("› dumps/", "\r"),
+            ("small.hprof", "j F"),
+            ("Frees 3.00 MiB", "\r"),
+        ] {
+            terminal.see(text);
+            terminal.type_keys(keys);
+        }
+        terminal.see("w Enable changes");
+        apply(&mut terminal);
+        terminal.see("Freed ");
+        assert_eq!((dumps(&tree), files()), ([true, false], before));
+        quit(terminal);
+    }
 }

@@ -1,16 +1,24 @@
 //! The state of the form that frees space: its fields, and which lines of the offer are marked.
 
+mod backup;
+mod live;
+mod marked;
 mod selection;
 
+pub(crate) use backup::BackupRoom;
+pub(crate) use live::LiveList;
+
 use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use tui_input::{Input, InputRequest};
 
 use super::Field;
+use super::volumes::Mark;
 use crate::plan::Class;
-use crate::plan::cleanup::{Choices, DeletionCost, Way};
+use crate::plan::cleanup::{Choices, DeletionCost, LiveWays, Way};
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat};
 use crate::present::cleanup::{parse_amount, parse_target};
 use crate::present::text;
@@ -18,10 +26,13 @@ use crate::present::text;
 /// The key that cancels the form, as the letter of an `Action::Choose`: Esc.
 pub(crate) const CANCEL: char = '\u{1b}';
 
+/// The key that adds the oldest valid records until the amount is reached.
+pub(crate) const ADD_RECORDS: char = 'A';
+
 /// Whether the form knows what can be deleted.
 #[derive(Debug, Clone, PartialEq)]
 pub enum FreeStage {
-    /// Nothing is being read: the volumes are not known yet, or reading failed.
+    /// There is no offer: the volumes are not known yet, reading failed, or the broker serves the volume.
     Asking,
     /// The files are being read.
     Looking,
@@ -60,6 +71,28 @@ pub(crate) struct FreeFields {
     pub(crate) ways: Vec<Way>,
     /// What the automatic selection may take for the proposed amount, and the files that the operator has selected.
     pub(crate) choices: Choices,
+    /// The list of a volume that a running broker serves. There is no offer then.
+    pub(crate) live: Option<LiveList>,
+    /// What is marked on this volume in the Volumes pane.
+    pub(crate) marks: Vec<Mark>,
+    /// Why some of that is not selected.
+    pub(crate) left_out: Option<String>,
+    pub(crate) real_dirs: BTreeMap<PathBuf, PathBuf>,
+    pub(crate) backup_space: Option<u64>,
+    /// The backup that the operator has chosen.
+    pub(crate) backup: Option<Copies>,
+}
+
+/// What the form needs to know about a volume beside its offer.
+#[derive(Debug)]
+pub(crate) struct FreeFacts {
+    pub(crate) dir: PathBuf,
+    /// The path of each log dir without links.
+    pub(crate) real_dirs: BTreeMap<PathBuf, PathBuf>,
+    pub(crate) backup_space: u64,
+    /// The amount that the operator gave.
+    pub(crate) amount: Option<u64>,
+    pub(crate) live: Option<LiveWays>,
 }
 
 /// The form that frees space.
@@ -127,6 +160,7 @@ impl FreeDialog {
     pub(crate) fn edit(&mut self, request: InputRequest) {
         self.fields.amount.edit(request);
         self.fields.is_given = true;
+        self.allow_records(false);
         let text = self.fields.amount.value();
         self.input = Input::new(text.to_owned());
         let parsed = self.amount();

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
-use super::{FreeDialog, FreeFocus, FreeStage};
-use crate::plan::Class;
+use super::live::files_of;
+use super::{BackupRoom, FreeDialog, FreeFocus, FreeStage, LiveList};
 use crate::plan::cleanup::{Also, Choices, DeletionCost, Way};
+use crate::plan::{Class, parse_partition};
 use crate::present::cleanup::list::{List, Row};
 use crate::present::cleanup::offer::{FreeLine, FreeOffer, ranked_lines};
 use crate::present::cleanup::request::Copies;
@@ -17,16 +18,17 @@ impl FreeDialog {
         self.cursor = 0;
         self.is_changed = false;
         self.stage = FreeStage::Ranked(offer);
-        self.fields.choices = Choices::default();
+        self.fields.choices = Choices::all(true);
         let Some(all) = self
             .fields
             .candidates
             .clone()
-            .filter(|_| !self.fields.is_given)
+            .filter(|_| !self.fields.is_given && self.fields.marks.is_empty())
         else {
             return;
         };
         if all.missing == 0 {
+            self.fields.choices.also.clear();
             return self.propose(all.safe_amount());
         }
         let proposal = all
@@ -40,34 +42,64 @@ impl FreeDialog {
         }
     }
 
-    /// Selects rows for the amount in the field, without reading the files again.
+    /// Sets whether a given amount may take valid records. While a topic floods the volume, only its records count.
+    pub(crate) fn allow_records(&mut self, is_allowed: bool) {
+        let all = self.fields.candidates.as_ref();
+        let choices = &mut self.fields.choices;
+        (choices.also, choices.is_lossless) = (Also::ALL.into(), !is_allowed);
+        choices.topic = all
+            .and_then(|it| it.others.inflow.growing_topic())
+            .map(str::to_owned);
+    }
+
+    /// Checks whether valid records could make up what the selection lacks.
+    pub(crate) fn can_add_records(&self) -> bool {
+        self.fields.choices.is_lossless
+            && self.fields.marks.is_empty()
+            && self.offer().is_some_and(|it| self.gain() < it.target)
+            && self.lines.iter().any(|it| it.cost == DeletionCost::Records)
+    }
+
+    /// Selects what is marked in the Volumes pane, or else rows for the amount, without reading the files again.
     pub(crate) fn reselect(&mut self) {
-        let (FreeStage::Ranked(offer), Some(all)) = (&mut self.stage, &self.fields.candidates)
+        let Some(all) = self
+            .fields
+            .candidates
+            .clone()
+            .filter(|_| self.offer().is_some())
         else {
             return;
         };
-        let mut choices = self.fields.choices.clone();
-        if self.fields.is_given {
-            (choices.also, choices.is_lossless) = (Also::ALL.into(), false);
+        let (list, choices) = (all.list(), self.fields.choices.clone());
+        self.is_changed = !self.fields.marks.is_empty();
+        let selection = if self.is_changed {
+            list.select(0, &choices, &self.rows_of_marks(&list))
+        } else {
+            let marks = list.marks(&choices.rows).unwrap_or_default();
+            list.select(self.fields.target.unwrap_or(0), &choices, &marks)
+        };
+        if self.is_changed && !self.fields.is_given {
+            self.propose(Some(selection.gain).filter(|it| *it > 0));
         }
-        let offer = Arc::make_mut(offer);
-        offer.target = self.fields.target.unwrap_or(0);
-        let list = all.list();
-        let marks = list.marks(&choices.rows).unwrap_or_default();
-        let selection = list.select(offer.target, &choices, &marks);
-        offer.lines = ranked_lines(&list, &selection.plan, |it| all.elsewhere.get(it).cloned());
-        self.lines.clone_from(&offer.lines);
+        self.lines = ranked_lines(&list, &selection.plan, |it| all.elsewhere.get(it).cloned());
+        if let FreeStage::Ranked(offer) = &mut self.stage {
+            let offer = Arc::make_mut(offer);
+            offer.target = self.fields.target.unwrap_or(0);
+            offer.lines.clone_from(&self.lines);
+        }
         self.fields.ways = selection.ways;
         self.cursor = 0;
-        self.is_changed = false;
     }
 
     /// Marks or unmarks a way. A file takes the place of whatever the automatic selection needed for the amount.
     pub(crate) fn toggle_way(&mut self, at: usize) {
+        self.error = None;
+        if let Some(live) = &mut self.fields.live {
+            return live.toggle(at);
+        }
         let Some(way) = self.fields.ways.get(at).cloned() else {
             return;
         };
-        self.error = None;
         if way.also().is_none() {
             let rows = &mut self.fields.choices.rows;
             rows.retain(|it| *it != way.name());
@@ -92,7 +124,9 @@ impl FreeDialog {
     }
 
     pub(crate) fn marked_ways(&self) -> impl Iterator<Item = &Way> + Clone {
-        self.fields.ways.iter().filter(|it| it.is_marked)
+        let live = self.fields.live.iter().flat_map(LiveList::selected);
+        let offline = self.fields.ways.iter().filter(|it| it.is_marked);
+        offline.chain(live.filter_map(files_of))
     }
 
     /// Returns by how much the selection raises the free space once the broker has caught up.
@@ -107,6 +141,7 @@ impl FreeDialog {
             |it: &FreeLine| it.cost == DeletionCost::Records && it.marked > 0 && it.groups_unasked;
         !self.is_changed
             && self.marked_ways().next().is_none()
+            && (self.fields.choices.topic.is_none() || self.lost() == 0)
             && !self.lines.iter().any(is_unranked)
     }
 
@@ -115,6 +150,40 @@ impl FreeDialog {
         let mut ways = self.marked_ways();
         self.class() > Some(Class::A)
             || ways.any(|it| matches!(it.also(), None | Some(Also::Replicas)))
+    }
+
+    pub(crate) fn backup_room(&self) -> BackupRoom {
+        let is_here = self.offer().is_some_and(|it| it.copies_here);
+        BackupRoom {
+            bytes: self.freed(),
+            space: is_here.then_some(0).or(self.fields.backup_space),
+        }
+    }
+
+    /// Sets the backup for the selection, unless the operator has chosen one.
+    pub(crate) fn propose_backup(&mut self) {
+        let proposal = self.class().map(|_| self.backup_room().proposal());
+        self.copies = self.fields.backup.or(proposal).unwrap_or_default();
+    }
+
+    /// Returns the topic of the row that has the focus.
+    pub(crate) fn focused_topic(&self) -> Option<String> {
+        match self.fields.focus {
+            FreeFocus::Way(at) => self
+                .fields
+                .live
+                .as_ref()?
+                .all
+                .ways
+                .get(at)?
+                .topic()
+                .map(str::to_owned),
+            FreeFocus::Lines => {
+                let line = self.lines.get(self.cursor)?;
+                Some(parse_partition(&line.dir_name).ok()?.topic)
+            }
+            _ => None,
+        }
     }
 
     /// Returns why the selection cannot be planned with the chosen backup.
@@ -133,9 +202,9 @@ impl FreeDialog {
                 "A plan with a move keeps no copy. Apply the moves first, or set Backup to \"keep no copy\".",
             );
         }
-        (self.has_backup() && self.offer()?.copies_here).then_some(
-            "A copy on the same volume frees nothing. Set Backup to \"keep no copy\", or start krescue with \
-             KRESCUE_QUARANTINE=DIR on another volume.",
+        (self.has_backup() && !self.backup_room().fits()).then_some(
+            "A copy needs space on another volume. Set Backup to \"keep no copy\", or start krescue with \
+             KRESCUE_QUARANTINE=DIR.",
         )
     }
 
@@ -151,6 +220,9 @@ impl FreeDialog {
 
     /// Returns the position in [`List::rows`] of the row that has the focus.
     pub(crate) fn focused_row(&self) -> Option<usize> {
+        if let (Some(_), FreeFocus::Way(at)) = (&self.fields.live, self.fields.focus) {
+            return Some(at);
+        }
         let has_focus = |row: &Row<'_>| match (row, self.fields.focus) {
             (Row::Line(at, _), FreeFocus::Lines) => *at == self.cursor,
             (Row::Way(at, _), FreeFocus::Way(focused)) => *at == focused,
@@ -161,6 +233,10 @@ impl FreeDialog {
 
     /// Gives the focus to the row at a position of [`List::rows`], or to the last row.
     pub(crate) fn focus_row(&mut self, position: usize) {
+        if let (Some(_), Some(last)) = (&self.fields.live, self.row_count().checked_sub(1)) {
+            self.fields.focus = FreeFocus::Way(position.min(last));
+            return;
+        }
         let rows = self.list().rows();
         (self.fields.focus, self.cursor) = match rows.get(position).or(rows.last()) {
             Some(Row::Line(at, _)) => (FreeFocus::Lines, *at),
@@ -170,6 +246,7 @@ impl FreeDialog {
     }
 
     pub(crate) fn row_count(&self) -> usize {
-        self.lines.len() + self.fields.ways.len()
+        let live = self.fields.live.as_ref().map_or(0, |it| it.all.ways.len());
+        self.lines.len() + self.fields.ways.len() + live
     }
 }

@@ -12,6 +12,7 @@ use super::boot::BootRow;
 use super::table::natural;
 use crate::engine::{DirProgress, JobEvent, LogState};
 use crate::log::{Finding, Severity};
+use crate::plan::cleanup::is_outside_dir;
 use crate::plan::{HandOver, OnLoss, StopState, Verdict};
 use crate::present::facts::LogDirFacts;
 use crate::terms::Order;
@@ -417,6 +418,9 @@ impl Logs {
     }
 
     fn find_or_add(&mut self, log_dir: &Path, dir_name: &str) -> Option<&mut LogRow> {
+        if is_outside_dir(dir_name.as_ref()) {
+            return None;
+        }
         let dir = self.dir_at(log_dir)?;
         let id = match self.id(dir, dir_name) {
             Some(id) => id,

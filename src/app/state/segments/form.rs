@@ -5,6 +5,7 @@ use tui_input::{Input, InputRequest};
 use super::{Impact, WhatIfEdit, WhatIfExtent, WhatIfField};
 use crate::app::PaneId;
 use crate::app::state::Field;
+use crate::app::state::free_space::BackupRoom;
 use crate::plan::retention::{HostRetention, RetentionLimits, WhatIfScope};
 use crate::present::cleanup::request::Copies;
 use crate::present::retention::limit_text::{size_limit_text, time_limit_text};
@@ -138,19 +139,15 @@ impl RetentionForm {
         self.current_size.propose(&mut self.size, size_limit_text);
     }
 
-    /// Checks whether a backup of what the limits delete fits into `space` bytes.
-    pub(crate) fn can_back_up(&self, space: Option<u64>) -> bool {
-        space.is_none_or(|space| space > self.impact.offline.on_disk)
+    /// Compares what the limits delete with the `space` for a backup.
+    pub(crate) fn backup_room(&self, space: Option<u64>) -> BackupRoom {
+        let bytes = self.impact.offline.on_disk;
+        BackupRoom { bytes, space }
     }
 
-    /// Proposes a backup only if the plan can have one.
     pub(crate) fn propose_backup(&mut self, space: Option<u64>) {
         if !self.is_backup_chosen {
-            self.copies = if self.can_back_up(space) {
-                Copies::Kept
-            } else {
-                Copies::None
-            };
+            self.copies = self.backup_room(space).proposal();
         }
     }
 

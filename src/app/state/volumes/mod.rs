@@ -2,7 +2,9 @@
 
 mod history;
 mod load;
+mod marks;
 mod model;
+mod outside;
 mod sort;
 
 use crate::present::volumes::VolumesFacts;
@@ -10,20 +12,20 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::log::UsageKind;
-use crate::plan::cleanup::DeletionCost;
-use crate::plan::volumes::{SpaceFacts, UsedSample, VolumeReport, VolumeRow};
+use crate::plan::volumes::{FileUsage, SpaceFacts, UsedSample, VolumeReport, VolumeRow};
 use crate::terms::Timestamp;
 
 use super::RetentionFacts;
 use super::table::Filter;
-use super::volume_items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of, topic_of};
-use crate::present::cleanup::offer::{CleanupCandidates, FreeLine, FreeOffer};
+use super::volume_items::{FilesOfLog, ItemData, UsageItem, UsageKey, entries_of};
+use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
 
 pub(crate) use history::{History, Measure};
 use history::{Samples, Writes};
 pub(crate) use load::Loads;
+pub(crate) use marks::{Mark, path_of_dir};
 pub(crate) use model::{DirNotes, Volume};
+pub(crate) use outside::ROTATED_LOGS;
 pub use sort::{VolumeColumn, VolumeSort};
 
 /// Facts about volumes that arrive between two walks.
@@ -89,6 +91,8 @@ pub struct VolumesView {
     pub error: Option<String>,
     /// The files of the open partition, once they are listed.
     pub files: Option<FilesOfLog>,
+    /// The entries of each directory outside the log dirs that was opened.
+    pub(crate) outside: BTreeMap<String, Result<Vec<FileUsage>, String>>,
     pub(crate) polling: Polling,
     pub(crate) samples: Samples,
     pub(crate) loads: Loads,
@@ -123,6 +127,7 @@ impl Default for VolumesView {
             is_reading: false,
             error: None,
             files: None,
+            outside: BTreeMap::new(),
             polling: Polling::default(),
             samples: Samples::default(),
             loads: Loads::default(),
@@ -282,6 +287,9 @@ impl VolumesView {
         let row = self.open.as_ref().and_then(|open| row_of(report, open));
         let entries = row.map(|row| entries_of(row, &self.path, self.files.as_ref()));
         let mut entries = entries.unwrap_or_default();
+        if let Some(row) = row {
+            self.add_outside(report, row, &mut entries);
+        }
         entries.retain(|it| self.filter.lets_pass(std::iter::once(&*it.item.name())));
         self.of_items.sort_entries(&mut entries);
         (self.items, self.item_data) = entries.into_iter().map(|it| (it.item, it.data)).unzip();
@@ -351,7 +359,7 @@ impl VolumesView {
         }
     }
 
-    /// Opens the row under the cursor. If that is a partition, returns its log dir and name, so that its files get listed.
+    /// Opens the row under the cursor. If that is a directory to list, returns the log dir and its name or absolute path.
     pub fn enter(&mut self, report: &VolumeReport) -> Option<(PathBuf, String)> {
         let row = self.dir(report)?;
         let dir = row.facts.dir.clone();
@@ -374,7 +382,7 @@ impl VolumesView {
         }
         match self.path.last() {
             Some(UsageKey::Log(name)) => Some((dir, name.clone())),
-            _ => None,
+            _ => Some((dir, self.outside_dir(row)?)),
         }
     }
 
@@ -406,74 +414,6 @@ impl VolumesView {
         self.touch();
         true
     }
-
-    fn mark_of(&self, item: &UsageItem) -> Option<(PathBuf, Vec<UsageKey>)> {
-        let path = self.path.iter().chain([&item.key]).cloned().collect();
-        Some((self.open.clone()?, path))
-    }
-
-    /// Marks or unmarks the item under the cursor, and moves to the next one.
-    pub fn toggle_mark(&mut self, report: &VolumeReport) {
-        let Some(item) = self.item_cursor().and_then(|at| self.items.get(at)) else {
-            return;
-        };
-        let (Some(mark), bytes) = (self.mark_of(item), item.usage.allocated) else {
-            return;
-        };
-        if self.marks.remove(&mark).is_none() {
-            // A mark covers everything inside it.
-            self.marks
-                .retain(|(dir, path), _| *dir != mark.0 || !path.starts_with(&mark.1));
-            self.marks.insert(mark, bytes);
-        }
-        self.move_by(report, 1);
-    }
-
-    fn has_mark_over(&self, dir: &Path, path: &[UsageKey]) -> bool {
-        let mut marks = self.marks.keys();
-        marks.any(|(marked_dir, marked)| marked_dir == dir && path.starts_with(marked))
-    }
-
-    /// Returns whether an item on screen is marked, or is inside something that is marked.
-    pub fn is_marked(&self, item: &UsageItem) -> bool {
-        let mark = self.mark_of(item);
-        mark.is_some_and(|(dir, path)| self.has_mark_over(&dir, &path))
-    }
-
-    /// Returns whether a line of the free-space form is inside something that is marked.
-    pub fn covers(&self, report: &VolumeReport, line: &FreeLine) -> bool {
-        let row = row_of(report, &line.log_dir).filter(|_| !self.marks.is_empty());
-        let mut logs = row.into_iter().flat_map(|row| &row.facts.usage.logs);
-        let Some(log) = logs.find(|log| log.name == line.dir_name) else {
-            return false;
-        };
-        let kind = match line.cost {
-            DeletionCost::Leftover(kind) => kind,
-            DeletionCost::Stray => UsageKind::StrayDirs,
-            DeletionCost::Uploaded | DeletionCost::PastRetention | DeletionCost::Records => {
-                UsageKind::Topics
-            }
-        };
-        let path = [
-            UsageKey::Kind(kind),
-            UsageKey::Topic(topic_of(log)),
-            UsageKey::Log(line.dir_name.clone()),
-        ];
-        self.has_mark_over(&line.log_dir, &path)
-    }
-
-    /// Returns the number of marks and their allocated bytes.
-    pub fn marked(&self) -> (u64, u64) {
-        let is_outermost = |((dir, path), _): &(&(PathBuf, Vec<UsageKey>), &u64)| {
-            let parent = path.split_last().map(|(_, parent)| parent);
-            !self.has_mark_over(dir, parent.unwrap_or_default())
-        };
-        let outermost = self.marks.iter().filter(is_outermost);
-        let bytes = outermost
-            .map(|(_, bytes)| *bytes)
-            .fold(0, u64::saturating_add);
-        (self.marks.len() as u64, bytes)
-    }
 }
 
 /// Returns the row of a log dir.
@@ -484,7 +424,7 @@ pub fn row_of<'a>(report: &'a VolumeReport, dir: &Path) -> Option<&'a VolumeRow>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::log::{Usage, UsageByKind};
+    use crate::log::{Usage, UsageByKind, UsageKind};
     use crate::plan::volumes::{DirUsage, ForeignEntry, LogUsage, VolumeFacts, Written};
 
     fn log(name: &str, kind: UsageKind, allocated: u64) -> LogUsage {

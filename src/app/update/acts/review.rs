@@ -347,6 +347,7 @@ fn apply(state: &mut State, effects: &mut Effects) {
     }
     state.session.disarm();
     state.view.dialogs.origin = None;
+    state.view.volumes.on_plan_applied();
     viewer::close(state, effects);
     if matches!(state.view.top(), Some(Overlay::Live(_))) {
         return live::apply(state, effects);

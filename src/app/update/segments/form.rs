@@ -1,13 +1,15 @@
 //! Opens the retention form and handles its keys.
 
-use crate::app::Effects;
 use crate::app::action::{Action, PaneId};
 use crate::app::event::Level;
 use crate::app::retention_pane::no_facts;
 use crate::app::state::segments::{FormRow, FormStatus, RetentionForm, parse_partition};
+use crate::app::state::volumes::Mark;
 use crate::app::state::{Overlay, Pending, RetentionFacts, State, WhatIfEdit};
 use crate::app::update::acts;
+use crate::app::{Effects, operation, volume_pane};
 use crate::plan::retention::WhatIfScope;
+use crate::plan::volumes::Cause;
 use crate::present::cleanup::request::Copies;
 use crate::present::facts::Presence;
 use crate::terms::TopicPartition;
@@ -16,9 +18,12 @@ use crate::terms::TopicPartition;
 const MAX_SCROLL: usize = 8;
 
 /// Opens the form over the segment map. `partition` is the dir name of the selected partition.
+///
+/// A selected `topic` comes before it. Without either, the form opens on the marked or the growing topic.
 pub(in crate::app::update) fn open_form(
     state: &mut State,
     partition: Option<String>,
+    topic: Option<String>,
     effects: &mut Effects,
 ) {
     super::read(state, effects);
@@ -28,7 +33,17 @@ pub(in crate::app::update) fn open_form(
         return state.view.tell(Level::Warn, text, state.now);
     }
     let selected = partition.and_then(|name| partition_named(&name, facts.as_deref()));
-    let scope = proposed_scope(state, selected.clone(), facts.as_deref());
+    let topic = topic.or_else(|| proposed_topic(state, selected.is_some()));
+    let mut partitions = facts
+        .iter()
+        .flat_map(|it| &it.host.logs)
+        .map(|log| &log.facts.topic_partition);
+    let of_topic = partitions.find(|it| Some(&it.topic) == topic.as_ref());
+    let selected = of_topic.cloned().or(selected);
+    let scope = match topic {
+        Some(topic) => WhatIfScope::Topic(topic),
+        None => proposed_scope(state, selected.clone(), facts.as_deref()),
+    };
     let of_map = facts
         .as_ref()
         .and_then(|it| super::selected_or_first(state, it));
@@ -44,6 +59,43 @@ pub(in crate::app::update) fn open_form(
     view.touch();
     state.view.pane = PaneId::Segments;
     state.view.overlays.push(Overlay::WhatIf);
+}
+
+/// Space moves the cursor on, so in the Volumes pane a mark comes before the selected row.
+fn proposed_topic(state: &State, has_selection: bool) -> Option<String> {
+    let view = &state.view.volumes;
+    let marks = view.marks_in(|_| true);
+    let marked = marks.iter().find_map(Mark::topic);
+    let chosen = match state.view.pane {
+        PaneId::Volumes => marked.or(view.selected_topic()),
+        _ => marked.filter(|_| !has_selection),
+    };
+    if chosen.is_some() || has_selection {
+        return chosen.map(str::to_owned);
+    }
+    let world = state.shown();
+    let selected = operation::selected_volume(state);
+    let dir = selected
+        .as_deref()
+        .or_else(|| volume_pane::fullest_dir(world))?;
+    let rows = &world.volumes.as_ref()?.report.rows;
+    let (index, row) = rows.iter().enumerate().find(|it| it.1.facts.dir == dir)?;
+    let pressure = volume_pane::pressure(state, row)?;
+    let fastest = pressure.shares.iter().filter_map(|it| match &it.cause {
+        Cause::Topic(name) => Some(name.as_str()),
+        _ => None,
+    });
+    // The sizes are known before the rates.
+    let largest = view
+        .volume_of(index)?
+        .largest
+        .iter()
+        .map(|it| it.name.as_str());
+    let fastest = fastest.chain(largest).find(|it| !it.starts_with("__"));
+    // Only a stopped broker can apply a limit to all topics.
+    let needs_topic = pressure.is_tight() || world.presence() != Some(&Presence::Down);
+    let growing = pressure.flood().map(|it| it.0).or(fastest);
+    growing.filter(|_| needs_topic).map(str::to_owned)
 }
 
 fn partition_named(dir_name: &str, facts: Option<&RetentionFacts>) -> Option<TopicPartition> {

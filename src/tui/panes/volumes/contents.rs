@@ -117,9 +117,14 @@ fn cells<'a>(item: &UsageItem, data: ItemData, state: &State, theme: &'a Theme) 
         parts::share_cell(bytes, total, theme),
         or_dash((item.segments > 0).then(|| text::bytes(data.log_bytes))),
         parts::growth_cell(data.written, theme),
-        plain(text::count(item.usage.files)),
+        or_dash(file_count(item).map(text::count)),
         or_dash(item.written_at.map(|at| text::age(at, state.now))),
     ]
+}
+
+/// The files outside the log dir are counted only when they are opened.
+fn file_count(item: &UsageItem) -> Option<u64> {
+    Some(item.usage.files).filter(|it| *it > 0 && item.key != UsageKey::Kind(UsageKind::Foreign))
 }
 
 /// Explains the sizes of the selected item, and what it is.
@@ -134,7 +139,7 @@ fn detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
         let size = text::bytes(data.log_bytes);
         let size = format!("{size} in .log files, as the other panes show it");
         prose.labelled(label("SIZE"), Span::raw(size));
-    } else {
+    } else if file_count(item).is_some() {
         prose.labelled(
             label("ON DISK"),
             Span::raw(format!("{size} allocated by {files}")),
@@ -145,7 +150,10 @@ fn detail(item: &UsageItem, data: ItemData, theme: &Theme) -> Prose {
     } else {
         theme.text
     };
-    prose.text(words::item_note(item), style);
+    match &item.key {
+        UsageKey::Entry(path) if path.starts_with('/') => prose.text(path.clone(), style),
+        _ => prose.text(words::item_note(item), style),
+    };
     prose
 }
 

@@ -212,7 +212,7 @@ fn a_backup_is_proposed_only_if_the_plan_can_have_one() {
         session.assert_readable(if copies == Copies::None {
             "cannot be undone"
         } else {
-            "allows undo"
+            "Copying 700 MiB takes about"
         });
         session.type_keys("\n");
         assert_eq!(cleanups(&mut session), [one_day(&["orders-2"], copies)]);

@@ -45,22 +45,6 @@ fn the_forecast_follows_the_load_up_and_down() {
 }
 
 #[test]
-fn lower_retention_is_not_advised_if_other_files_fill_the_volume() {
-    for (kafka_mib, step) in [
-        (1_024_000, "press W to lower retention"),
-        (
-            1_000,
-            "press 4 to see what fills it. Most of the used space is not Kafka's.",
-        ),
-    ] {
-        let mut session = with_volumes(vec![volume(0, 3_000, orders(kafka_mib))]);
-        start_broker(&mut session);
-        write(&mut session, 3_000, 20);
-        assert_shows(&mut session, (200, 50), &["DISK FILLING", step]);
-    }
-}
-
-#[test]
 fn a_stopped_broker_has_no_forecast_although_the_volume_grows() {
     let mut session = with_volumes(vec![volume(0, 3_000, orders(1_024_000))]);
     start_broker(&mut session);

@@ -6,17 +6,20 @@ use std::sync::Arc;
 use crossterm::event::KeyCode;
 use krescue::app::state::{Overlay, VolumeUpdate, WorkKind};
 use krescue::app::{Effect, Event, PaneId, Scope};
-use krescue::log::{Finding, FindingCode, Severity, UsageKind};
+use krescue::log::{Finding, FindingCode, Severity, Usage, UsageKind};
 use krescue::plan::cleanup::{
     Alternative, AlternativeAction, CleanupGoal, Deletion, DeletionCost, FreeableLog,
     FreeableSegment, GroupCommits, StaleFiles, StaleProof, plan_cleanup,
 };
 use krescue::plan::retention::WhatIf;
+use krescue::plan::volumes::FileUsage;
 use krescue::plan::{Class, PlanKind, Verdict};
 use krescue::present::cleanup::offer::{
     CleanupCandidates, FreeLine, FreeOffer, KeptLeftover, free_lines,
 };
-use krescue::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies, FreeWhat};
+use krescue::present::cleanup::request::{
+    CleanupAsk, CleanupRequest, Copies, FreeChoice, FreeWhat,
+};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
 
 use super::super::fixtures::{NOW, dirs, listed, plan_of_indexes, with_plan};
@@ -190,7 +193,7 @@ fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
             "Frees 73.0 GiB. Only records past retention are deleted.",
         ),
         (
-            "75.5GiB",
+            "75.5GiBA",
             151 * GIB / 2,
             "Frees 76.0 GiB. 2.00 GiB of valid records are lost.",
         ),
@@ -205,19 +208,20 @@ fn typing_replaces_the_proposal_and_shows_the_effect_without_reading_again() {
 }
 
 #[test]
-fn a_backup_is_promised_only_for_segments() {
+fn the_form_gives_the_time_of_the_backup() {
     let mut session = form();
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["Stale files are deleted without a copy."],
-    );
     session.type_keys("73g");
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["Segments are saved, so that you can undo this."],
-    );
+    session.assert_readable("Copying 73.0 GiB takes about");
+}
+
+#[test]
+fn an_amount_selects_valid_records_only_on_request() {
+    let mut session = form();
+    session.type_keys("80g");
+    session.assert_readable("Frees 74.0 GiB. Only records past retention are deleted.");
+    session.assert_readable("Press A to add the oldest valid records.");
+    session.type_keys("A");
+    session.assert_readable("6.00 GiB of valid records are lost.");
 }
 
 #[test]
@@ -240,7 +244,7 @@ fn a_bad_amount_gets_a_plain_error_and_no_plan() {
 fn an_amount_that_cannot_be_reached_says_what_is_missing() {
     let mut session = form();
     // 71 GiB of stale files and 60 segments of 1 GiB and 8 KiB.
-    session.type_keys("141g");
+    session.type_keys("141gA");
     session.assert_readable("That is 9.99 GiB less than the amount.");
 }
 
@@ -278,11 +282,7 @@ fn the_form_opens_on_the_selected_volume_or_else_the_fullest() {
     assert_eq!(session.take_acts(), [offer_free(1, 180 * GIB)]);
     // The answer for the first volume comes too late.
     answer(&mut session, offer(180 * GIB));
-    assert_shows(
-        &mut session,
-        (80, 24),
-        &["‹ data2 ›", "Looking for stale files"],
-    );
+    assert_shows(&mut session, (80, 24), &["‹ data2 ›", "Looking for ways"]);
 }
 
 #[test]
@@ -310,13 +310,10 @@ fn esc_leaves_no_trace() {
 }
 
 #[test]
-fn with_a_running_broker_the_form_points_to_retention() {
+fn a_start_outdates_the_form_and_w_leads_to_retention() {
     let mut session = form();
     start_broker(&mut session);
-    session.assert_readable(
-        "The broker is running, so krescue does not delete its files. Press W to lower a topic's \
-         retention, and the broker deletes the old segments itself.",
-    );
+    session.assert_readable("The broker is running now.");
     session.type_keys("W");
     assert!(!matches!(
         session.state.view.top(),
@@ -369,6 +366,7 @@ fn the_form_says_how_much_space_startup_still_lacks() {
     let marked: u64 = offer.lines.iter().map(FreeLine::freed).sum();
     offer.boot_free = marked + 3 * GIB;
     answer(&mut session, offer);
+    session.type_keys("A");
     session.assert_readable("3.00 GiB more must be freed");
 }
 
@@ -379,6 +377,7 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     session.type_keys(":free 76GiB data1\n");
     assert_eq!(session.take_acts(), [offer_free(0, 76 * GIB)]);
     answer(&mut session, offer(76 * GIB));
+    session.type_keys("A");
     keep("free-space", &mut session);
     session.type_keys("j");
     assert_shows(
@@ -396,7 +395,7 @@ fn lines_are_ranked_and_can_be_marked_by_hand() {
     assert_eq!(requested(&mut session), want);
     // Keep the valid records, and make no backup.
     session.type_keys("jj n");
-    assert_shows(&mut session, (120, 32), &["gone for good"]);
+    assert_shows(&mut session, (120, 32), &["cannot be undone"]);
     session.press(KeyCode::Enter);
     let request = requested(&mut session);
     assert_eq!(request.copies, Copies::None);
@@ -415,10 +414,10 @@ fn a_backup_of_segments_on_the_same_volume_is_refused() {
     let mut here = offer(76 * GIB);
     here.copies_here = true;
     answer(&mut session, here);
-    session.press(KeyCode::Enter);
+    session.assert_readable("cannot be undone: no other volume has space");
+    session.type_keys("n\n");
     assert_eq!(session.take_acts(), []);
-    session
-        .assert_readable("A copy on the same volume frees nothing. Set Backup to \"keep no copy\"");
+    session.assert_readable("A copy needs space on another volume.");
     session.type_keys(" \n");
     assert_eq!(requested(&mut session).copies, Copies::None);
 }
@@ -437,6 +436,61 @@ fn what_is_marked_in_the_pane_is_selected_first() {
         matches!(marked.as_slice(), [only] if only.contains("2 of 20 segments    audit-0")),
         "{screen}"
     );
+}
+
+#[test]
+fn a_marked_file_that_has_no_row_selects_nothing_else() {
+    let mut session = on_pane(false);
+    session.type_keys("\n/other\n\n/hprof\n F");
+    answer(&mut session, offer(180 * GIB));
+    assert!(!session.screen(200, 50).contains("[x]"));
+    session.assert_readable("Not selected: java_pid812.hprof.");
+    session.press(KeyCode::Enter);
+    assert_eq!(session.take_acts(), []);
+}
+
+#[test]
+fn marked_segments_are_selected_only_from_the_oldest_on() {
+    let mut session = on_pane(false);
+    session.type_keys("\n\nj\n");
+    let file = |base: i64| FileUsage {
+        name: format!("{base:020}.log"),
+        kind: UsageKind::Topics,
+        base_offset: Some(base),
+        is_log: true,
+        usage: Usage {
+            files: 1,
+            len: GIB,
+            allocated: GIB,
+        },
+        written_at: NOW,
+    };
+    session.event(Event::Files {
+        dir: dirs()[0].clone(),
+        name: "audit-0".to_owned(),
+        files: Ok([0, 1000, 2000, 3000].map(file).into()),
+    });
+    session.type_keys("  j F");
+    answer(&mut session, offer(180 * GIB));
+    session.assert_readable("Not selected: 00000000000000003000.");
+    session.press(KeyCode::Enter);
+    let want = FreeChoice {
+        log_dir: dirs()[0].clone(),
+        dir_name: "audit-0".to_owned(),
+        what: FreeWhat::Segments(2),
+    };
+    assert_eq!(requested(&mut session).ask, CleanupAsk::Marked(vec![want]));
+}
+
+#[test]
+fn retention_opens_on_the_marked_the_selected_or_the_growing_topic() {
+    for (keys, topic) in [("\n\nj gW", "audit"), ("\n\njW", "audit"), ("1W", "orders")] {
+        let mut session = on_pane(false);
+        session.type_keys(keys);
+        let screen = session.screen(120, 32);
+        let scope = screen.lines().find(|it| it.contains("Scope"));
+        assert!(scope.unwrap().contains(&format!(" {topic} ")), "{screen}");
+    }
 }
 
 #[test]

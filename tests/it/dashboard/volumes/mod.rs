@@ -319,7 +319,7 @@ fn a_selected_partition_shows_its_allocated_bytes_and_its_log_bytes() {
             used(UsageKind::Topics, "payments-2", 1),
         ],
     )]);
-    session.type_keys("4\n\n\nj");
+    session.type_keys("4\nj\n\nj");
     session.assert_readable("1.00 MiB in .log files");
     session.assert_readable("1.00 MiB allocated by 4 files, with indexes");
     // The indexes are 20 MiB long and almost empty.
@@ -426,7 +426,7 @@ fn samples_give_a_history_and_the_time_until_the_volume_is_full() {
 }
 
 #[test]
-fn a_filling_log_dir_is_balanced_before_retention_is_lowered() {
+fn a_filling_log_dir_leads_to_the_list_until_the_check_has_a_step() {
     let empty = volume(1, 1_700_000, vec![used(UsageKind::Topics, "audit-0", 9)]);
     let mut session = with_volumes(vec![volume(0, 60_000, orders(1_700_000)), empty]);
     start_broker(&mut session);
@@ -434,7 +434,7 @@ fn a_filling_log_dir_is_balanced_before_retention_is_lowered() {
         measure(&mut session, 60_000 - minute * 300);
         session.later(60_000);
     }
-    let texts = ["DISK FILLING", "press 4 and then b to move partitions"];
+    let texts = ["DISK FILLING", "press F to free space"];
     assert_shows(&mut session, (80, 24), &texts);
 }
 
@@ -547,7 +547,7 @@ fn findings_that_do_not_fit_are_counted_and_open_with_i() {
 fn many_topics() -> Session {
     let topic = |number: u64| used(UsageKind::Topics, &format!("topic{number}-0"), 100 + number);
     let mut session = with_volumes(vec![volume(0, 9000, (1..=60).map(topic).collect())]);
-    session.type_keys("4\n\n");
+    session.type_keys("4\nj\n");
     session
 }
 
@@ -582,7 +582,7 @@ fn any_size_and_any_name_can_be_drawn() {
         measure(&mut session, free);
         session.later(400_000);
     }
-    for keys in ["", "4", "\n", "\n", "F"] {
+    for keys in ["", "4", "\n", "j\n", "F"] {
         session.type_keys(keys);
         for width in [0, 1, 5, 20, 41, 76, 90, 200] {
             for height in [0, 1, 4, 7, 9, 13, 18, 60] {

@@ -19,6 +19,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::{HostReport, Stage};
+use crate::present::next_step::NextStep;
 use crate::present::start_verdict::{
     Assessment, PartitionFindings, known_damage, partition_problems, problem_of,
 };
@@ -182,6 +183,14 @@ impl Logs {
             Source::Report(report) => report.as_deref(),
             Source::Rows => None,
         }
+    }
+
+    /// Checks whether the next step is to wait until Kafka has moved or deleted segments.
+    pub(crate) fn is_kafka_freeing_space(&self) -> bool {
+        let code = self
+            .report()
+            .and_then(|it| it.next.as_ref()?.code.as_deref());
+        code == Some(NextStep::FREEING_SPACE)
     }
 
     /// Makes the verdict wait for the reports of the check.

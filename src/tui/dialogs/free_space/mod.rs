@@ -4,7 +4,7 @@
 //! ┌ Free space on data1 ─────────────────────────────────────────── No data loss ┐
 //! │   Volume   ‹ data1 ›  100% used, 0 B free of 1.75 TiB                        │
 //! │ › Amount   50 GiB▏                                                           │
-//! │   Backup   ‹ keep a copy ›  Stale files are deleted without a copy.          │
+//! │   Backup   ‹ keep a copy ›  Copying 71.0 GiB takes about 12 min.             │
 //! │                                                                              │
 //! │           FREES  RISK          WHAT               WHERE                      │
 //! │   [x]  71.0 GiB  No data loss  deleted partition  old-3.3f0c…-delete         │
@@ -15,6 +15,8 @@
 //! └──────────────────────────────────────────────────────────────────────────────┘
 //! ```
 
+mod live;
+
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -22,11 +24,12 @@ use ratatui::style::Style;
 use ratatui::text::Span;
 
 use crate::app::action::FormKind;
-use crate::app::state::free_space::{AfterRead, CANCEL, FreeFocus};
+use crate::app::state::free_space::{ADD_RECORDS, AfterRead, CANCEL, FreeFocus, LiveList};
 use crate::app::state::{FreeDialog, FreeStage, State, row_of};
 use crate::app::{Action, volume_pane};
 use crate::plan::Class;
 use crate::plan::cleanup::Way;
+use crate::present::cleanup::lasting::lasts_text;
 use crate::present::cleanup::list::{List, Row, counts_text, digest};
 use crate::present::cleanup::offer::FreeOffer;
 use crate::present::cleanup::request::Copies;
@@ -58,6 +61,7 @@ pub(super) fn on_key(dialog: &FreeDialog, key: KeyEvent) -> Option<Action> {
     let moves = || keymap::find(&keymap::MOVES, key, PAGE);
     match key.code {
         KeyCode::Esc => Some(Action::Choose(CANCEL)),
+        KeyCode::Char(ADD_RECORDS) => Some(Action::Choose(ADD_RECORDS)),
         KeyCode::Char('?') => Some(Action::OpenHelp),
         KeyCode::Char('W') => Some(Action::OpenForm(FormKind::Retention)),
         KeyCode::Up | KeyCode::Down | KeyCode::PageUp | KeyCode::PageDown => moves(),
@@ -78,8 +82,8 @@ pub(super) fn render(
     (screen, tall): (Rect, Rect),
     buf: &mut Buffer,
 ) {
-    let fits =
-        form.row_count() + usize::from(OTHER_LINES + DETAIL_LINES) <= usize::from(screen.height);
+    let lines = form.row_count() * if form.fields.live.is_some() { 2 } else { 1 };
+    let fits = lines + usize::from(OTHER_LINES + DETAIL_LINES) <= usize::from(screen.height);
     let screen = if fits { screen } else { tall };
     let mut page = Page {
         dialog: Dialog::new("Free space", MAX_WIDTH),
@@ -88,24 +92,26 @@ pub(super) fn render(
         theme,
     };
     page.fields();
-    if let Some(offer) = form.offer() {
+    page.dialog.badge = form
+        .class()
+        .map(|it| Span::styled(class_word(Some(it)), risk_style(it, theme)));
+    page.dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
+    if let Some(list) = &form.fields.live {
+        page.live_rows(list, screen);
+        page.live_effect(list);
+    } else if let Some(offer) = form.offer() {
         page.rows(screen);
         page.notes(offer);
         page.effect(offer);
     } else if form.stage == FreeStage::Looking || form.error.is_none() {
         let text = match form.next {
-            AfterRead::Show => {
-                "Looking for stale files and old segments. You can already type the amount."
-            }
-            AfterRead::Plan => "Looking for stale files and old segments. The plan opens next.",
+            AfterRead::Show => "Looking for ways to free space. You can already type the amount.",
+            AfterRead::Plan => "Looking for ways to free space. The plan opens next.",
         };
         page.dialog.body.blank().text(text, theme.busy);
     }
     page.problems();
     let mut dialog = page.dialog;
-    let risk = |class| Span::styled(class_word(Some(class)), risk_style(class, theme));
-    dialog.badge = form.class().map(risk);
-    dialog.border = (form.class() == Some(Class::C)).then_some(theme.danger);
     dialog.keys = key_hints(form.fields.focus);
     dialog.render(theme, screen, buf);
 }
@@ -244,33 +250,28 @@ impl Page<'_> {
 
     fn backup(&self) -> Vec<Span<'static>> {
         let (form, theme) = (self.form, self.theme);
-        let quarantine = form.fields.candidates.as_ref().map(|it| &it.quarantine);
-        let needs_none = form.class().is_some() && !form.has_backup();
-        let (text, style) = match (form.copies, form.offer()) {
-            (Copies::None, _) => ("Deleted files are gone for good.", theme.danger),
-            (Copies::Kept, None) => ("", theme.text),
-            _ if form.marked_ways().any(Way::is_move) => {
-                ("A plan with a move cannot be undone.", theme.text)
+        let room = form.backup_room();
+        let mut live = form.fields.live.iter().flat_map(LiveList::selected);
+        let plain = |value, text: &str| ((value, text.to_owned()), theme.text);
+        let ((value, text), style) = match form.copies {
+            _ if live.any(|it| it.request().is_some()) => {
+                plain("none", "Kafka makes this change itself.")
             }
-            _ if needs_none => ("Stale files are deleted without a copy.", theme.text),
-            _ if quarantine.is_some_and(Option::is_none) => {
-                ("Not possible: there is no quarantine.", theme.warn)
+            Copies::None if form.class().is_some() && !form.has_backup() => {
+                plain("not needed", "Stale files are deleted without a copy.")
             }
-            (Copies::Kept, Some(offer)) if offer.copies_here => (
-                "Not possible: the quarantine is on this volume.",
-                theme.warn,
-            ),
-            _ if form.class() == Some(Class::A) => {
-                ("The files move to the quarantine.", theme.text)
+            Copies::None => (room.text(Copies::None), theme.warn),
+            Copies::Kept if form.class().is_none() => plain("keep a copy", ""),
+            Copies::Kept if form.marked_ways().any(Way::is_move) => {
+                let value = if form.has_backup() {
+                    "keep a copy"
+                } else {
+                    "not needed"
+                };
+                plain(value, "A plan with a move cannot be undone.")
             }
-            (Copies::Kept, Some(_)) => {
-                ("Segments are saved, so that you can undo this.", theme.text)
-            }
-        };
-        let value = match form.copies {
-            Copies::Kept if needs_none => "not needed",
-            Copies::Kept => "keep a copy",
-            Copies::None => "keep no copy",
+            Copies::Kept if room.fits() => (room.text(Copies::Kept), theme.text),
+            Copies::Kept => (room.text(Copies::Kept), theme.warn),
         };
         let value = self.choice(value, FreeFocus::Backup);
         vec![value, Span::styled(format!("  {text}"), style)]
@@ -336,6 +337,21 @@ impl Page<'_> {
         }
     }
 
+    /// Returns the cursor, the check box and the size of a row.
+    fn row_start(&self, is_marked: bool, has_focus: bool, freed: u64) -> Vec<Span<'static>> {
+        let theme = self.theme;
+        let (check, style) = if is_marked {
+            ("[x]", theme.title)
+        } else {
+            ("[ ]", theme.text)
+        };
+        vec![
+            self.cursor(has_focus),
+            Span::styled(check, if has_focus { theme.selected } else { theme.key }),
+            Span::styled(format!("{:>9}  ", text::bytes(freed)), style),
+        ]
+    }
+
     fn row(
         &self,
         list: &List<'_>,
@@ -344,19 +360,18 @@ impl Page<'_> {
         available: u16,
     ) -> Vec<Span<'static>> {
         let theme = self.theme;
-        let (check, style) = if row.is_marked() {
-            ("[x]", theme.title)
+        let style = if row.is_marked() {
+            theme.title
         } else {
-            ("[ ]", theme.text)
+            theme.text
         };
         let (risk, class) = row.risk();
-        let mut spans = vec![
-            self.cursor(has_focus),
-            Span::styled(check, if has_focus { theme.selected } else { theme.key }),
-            Span::styled(format!("{:>9}  ", text::bytes(row.freed())), style),
-            Span::styled(format!("{risk:<15}"), risk_style(class, theme)),
-            Span::raw(format!("{:<18}  ", row.what())),
-        ];
+        let mut spans = self.row_start(row.is_marked(), has_focus, row.freed());
+        spans.push(Span::styled(
+            format!("{risk:<15}"),
+            risk_style(class, theme),
+        ));
+        spans.push(Span::raw(format!("{:<18}  ", row.what())));
         let left = available.saturating_sub(spans.iter().map(|it| width(&it.content)).sum());
         let (place, remark) = (row.place(), list.remark(row).map(|it| format!(", {it}")));
         // The details have the remark too, so it gives way to the name.
@@ -391,6 +406,9 @@ impl Page<'_> {
         let Some(class) = form.class() else {
             let text = match form.fields.focus {
                 FreeFocus::Way(_) => format!("Nothing is selected. {ADD_WAY}"),
+                _ if offer.target > 0 || !form.fields.marks.is_empty() => {
+                    "Nothing is selected.".to_owned()
+                }
                 _ => "Type an amount to see what would be deleted.".to_owned(),
             };
             if form.error.is_none() && form.row_count() > 0 {
@@ -415,6 +433,9 @@ impl Page<'_> {
                 theme.warn,
             ));
         }
+        let inflow = form.fields.candidates.as_ref().map(|it| &it.others.inflow);
+        let lasts = inflow.and_then(|it| lasts_text(it, gain));
+        spans.extend(lasts.map(|it| Span::raw(format!(" The space {it}."))));
         pinned.line(spans);
         if let Some(missing) = words::still_missing(offer, gain) {
             pinned.text(format!("{missing}."), theme.warn);
@@ -430,8 +451,14 @@ impl Page<'_> {
     /// Pins why the selection cannot be planned or applied.
     fn problems(&mut self) {
         let pinned = &mut self.dialog.pinned;
-        if let Some(error) = &self.form.error {
-            pinned.text(error.clone(), self.theme.warn);
+        for text in self.form.error.iter().chain(&self.form.fields.left_out) {
+            pinned.text(text.clone(), self.theme.warn);
+        }
+        if self.form.can_add_records() && !matches!(self.form.fields.focus, FreeFocus::Way(_)) {
+            pinned.text(
+                format!("Press {ADD_RECORDS} to add the oldest valid records."),
+                self.theme.text,
+            );
         }
         let world = &self.state.world;
         let full = world.logs.advice().and_then(|it| it.full_dir.as_ref());
@@ -439,10 +466,8 @@ impl Page<'_> {
         let is_offline = world.is_offline(&self.form.dir)
             || full.is_some_and(|it| it.path == self.form.dir && !it.is_served);
         let is_running = matches!(world.presence(), Some(Presence::Running { .. }));
-        if is_running && !is_offline {
-            let text = "The broker is running, so krescue does not delete its files. Press W to lower a \
-                        topic's retention, and the broker deletes the old segments itself. Or stop the \
-                        broker and apply this selection then.";
+        if is_running && !is_offline && self.form.offer().is_some() {
+            let text = "The broker is running now. Close this form and open it again for its ways.";
             pinned.text(text, self.theme.warn);
         } else if is_running && self.form.marked_ways().any(Way::is_move) {
             let text = "A move needs a stopped broker. The offline log dir needs a restart anyway: stop the \
