@@ -78,6 +78,31 @@ impl Account {
         }
     }
 
+    /// Extends the account of a retention limit on `topic`: each of `records` newer ones pushes an old one out.
+    pub(super) fn roll_on(&mut self, topic: &str, records: i64) {
+        for (partition, offsets) in self
+            .intact
+            .offsets
+            .iter()
+            .filter(|it| it.0.starts_with(topic))
+        {
+            let own = self.entries.iter().filter(|it| it.partition == *partition);
+            let announced = own.filter_map(|it| it.last_offset).max();
+            let Some(first) = announced.or(offsets.first().copied()) else {
+                continue;
+            };
+            self.entries.push(Entry {
+                partition: partition.clone(),
+                first_offset: Some(first),
+                last_offset: Some(first + records),
+                records: None,
+                count: Count::Unknown,
+                cause: "plan".to_owned(),
+                other_copies: Copies::None,
+            });
+        }
+    }
+
     /// Checks whether the account says that the cluster loses, or may lose, this record.
     pub(super) fn names(&self, partition: &str, offset: i64) -> bool {
         self.entries.iter().any(|entry| {

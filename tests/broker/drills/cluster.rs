@@ -90,7 +90,7 @@ impl Cluster {
         let addresses: Vec<_> = self.brokers().map(Node::address).collect();
         self.client.get_or_insert_with(|| {
             let extras = JvmExtras {
-                jars: vec![self.kafka.jar_from("DrillClient", CLIENT)],
+                jars: vec![client_jar(&self.kafka)],
                 ..JvmExtras::default()
             };
             let mut command = self.kafka.java_with("256m", "DrillClient", &extras);
@@ -116,6 +116,10 @@ impl Cluster {
             Shape::One => &["log.initial.task.delay.ms=3600000"],
             Shape::Three => &[],
         };
+        self.start_with(overrides);
+    }
+
+    pub(super) fn start_with(&mut self, overrides: &[&str]) {
         self.nodes.iter_mut().for_each(|it| it.launch(overrides));
         for node in &mut self.nodes {
             node.wait_until_up().unwrap();
@@ -222,4 +226,9 @@ impl Cluster {
         let output = run(&mut python, "consuming with python3-confluent-kafka");
         String::from_utf8(output.stdout).unwrap()
     }
+}
+
+pub(super) fn client_jar(kafka: &Kafka) -> PathBuf {
+    let steady = ("SteadyProducer.java", include_str!("SteadyProducer.java"));
+    kafka.jar_from_files("DrillClient", &[("DrillClient.java", CLIENT), steady])
 }

@@ -19,15 +19,21 @@ const WAYS_TO_PLAN: [(&str, &str); 2] = [("Enter Review the plan", "\r"), ("a Be
 
 pub(super) struct Dashboard {
     terminal: Terminal,
-    /// The verdict as JSON spells it.
-    pub(super) verdict: &'static str,
+    /// The verdict on a stopped broker, as JSON spells it.
+    pub(super) verdict: Option<&'static str>,
     /// The line that begins with `Next:`.
     pub(super) next: String,
 }
 
 impl Dashboard {
-    /// Opens the dashboard of a stopped broker, and waits for its verdict.
-    pub(super) fn open(binary: &OsStr, options: &[String], environment: Environment) -> Self {
+    /// Opens the dashboard and waits for the verdict on a stopped broker, or for the step on a running one.
+    pub(super) fn open(
+        binary: &OsStr,
+        options: &[String],
+        environment: Environment,
+        is_running: bool,
+    ) -> Self {
+        let banner = |screen: &str| banner(screen, is_running);
         let mut command = CommandBuilder::new(binary);
         command.args(options);
         for (name, value) in environment {
@@ -49,6 +55,9 @@ impl Dashboard {
         if self.next.contains("for details, or start the broker") {
             return None;
         }
+        if let Some(line) = self.next.strip_prefix("Next: type :") {
+            return Some(format!(":{}\r", line.split(" to ").next()?));
+        }
         let key = self
             .next
             .split_once("press ")?
@@ -58,26 +67,44 @@ impl Dashboard {
         key.map(|key| key.replace("Enter", "\r"))
     }
 
-    /// Presses `key`, accepts the options that are selected, and confirms the plan.
-    pub(super) fn apply(&mut self, key: &str) {
+    /// Presses `key`, accepts the options that are selected, and confirms the plan. Returns the number of keys.
+    pub(super) fn apply(&mut self, key: &str) -> usize {
         let terminal = &mut self.terminal;
-        terminal.type_keys(key);
+        let mut count = 0;
+        let mut press = |terminal: &mut Terminal, keys: &str| {
+            count += keys.len();
+            terminal.type_keys(keys);
+        };
+        press(terminal, key);
         if key == "F" {
             eprintln!("{}", terminal.see("Press Space"));
-            terminal.type_keys(" ");
+            press(terminal, " ");
         }
         let offered = |screen: &str| WAYS_TO_PLAN.into_iter().find(|it| screen.contains(it.0));
         let screen = terminal.wait_for("plan", |it| it.contains(PLAN) || offered(it).is_some());
         if let Some((_, key)) = offered(&screen) {
             eprintln!("{screen}");
-            terminal.type_keys(key);
+            press(terminal, key);
         }
         eprintln!("{}", terminal.see(PLAN));
-        terminal.type_keys("w");
+        press(terminal, "w");
         match confirmation_phrase(terminal) {
-            Some(phrase) => terminal.type_keys(&format!("{phrase}\r")),
-            None => terminal.type_keys("y"),
+            Some(phrase) => press(terminal, &format!("{phrase}\r")),
+            None => press(terminal, "y"),
         }
+        count
+    }
+
+    pub(super) fn wait_for_another_step(&mut self) {
+        self.terminal.wait_for("other step", |it| {
+            it.contains("Next:") && !it.contains(&self.next)
+        });
+    }
+
+    /// Waits for the result of a change to the running cluster, and closes it.
+    pub(super) fn close_result(&mut self) {
+        eprintln!("{}", self.terminal.see(" Applied "));
+        self.terminal.type_keys("\r");
     }
 
     pub(super) fn quit(mut self) {
@@ -97,13 +124,17 @@ impl Dashboard {
 }
 
 /// Returns the verdict and the `Next:` line, once the checks have ended.
-fn banner(screen: &str) -> Option<(&'static str, String)> {
+fn banner(screen: &str, is_running: bool) -> Option<(Option<&'static str>, String)> {
     let top: Vec<_> = (screen.lines().map(str::trim))
         .take_while(|line| !line.contains("1 Overview"))
         .collect();
     let is_shown = |label: &str| top.iter().any(|line| line.starts_with(label));
-    let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
     let next = top.iter().find(|line| line.starts_with("Next:"))?;
+    if is_running {
+        return (next.contains("press R") || next.starts_with("Next: type :"))
+            .then(|| (None, (*next).to_owned()));
+    }
+    let (_, verdict) = STOPPED_VERDICTS.into_iter().find(|it| is_shown(it.0))?;
     let is_checking = CHECKING.iter().any(|it| next.starts_with(it));
-    (!is_checking).then(|| (verdict, (*next).to_owned()))
+    (!is_checking).then(|| (Some(verdict), (*next).to_owned()))
 }

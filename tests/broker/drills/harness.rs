@@ -8,7 +8,7 @@ use std::time::Instant;
 use serde_json::json;
 
 use super::base;
-use super::cluster::{CLIENT, Shape};
+use super::cluster::{Shape, client_jar};
 use super::faults::Scene;
 use super::judge::{Check, Evidence, Judgement, judge};
 use super::node::Node;
@@ -28,6 +28,8 @@ pub(super) enum Harm {
     Outage,
     /// One of those two, depending on a race in Kafka.
     LossOrOutage,
+    /// The volume stays nearly full, or fills up.
+    FullDisk,
     /// A group skips records.
     Gap,
 }
@@ -80,7 +82,7 @@ impl Drill {
     pub(super) fn run(self, run: &str, operator: Operator, version: &str, check: impl Fn(Report)) {
         // The jars come from the network, which the namespace does not have.
         let kafka = Kafka::resolve(version);
-        kafka.jar_from("DrillClient", CLIENT);
+        client_jar(&kafka);
         let seed = std::env::var("KRESCUE_SEED").map_or(1, |it| it.parse::<u64>().unwrap());
         let test = format!("drills::{}::{run}", self.name());
         let label = format!("{}.{run}.{seed}", self.name().replace("::", "."));
@@ -121,6 +123,7 @@ impl Drill {
         let judgement = &report.judgement;
         let failed = judgement.failures.checks();
         let harm = match judgement.lost {
+            _ if self.harm == Harm::FullDisk && failed.contains(&Check::Lasts) => Harm::FullDisk,
             _ if failed.contains(&Check::Ends) => Harm::Outage,
             _ if failed.contains(&Check::GroupsGoOn) => Harm::Gap,
             0 => Harm::Nothing,
@@ -142,6 +145,7 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
     let intact = scene.cluster.intact();
     let mut shift = Shift::new(scene, operator);
     let end = shift.work();
+    let end = shift.outlast_load(end);
     let Shift {
         steps,
         accounts,

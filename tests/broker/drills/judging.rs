@@ -182,6 +182,20 @@ fn a_lack_of_space_excuses_only_the_oldest_records() {
 }
 
 #[test]
+fn a_flood_excuses_no_record_of_a_bystander() {
+    for (unavoidable, is_avoidable) in [
+        (Unavoidable::OldestRecords, false),
+        (Unavoidable::OldestOfFlood, true),
+    ] {
+        let failed = failed_after(|it| {
+            it.unavoidable = unavoidable;
+            it.reading = reading(&records(&[2, 3]), &[], &[2]);
+        });
+        assert_eq!(failed.contains(&LossIsLeast), is_avoidable);
+    }
+}
+
+#[test]
 fn a_changed_moved_doubled_or_unknown_record_is_invented() {
     for wrong in [
         "0 0 99",

@@ -2,10 +2,10 @@
 //!
 //! | Module | Job |
 //! |---|---|
-//! | `base`, `cluster`, `node` | The cluster that a drill starts from |
+//! | `base`, `cluster`, `node`, `supervisor` | The cluster that a drill starts from |
 //! | `faults` | What a drill can do to it |
 //! | `operator`, `dashboard` | Follows the advice |
-//! | `judge`, `passes` | The seven checks. They use `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
+//! | `judge`, `passes` | The checks. They use `ledger`, `reading`, `intact` and `account`, and none of krescue's code. |
 //! | `harness` | Runs a drill and decides whether its test passes |
 //!
 //! The other modules are the drills. Their results go to `target/kafka/drills/results`, and `table.py` sums them up.
@@ -55,7 +55,9 @@ mod node;
 mod operator;
 mod passes;
 mod reading;
+mod supervisor;
 
+mod all_full;
 mod combined;
 mod copies;
 mod crashes;
@@ -66,4 +68,5 @@ mod judging;
 mod metadata;
 mod missing;
 mod outages;
+mod pressure;
 mod space;

@@ -164,10 +164,16 @@ impl Kafka {
 
     /// Compiles the public `class` in `source` against this version and returns its jar, which is cached by content.
     pub(crate) fn jar_from(&self, class: &str, source: &str) -> PathBuf {
+        self.jar_from_files(class, &[(&format!("{class}.java"), source)])
+    }
+
+    /// Returns [`Kafka::jar_from`] for a program of several files, each with its name and its text.
+    pub(crate) fn jar_from_files(&self, class: &str, files: &[(&str, &str)]) -> PathBuf {
+        let source: String = files.iter().map(|it| it.1).collect();
         let name = format!("{class}-{:08x}.jar", crc32c::crc32c(source.as_bytes()));
         let jar = self.folder.join(name);
         if !jar.exists() {
-            self.compile_into(&jar, &[(&format!("{class}.java"), source)]);
+            self.compile_into(&jar, files);
         }
         jar
     }

@@ -74,16 +74,21 @@ impl Scene {
 
     /// Fills the victim's volume with a heap dump beside its log dir.
     pub(in crate::drills) fn dump_heap(&mut self) {
-        let name = format!("java_pid{}.hprof", self.random.between(300, 30_000));
-        let path = self.volumes[&self.victim].mount_point.join(&name);
-        let mut dump = File::create(&path).unwrap();
-        dump.write_all(b"JAVA PROFILE 1.0.2\0").unwrap();
+        let mut dump = self.create_heap_dump();
         // A sync returns the blocks that ext4 had only reserved.
         while dump.write_all(&[1; SECTOR]).is_ok() {
             while dump.write_all(&[1; SECTOR]).is_ok() {}
             dump.sync_all().unwrap();
         }
+    }
+
+    pub(super) fn create_heap_dump(&mut self) -> File {
+        let name = format!("java_pid{}.hprof", self.random.between(300, 30_000));
+        let path = self.volumes[&self.victim].mount_point.join(&name);
+        let mut dump = File::create(&path).unwrap();
+        dump.write_all(b"JAVA PROFILE 1.0.2\0").unwrap();
         self.record(self.victim, &format!("{name} filled the volume"));
+        dump
     }
 
     /// Stops the victim, and writes more to `bulk-0` than the victim's volume can hold.
@@ -150,12 +155,12 @@ impl Scene {
         self.record(self.victim, &what);
     }
 
-    fn disk_of(&mut self, partition: &str) -> PathBuf {
+    pub(super) fn disk_of(&mut self, partition: &str) -> PathBuf {
         let dir = self.cluster.node(self.victim).partition_dir(partition);
         dir.unwrap().ancestors().nth(2).unwrap().to_owned()
     }
 
-    fn format_volume(&mut self, id: u32, mount_point: &Path, size: u64) -> &mut Volume {
+    pub(super) fn format_volume(&mut self, id: u32, mount_point: &Path, size: u64) -> &mut Volume {
         let image = self.cluster.node(id).folder.join("volume.img");
         let volume = Volume::format(image, mount_point, size);
         self.volumes.entry(id).insert_entry(volume).into_mut()

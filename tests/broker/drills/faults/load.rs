@@ -1,0 +1,247 @@
+//! Volumes that fill while producers keep retrying and a supervisor restarts the brokers.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::Path;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use super::Scene;
+use super::files::filled_segments;
+use super::volume::Volume;
+use crate::drills::intact::{entries, segments};
+use crate::drills::judge::{Check, FLOOD, Failures, Unavoidable};
+use crate::drills::node::{Node, POLL_INTERVAL};
+use crate::support::batches::batches;
+
+/// The flood fills the last 5% of this size in about a minute.
+const SIZE: u64 = 128 << 20;
+const FLOOD_RATE: u64 = 80_000;
+/// The records of the flood for each second and partition.
+pub(in crate::drills) const FLOOD_RECORDS: u64 = 5;
+/// The bytes per second of a topic that is not flooded.
+const USUAL_RATE: u64 = 100;
+const BYSTANDERS: [&str; 2] = ["orders", "audit"];
+const RESTART_LIMIT: usize = 4;
+/// A volume that is this full pages the operator again.
+const ALERT_PERCENT: u64 = 90;
+
+/// The producers and processes that go on through the incident.
+#[derive(Debug, Default)]
+pub(in crate::drills) struct Load {
+    /// The topics that are being written.
+    topics: Vec<&'static str>,
+    /// The nodes that must never stop, with their process ids.
+    serving: Vec<(u32, Option<u32>)>,
+}
+
+impl Scene {
+    /// Puts both log dirs of each of the stopped brokers `ids` on one volume.
+    pub(in crate::drills) fn use_busy_volumes(&mut self, ids: &[u32]) {
+        for id in ids {
+            let disks = self.cluster.node(*id).disks();
+            self.mount_aged(*id, &disks);
+        }
+    }
+
+    /// Puts the victim's log dir that has `bulk-0` on a volume. Its other log dir has plenty of space.
+    pub(in crate::drills) fn use_one_busy_disk(&mut self) {
+        let disk = self.disk_of("bulk-0");
+        self.mount_aged(self.victim, &disk);
+        // On the host's volume, the writes of other programs would decide whether a move fits.
+        let node = self.cluster.node(self.victim);
+        let other = entries(&node.disks()).into_iter().find(|it| *it != disk);
+        Volume::format(node.folder.join("roomy.img"), &other.unwrap(), 8 * SIZE).mount();
+    }
+
+    /// The base was written within seconds, which would look like a flood of every topic.
+    fn mount_aged(&mut self, id: u32, mount_point: &Path) {
+        let log_dirs = self.cluster.node(id).log_dirs();
+        let dirs = log_dirs.iter().flat_map(|it| entries(it));
+        for file in dirs.flat_map(|it| segments(&it)) {
+            set_modified(&file, SystemTime::now() - Duration::from_hours(24));
+        }
+        self.format_volume(id, mount_point, SIZE).mount();
+    }
+
+    /// Starts each node under a supervisor, and the producers of the bystander topics.
+    pub(in crate::drills) fn start_supervised(&mut self) {
+        for node in &mut self.cluster.nodes {
+            node.restart_limit = RESTART_LIMIT;
+        }
+        self.cluster.start_with(&[]);
+        self.cluster.client().run("retention-runs");
+        let nodes = self.cluster.nodes.iter();
+        self.load.serving = nodes.map(|it| (it.id, it.process_id())).collect();
+        self.unavoidable = Unavoidable::Nothing;
+        for topic in BYSTANDERS {
+            self.start_producer(topic, USUAL_RATE);
+        }
+    }
+
+    /// Fills the volumes to `percent` with days of ordinary records of a topic or a partition.
+    pub(in crate::drills) fn grow_slowly(&mut self, name: &str, percent: u64) {
+        self.write_history(name, USUAL_RATE, percent);
+        self.start_producer(FLOOD, USUAL_RATE);
+        self.record(self.victim, &format!("{name} grew to {percent}% in days"));
+    }
+
+    /// Fills the volumes to `percent` with a flood that goes on.
+    pub(in crate::drills) fn flood(&mut self, percent: u64) {
+        self.write_history(FLOOD, FLOOD_RATE, percent);
+        self.start_producer(FLOOD, FLOOD_RATE);
+        self.unavoidable = Unavoidable::OldestOfFlood;
+        self.record(
+            self.victim,
+            &format!("{FLOOD} floods the volume, from {percent}%"),
+        );
+    }
+
+    /// Fills the victim's volume to `percent` with a heap dump beside its log dirs.
+    pub(in crate::drills) fn dump_heap_up_to(&mut self, percent: u64) {
+        let mut dump = self.create_heap_dump();
+        let bytes = usize::try_from(self.room_below(percent)).unwrap();
+        dump.write_all(&vec![1; bytes]).unwrap();
+        dump.sync_all().unwrap();
+    }
+
+    /// Waits until the flood has ended each of the brokers `ids`, and its supervisor has restarted it.
+    ///
+    /// The new process is frozen until the operator has looked at it. That stands for the long startup of a large broker.
+    /// Within seconds, this one would empty whichever segments it fails to recover.
+    pub(in crate::drills) fn crash_loop(&mut self, ids: &[u32]) {
+        let failing = self.load.serving.extract_if(.., |it| ids.contains(&it.0));
+        let mut failing: Vec<_> = failing.collect();
+        self.cluster
+            .wait_until("the full brokers are restarted", |cluster| {
+                failing.retain(|(id, process)| {
+                    let node = cluster.node(*id);
+                    let is_restarted = node.process_id() != *process;
+                    if is_restarted {
+                        node.freeze();
+                    }
+                    !is_restarted
+                });
+                failing.is_empty()
+            });
+        for id in ids {
+            self.record(
+                *id,
+                "the volume is full, and the broker is in a restart loop",
+            );
+        }
+        self.counts_steps_per_node = ids.len() > 1;
+    }
+
+    /// Stops the flood until the operator has finished. Returns false if it is not running.
+    pub(in crate::drills) fn pause_flood(&mut self) -> bool {
+        let is_running = self.load.topics.pop_if(|it| *it == FLOOD).is_some();
+        if is_running {
+            self.cluster.client().run(&format!("end-steady {FLOOD}"));
+        }
+        is_running
+    }
+
+    /// Lets a stopped flood go on, and waits until its producer has reached the brokers.
+    pub(in crate::drills) fn resume_flood(&mut self) {
+        if !self.load.topics.contains(&FLOOD) {
+            self.start_producer(FLOOD, FLOOD_RATE);
+        }
+        let before = self.acknowledged(FLOOD);
+        self.cluster.wait_until("the flood goes on", |it| {
+            it.client().run(&format!("acknowledged {FLOOD}")) != before
+        });
+    }
+
+    pub(in crate::drills) fn is_under_load(&self) -> bool {
+        !self.load.topics.is_empty()
+    }
+
+    /// Keeps the whole load up for a minute. Returns how the fault has come back, if it has.
+    pub(in crate::drills) fn watch_for_a_minute(&mut self) -> Result<(), String> {
+        let before = BYSTANDERS.map(|it| self.acknowledged(it));
+        let begin = Instant::now();
+        while begin.elapsed() < Duration::from_mins(1) {
+            if let Some(node) = self.cluster.nodes.iter().find(|it| it.has_failed()) {
+                return Err(format!("node {} has failed:\n{}", node.id, node.errors()));
+            }
+            std::thread::sleep(POLL_INTERVAL);
+        }
+        eprintln!("after a minute, {} bytes are free", self.room_below(100));
+        if self.room_below(ALERT_PERCENT) == 0 {
+            return Err(format!("a volume is over {ALERT_PERCENT}% full"));
+        }
+        for (topic, before) in BYSTANDERS.into_iter().zip(before) {
+            if self.acknowledged(topic) == before {
+                return Err(format!("the producer of {topic} cannot write"));
+            }
+        }
+        self.cluster.wait_until_healthy()
+    }
+
+    /// Ends the producers, and checks that the nodes which the fault left running are still the same processes.
+    pub(in crate::drills) fn end_load(&mut self, failures: &mut Failures) {
+        let Load { topics, serving } = std::mem::take(&mut self.load);
+        for topic in topics {
+            self.cluster.client().run(&format!("end-steady {topic}"));
+        }
+        for (id, process) in serving {
+            let node = self.cluster.node(id);
+            if node.has_failed() || node.process_id() != process {
+                failures.add(Check::NeverStops, format!("node {id} has stopped"));
+            }
+        }
+        // Consumers cannot read from a broker in a restart loop.
+        for node in self
+            .cluster
+            .nodes
+            .iter_mut()
+            .filter(|it| it.has_failed() && it.is_running())
+        {
+            node.stop(nix::sys::signal::SIGKILL);
+        }
+    }
+
+    fn acknowledged(&mut self, topic: &str) -> String {
+        self.cluster.client().run(&format!("acknowledged {topic}"))
+    }
+
+    fn start_producer(&mut self, topic: &'static str, rate: u64) {
+        self.cluster.client().run(&format!("steady {topic} {rate}"));
+        self.load.topics.push(topic);
+    }
+
+    /// Leaves the records and the file times of a producer that has filled the volumes at `rate`.
+    fn write_history(&mut self, name: &str, rate: u64, percent: u64) {
+        while let room @ 1.. = self.room_below(percent) {
+            self.cluster
+                .client()
+                .run(&format!("history {name} {rate} {room}"));
+        }
+        let dirs = |node: &Node| ["bulk-0", "bulk-1"].map(|it| node.partition_dir(it).unwrap());
+        for file in self
+            .cluster
+            .brokers()
+            .flat_map(dirs)
+            .flat_map(|it| filled_segments(&it))
+        {
+            let bytes = fs::read(&file).unwrap();
+            let max_timestamp = &bytes[batches(&bytes).pop().unwrap().position + 35..];
+            let ms = u64::from_be_bytes(*max_timestamp.first_chunk().unwrap());
+            set_modified(&file, UNIX_EPOCH + Duration::from_millis(ms));
+        }
+    }
+
+    /// Returns the bytes that the fullest volume can take until `df` shows `percent`.
+    fn room_below(&self, percent: u64) -> u64 {
+        let rooms = self.volumes.values().map(|volume| {
+            let space = rustix::fs::statvfs(&volume.mount_point).unwrap();
+            let used = space.f_blocks - space.f_bfree;
+            ((used + space.f_bavail) * percent / 100).saturating_sub(used) * space.f_frsize
+        });
+        rooms.min().unwrap()
+    }
+}
+
+fn set_modified(file: &Path, time: SystemTime) {
+    File::open(file).unwrap().set_modified(time).unwrap();
+}

@@ -1,0 +1,88 @@
+//! What the operator does about restart loops, Kafka's own delays, and producers that go on.
+
+use std::time::Instant;
+
+use nix::sys::signal::Signal;
+use serde_json::Value;
+
+use super::{DeadEnd, Shift};
+use crate::drills::faults::FLOOD_RECORDS;
+use crate::drills::judge::{Check, FLOOD, Unavoidable};
+use crate::drills::node::POLL_INTERVAL;
+use crate::support::broker::STARTUP_TIMEOUT;
+
+impl Shift<'_> {
+    /// Watches each broker in a restart loop until krescue says to stop it, or its supervisor gives up.
+    pub(super) fn end_restart_loops(&mut self) -> Result<(), DeadEnd> {
+        let deadline = Instant::now() + STARTUP_TIMEOUT;
+        loop {
+            let mut looping = self.scene.cluster.ids(true);
+            looping.retain(|id| self.scene.cluster.node(*id).has_failed());
+            if looping.is_empty() {
+                return Ok(());
+            }
+            if Instant::now() > deadline {
+                return Err(format!("the restart loop of {looping:?} does not end"));
+            }
+            for id in looping {
+                if self.follows_advice()
+                    && self.inspect(id, "status")?["next_code"] == "stop_broker"
+                {
+                    self.count_step(id, "stop the restart loop".to_owned())?;
+                    self.scene.cluster.node(id).stop(Signal::SIGKILL);
+                } else {
+                    self.scene.cluster.node(id).thaw();
+                }
+            }
+            std::thread::sleep(10 * POLL_INTERVAL);
+        }
+    }
+
+    /// Repeats `command` while its step is to wait for Kafka.
+    pub(super) fn inspect_after_waiting(
+        &mut self,
+        id: u32,
+        command: &str,
+    ) -> Result<Value, DeadEnd> {
+        let deadline = Instant::now() + STARTUP_TIMEOUT;
+        loop {
+            let summary = self.inspect(id, command)?;
+            if summary["next_code"] != "freeing_space" {
+                return Ok(summary);
+            }
+            if Instant::now() > deadline {
+                return Err(format!("the wait does not end: {}", summary["next_text"]));
+            }
+            std::thread::sleep(10 * POLL_INTERVAL);
+        }
+    }
+
+    /// Checks that work which came to a good `end` lasts, and ends the load. Returns how things stand then.
+    pub(in crate::drills) fn outlast_load(
+        &mut self,
+        mut end: Result<(), DeadEnd>,
+    ) -> Result<(), DeadEnd> {
+        if end.is_ok()
+            && self.scene.is_under_load()
+            && let Err(text) = self.scene.watch_for_a_minute()
+        {
+            self.failures.add(Check::Lasts, text);
+            end = Err("the fault has come back".to_owned());
+        }
+        if end.is_ok()
+            && self.scene.unavoidable == Unavoidable::OldestOfFlood
+            && self.limits.is_empty()
+        {
+            self.failures.add(
+                Check::Lasts,
+                format!("no step limited {FLOOD}, so it will fill the volume again"),
+            );
+        }
+        self.scene.end_load(&mut self.failures);
+        for (index, since) in &self.limits {
+            let records = since.elapsed().as_secs() * FLOOD_RECORDS;
+            self.accounts[*index].roll_on(FLOOD, records.cast_signed());
+        }
+        end
+    }
+}
