@@ -7,6 +7,7 @@ use super::unchanged::is_failed_dir;
 use crate::disk::RealStorage;
 use crate::engine::backup::journal::JournalContents;
 use crate::engine::job::handle::{JobState, list_jobs};
+use crate::engine::job::job_dir::JobDir;
 use crate::engine::{JobOutcome, PlanStore, StoredPlan};
 
 impl StoredPlan {
@@ -26,6 +27,18 @@ impl StoredPlan {
             is_here.then_some((stored, job.state))
         })?;
         is_interrupted(&state).then_some(stored)
+    }
+
+    /// Returns the last cleanup in these log dirs, if it stopped because no space came back and can still be resumed.
+    pub(crate) fn stalled(state_dir: &Path, log_dirs: &[PathBuf]) -> Option<Self> {
+        let stored = Self::interrupted(state_dir, log_dirs)?;
+        let mut jobs = list_jobs(state_dir).ok()?.into_iter();
+        let job = jobs.rfind(|it| it.spec.plan == stored.hash && is_interrupted(&it.state))?;
+        let is_stalled = JobDir::open(state_dir, &job.id)
+            .ok()?
+            .file("stalled")
+            .exists();
+        (is_stalled && stored.half_applied(state_dir).is_some()).then_some(stored)
     }
 
     /// Returns the log dir and the name of each partition that has some of its steps applied, but not all.

@@ -94,7 +94,7 @@ impl PartitionApply<'_> {
         };
         // A cleanup is meant to free the file's space.
         let backup = match self.plan.verdict {
-            Verdict::Delete(_) => quarantine.back_up_reading_once(cut)?,
+            Verdict::Delete(_) => quarantine.back_up(cut)?,
             _ => quarantine.back_up_or_keep(cut, self.log_dir)?,
         };
         self.backups.insert(number, backup);

@@ -1,6 +1,7 @@
 //! Measures the space that a cleanup really frees on one volume.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::apply_log::ApplyShared;
@@ -15,6 +16,9 @@ const RELEASE_TIME: Duration = Duration::from_secs(1);
 /// The same for a file system that releases them only with a later transaction, or on a server.
 const LATE_RELEASE_TIME: Duration = Duration::from_secs(10);
 const POLLS: u32 = 30;
+/// Records are kept once this many pieces in a row, with this many bytes, have shown no gain beside another writer.
+const MAX_DOUBTS: u32 = 3;
+const MAX_DOUBTED_BYTES: u64 = 16 << 20;
 
 pub(super) struct SpaceMeter {
     path: PathBuf,
@@ -26,6 +30,9 @@ pub(super) struct SpaceMeter {
     /// The bytes that all deletions should have freed, and the part of those since the mark.
     promised: u64,
     due: u64,
+    /// The pieces in a row during which the free space fell, and their bytes.
+    doubts: u32,
+    doubted_bytes: u64,
 }
 
 impl SpaceMeter {
@@ -43,6 +50,8 @@ impl SpaceMeter {
             last: free,
             promised: 0,
             due: 0,
+            doubts: 0,
+            doubted_bytes: 0,
         })
     }
 
@@ -55,18 +64,35 @@ impl SpaceMeter {
         self.promised += bytes;
     }
 
-    /// Fails if the free space stood still despite the deletions. If it fell, another program is writing, and the
-    /// reading proves nothing.
-    pub(super) fn confirm(&mut self, shared: &ApplyShared<'_>) -> Result<(), ApplyFailure> {
+    /// Fails if the free space stood still despite the deletions. If it fell, another program is writing, and one
+    /// reading proves nothing. Several fail too, if going on `loses_records`.
+    pub(super) fn confirm(
+        &mut self,
+        shared: &ApplyShared<'_>,
+        loses_records: bool,
+    ) -> Result<(), ApplyFailure> {
         if self.due < self.resolution() {
             return Ok(());
         }
         let due = std::mem::take(&mut self.due);
+        self.doubts += 1;
+        self.doubted_bytes += due;
+        let needs_gain =
+            loses_records && self.doubts >= MAX_DOUBTS && self.doubted_bytes >= MAX_DOUBTED_BYTES;
+        let floor = if needs_gain {
+            0
+        } else {
+            self.mark.saturating_sub(due / 4)
+        };
         // A compressed file frees only a fraction of its size.
-        let unchanged = self.mark.saturating_sub(due / 4)..self.mark + due / 16;
+        let unchanged = floor..self.mark + due / 16;
         if !self.stays(shared, |free| unchanged.contains(&free))? {
+            if self.last >= unchanged.end {
+                (self.doubts, self.doubted_bytes) = (0, 0);
+            }
             return Ok(());
         }
+        shared.context.stalled.store(true, Ordering::Relaxed);
         Err(ApplyFailure::Failed(format!(
             "the job stopped, because deleting {} freed only {} on the volume of {}. A snapshot, a hard link or an open \
              file keeps the space in use",

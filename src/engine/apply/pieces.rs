@@ -105,6 +105,11 @@ impl<'s, 'a> Pieces<'s, 'a> {
             job.run_stage(&slots, ready)?;
             job.sync(ready)?;
             self.waiting.retain(|it| !lock(&it.slot.2).is_done());
+            let loses_records = self
+                .waiting
+                .iter()
+                .filter_map(|it| deletion(it.slot.1))
+                .any(|it| it.lost_bytes > 0);
             if self
                 .waiting
                 .iter()
@@ -114,7 +119,7 @@ impl<'s, 'a> Pieces<'s, 'a> {
                 self.meters
                     .values_mut()
                     .flatten()
-                    .try_for_each(|it| it.confirm(shared))?;
+                    .try_for_each(|it| it.confirm(shared, loses_records))?;
             }
             limit = limit
                 .max(2 * bytes)

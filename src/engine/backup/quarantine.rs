@@ -68,23 +68,6 @@ impl QuarantineDir<'_> {
         &self,
         cut: RemovedRange<'_>,
     ) -> Result<RangeBackup, DiskError> {
-        self.back_up_range(cut, true)
-    }
-
-    /// Works like [`Self::back_up`], but takes the hash of a new copy from the copy. A cleanup copies far more than a
-    /// repair, and from a disk that is full and not damaged.
-    pub(in crate::engine) fn back_up_reading_once(
-        &self,
-        cut: RemovedRange<'_>,
-    ) -> Result<RangeBackup, DiskError> {
-        self.back_up_range(cut, false)
-    }
-
-    fn back_up_range(
-        &self,
-        cut: RemovedRange<'_>,
-        rereads: bool,
-    ) -> Result<RangeBackup, DiskError> {
         if !cut.in_place && cut.path.is_symlink() {
             return self.back_up_link(cut);
         }
@@ -107,7 +90,6 @@ impl QuarantineDir<'_> {
         };
         let hash = || hash_until(cut.until - hole);
         let there = self.storage.stat(&target);
-        let rereads = rereads || there.is_ok();
         let taken = match there {
             Ok(stat) if stat.len != len => self.link_or_copy(cut, zeros, hole, &target)?,
             Ok(stat) if stat.inode == cut.stamp.inode && !cut.in_place => BackupMethod::Linked,
@@ -118,9 +100,6 @@ impl QuarantineDir<'_> {
             BackupMethod::Nothing => None,
             BackupMethod::Linked if len > MAX_HASHED_LINK => None,
             BackupMethod::Linked | BackupMethod::Hole => Some(hash()?),
-            BackupMethod::Copied if !rereads => {
-                Some(hash_range(self.storage, &target, 0, len - hole)?)
-            }
             BackupMethod::Copied => {
                 let hash = hash()?;
                 if hash_range(self.storage, &target, 0, len - hole)? != hash {

@@ -19,6 +19,8 @@ pub(in crate::engine) struct JobContext {
     emit: Mutex<Emit>,
     /// The bytes that a cleanup was measured to free.
     pub(in crate::engine) freed: OnceLock<u64>,
+    /// Whether a cleanup stopped because no space came back.
+    pub(in crate::engine) stalled: AtomicBool,
     /// Whether the plan only tries a step. One check makes many such plans, so their scans are not logged.
     pub(in crate::engine) is_trial: bool,
 }
@@ -56,6 +58,7 @@ impl JobContext {
             dirs,
             emit: Mutex::new(emit),
             freed: OnceLock::new(),
+            stalled: AtomicBool::new(false),
             is_trial: false,
         }
     }

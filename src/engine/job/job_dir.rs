@@ -8,6 +8,7 @@
 //! | `events.jsonl` | the job, appended | events, one JSON line each |
 //! | `stop` | any process | empty; asks the job to stop after its current step |
 //! | `freed` | the job of a cleanup, before its last event | the measured gain in bytes |
+//! | `stalled` | the same | empty; the job stopped because no space came back |
 //! | `outcome` | the job, last, by a rename | the job's result |
 //! | `stderr` | the job | panic output |
 

@@ -82,6 +82,9 @@ tracing::info!(target: "engine", "A stop was requested. The job ends after its c
         watch_log_dirs(&log_dirs);
         apply(&RealStorage, state_dir, &stored, &spec, policy, &context)
     });
+    if context.stalled.load(Ordering::Relaxed) {
+        let _ = write_synced(&dir.file("stalled"), b"");
+    }
     if let Some(bytes) = context.freed.get() {
         // Without this file, the result gives the planned figure as an estimate.
         let _ = write_synced(&dir.file("freed"), format!("{bytes}\n").as_bytes());

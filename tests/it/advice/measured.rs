@@ -182,6 +182,14 @@ fn a_job_that_frees_nothing_stops_after_one_segment_and_has_copied_no_other() {
                 .count(),
             1
         );
+        broker.fill_volume(0);
+        let verdict = broker.verdict();
+        assert_eq!(broker.step(&verdict), None, "{verdict}");
+        assert!(
+            verdict["next_text"].as_str().unwrap().contains(&hash[..8]),
+            "{verdict}"
+        );
+        broker.fill_volume(8 << 20);
         shell(&broker, "rm data1/*.log");
         if resumes {
             let free = free_bytes(&dir);
