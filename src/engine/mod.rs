@@ -82,7 +82,7 @@ pub(crate) use planning::{
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
 pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
-pub(crate) use read::follower_logs::{read_broker_epoch, read_histories};
+pub(crate) use read::follower_logs::{read_broker_epoch, read_histories, topic_id};
 pub(crate) use read::gaps::read_around_bad_sectors;
 pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_bootstrap_file};
 pub use read::metadata_dir::{follow_metadata_dir, read_metadata_dir};

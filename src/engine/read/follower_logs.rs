@@ -132,7 +132,7 @@ fn epochs(storage: &dyn Storage, dir: &Path) -> Option<LeaderEpochs> {
 }
 
 /// Reads the topic id of a partition dir.
-pub(in crate::engine) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
+pub(crate) fn topic_id(storage: &dyn Storage, dir: &Path) -> Option<Uuid> {
     let bytes = read_whole(
         storage,
         &dir.join(PARTITION_METADATA),

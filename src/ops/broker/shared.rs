@@ -10,9 +10,11 @@ use crate::engine::{
     PlanUse, ScanCache, ScanStore, StoredScan, read_commits, start_plan_from,
 };
 use crate::mirror::{GROUPS_TOPIC, Thinning};
+use crate::ops::metadata::substitute_settings;
 use crate::ops::volumes::usage::has_disk_errors;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::GroupCommits;
+use crate::plan::volumes::Pressure;
 use crate::settings::check_state_dir;
 
 #[derive(Debug, Default)]
@@ -30,8 +32,10 @@ pub(super) struct SharedFacts {
 struct Decoded {
     scans: Arc<ScanCache>,
     topics: Mutex<Option<TopicSettings>>,
+    substitute: OnceLock<Option<TopicSettings>>,
     all_commits: OnceLock<GroupCommits>,
     recent_commits: OnceLock<GroupCommits>,
+    pressures: OnceLock<Vec<Pressure>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -117,6 +121,9 @@ impl Inspection {
 
     /// Returns the topic settings with the cluster metadata, even while the broker is running.
     pub(crate) fn cluster_topics(&self, context: &Context) -> Result<TopicSettings, OpError> {
+        if self.topics.is_substitute {
+            return Ok(self.topics.clone());
+        }
         let read = || cluster_topic_settings(&context.settings, &self.candidate, &self.log_dirs);
         let Some(decoded) = lock(&self.shared.decoded).clone() else {
             return read();
@@ -127,6 +134,28 @@ impl Inspection {
         let mut known = lock(&decoded.topics);
         let topics = known.take().map_or_else(read, Ok)?;
         Ok(known.insert(topics).clone())
+    }
+
+    /// Returns a copy with the topic settings of the controllers or of a backup, if the metadata log has lost them.
+    pub(crate) fn with_substitute_settings(&self, context: &Context) -> Option<Self> {
+        let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
+        let topics = decoded
+            .substitute
+            .get_or_init(|| substitute_settings(context, self));
+        Some(Self {
+            topics: topics.clone()?,
+            cluster: self.cluster.clone(),
+            ..self.sharing()
+        })
+    }
+
+    /// Returns the state of the volumes, which `read` finds once for a snapshot.
+    pub(crate) fn remembered_pressures(
+        &self,
+        read: impl FnOnce() -> Vec<Pressure>,
+    ) -> Vec<Pressure> {
+        let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
+        decoded.pressures.get_or_init(read).clone()
     }
 
     /// Returns a function that reads the commits of the consumer groups on its first call. Without `reach`, no batch may

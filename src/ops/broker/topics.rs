@@ -54,6 +54,7 @@ impl MetadataDamage {
 
 /// The settings of the topics, and the cluster metadata that they came from.
 #[derive(Debug, Clone, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct TopicSettings {
     /// The settings by topic. Other topics use `default`.
     by_topic: BTreeMap<String, LogConfig>,
@@ -69,6 +70,8 @@ pub struct TopicSettings {
     pub(crate) inspected: Option<InspectedDir>,
     /// Why the image may lack settings.
     pub(crate) damage: Option<MetadataDamage>,
+    /// Whether `image` is from the controllers or a backup, because the metadata log is incomplete.
+    pub(super) is_substitute: bool,
     /// The node's quorum state and format-time features. `None` without a metadata log.
     pub node: Option<NodeMetadata>,
     /// Whether the broker is in ZooKeeper mode, and so keeps no metadata on disk.
@@ -110,6 +113,32 @@ impl TopicSettings {
                 None => is_known.then_some(false),
             }
         })
+    }
+
+    /// Returns these settings with the `image` from another `source`. The `--topic-config` file keeps its precedence.
+    pub(crate) fn replaced_by(
+        &self,
+        image: MetadataImage,
+        source: String,
+        damage: Option<MetadataDamage>,
+    ) -> Self {
+        let mut replaced = Self {
+            damage,
+            is_substitute: true,
+            source,
+            ..self.clone()
+        };
+        // These notes are about the metadata log that is no longer used.
+        if self.file.is_none() {
+            replaced
+                .findings
+                .retain(|it| it.code != FindingCode::TopicConfigUnknown);
+        }
+        replaced.add_image(Arc::new(image));
+        for (topic, overrides) in &self.named {
+            replaced.add(topic, overrides);
+        }
+        replaced
     }
 
     /// Uses `image` as the cluster metadata, and adds the overrides of its topics.

@@ -2,7 +2,7 @@
 //!
 //! A segment is harmless only if Kafka would delete it under settings that are known and by a clock that can be trusted.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use super::mirrors::with_mirrors;
@@ -31,6 +31,8 @@ pub(super) struct Deletable {
     pub(super) notes: Vec<String>,
     /// Whether the retention of a requested topic is unknown.
     pub(super) has_unknown_retention: bool,
+    /// The topics that are offered only if the operator names them, with the bytes that each would free.
+    pub(super) unnamed: BTreeMap<String, u64>,
 }
 
 /// Returns the logs whose oldest segments may be deleted. `may_read` allows reading batches, to check on mirrors.
@@ -89,6 +91,7 @@ pub(super) fn deletable_logs(
         logs: logs.into_iter().chain(uploaded).collect(),
         notes,
         has_unknown_retention,
+        unnamed: BTreeMap::new(),
     })
 }
 

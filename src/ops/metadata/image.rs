@@ -24,16 +24,18 @@ pub(crate) fn committed_image(context: &Context, inspection: &Inspection) -> Opt
 
 /// Returns the controllers' metadata for a stopped node whose own copy is missing or damaged.
 pub(crate) fn image_if_lost(context: &Context, inspection: &Inspection) -> Option<MetadataImage> {
-    let (topics, properties) = (&inspection.topics, &inspection.candidate.broker.properties);
+    let topics = &inspection.topics;
     let is_lost =
         inspection.presence.is_down() && (topics.image.is_none() || topics.damage.is_some());
-    let is_controller = properties.get("process.roles")?.contains("controller");
-    let mut lists = [
-        "controller.quorum.voters",
-        "controller.quorum.bootstrap.servers",
-    ]
-    .into_iter();
-    let has_others =
-        !is_controller || lists.any(|key| properties.get(key).is_some_and(|it| it.contains(',')));
-    (is_lost && has_others).then(|| committed_image(context, inspection))?
+    (is_lost && has_other_controllers(inspection)).then(|| committed_image(context, inspection))?
+}
+
+pub(super) fn has_other_controllers(inspection: &Inspection) -> bool {
+    let properties = &inspection.candidate.broker.properties;
+    let is_list = |key: &str| properties.get(key).is_some_and(|it| it.contains(','));
+    properties.get("process.roles").is_some_and(|roles| {
+        !roles.contains("controller")
+            || is_list("controller.quorum.voters")
+            || is_list("controller.quorum.bootstrap.servers")
+    })
 }

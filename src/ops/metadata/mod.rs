@@ -8,12 +8,14 @@ mod node;
 mod plans;
 mod restore;
 mod silence;
+mod substitute;
 
 pub(crate) use backup::{read_backup, save_backup};
 pub(crate) use image::{committed_image, image_if_lost};
 pub(crate) use node::{export, inspect, inspect_for_plan, interrupted_repair, read_node};
 pub(crate) use plans::{MetadataRequest, Sources, check_still_safe, recommended_request};
 pub(crate) use restore::{better_backup, forgotten_topics};
+pub(crate) use substitute::substitute_settings;
 
 use super::{ErrorCode, OpError};
 use crate::plan::metadata::{Refusal, RefusalKind};

@@ -95,7 +95,7 @@ pub(super) fn restore_command(context: &Context, backup: &Path) -> String {
 }
 
 /// Returns the newest intact backup of the node's cluster.
-fn newest_backup(
+pub(super) fn newest_backup(
     context: &Context,
     node: &LocalNode,
 ) -> Result<Option<(PathBuf, Backup)>, OpError> {

@@ -116,8 +116,16 @@ fn the_disk_is_full() {
     book.replace("orders-1", "payments-1");
 
     book.json("volumes").exits(3);
-    book.json("--stale-files").exits(3);
-    book.json("--stale-files --apply").exits(0);
+    let lossless = book.json("--also moves --lossless").exits(3).summary();
+    assert!(lossless["freed_bytes"].as_u64().unwrap() >= 256 << 10);
+    let mut losses = lossless["loss_account"]["entries"]
+        .as_array()
+        .unwrap()
+        .iter();
+    assert!(
+        !losses.any(|it| it["cause"] == "plan" && it["state"] == "valid"),
+        "{lossless}"
+    );
     book.json("--free").exits(3);
     book.json("none --apply").exits(0);
     let after_cleanup = free();

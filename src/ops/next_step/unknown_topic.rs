@@ -1,0 +1,68 @@
+//! The next step on a full volume when no metadata describes the topic that fills it.
+
+use std::path::Path;
+
+use super::space::request;
+use super::{Advisor, Proposal};
+use crate::ops::cleanup::CleanupInspection;
+use crate::plan::cleanup::{Choices, Marks};
+use crate::present::cleanup::request::CleanupAsk;
+use crate::present::next_step::{NextStep, StepKind};
+use crate::terms::shell;
+
+/// The code of the step that asks whether such a topic may lose records.
+const NAME_TOPIC: &str = "name_topic";
+
+impl Advisor<'_> {
+    /// Asks for records of the flooding topic if it is unknown, or of the largest unknown one if the others are not enough.
+    ///
+    /// The topic may be compacted. Only the operator knows, so a script gets no command for this step.
+    pub(super) fn ask_about_topic(
+        &mut self,
+        dir: &Path,
+        known: &CleanupInspection,
+        needed: u64,
+        more: u64,
+    ) -> Option<Proposal> {
+        let (largest, _) = known.unnamed.iter().max_by_key(|(_, bytes)| **bytes)?;
+        let list = known.list();
+        let of_known = list
+            .select(needed, &Choices::all(false), &Marks::default())
+            .gain;
+        let is_enough = of_known + known.unnamed.values().sum::<u64>() >= needed;
+        let topic = match list.others.inflow.topic() {
+            _ if !is_enough => return None,
+            Some(flood) => known.unnamed.get_key_value(flood)?.0,
+            None if of_known < needed => largest,
+            None => return None,
+        };
+        let named = Choices {
+            topic: Some(topic.clone()),
+            ..Choices::all(true)
+        };
+        let asked = (&request(dir, CleanupAsk::Free(0)), &named);
+        let is_running = self.inspection.presence.is_running();
+        let read =
+            CleanupInspection::read(&self.context, self.inspection, asked, is_running).ok()?;
+        let list = read.list();
+        let proposed = list.propose(needed, more, &named);
+        let choices = Choices {
+            topic: named.topic,
+            ..proposed.choices
+        };
+        // If this topic is not enough, the step after it asks about another one.
+        let gain = list
+            .select(proposed.target, &choices, &Marks::default())
+            .gain;
+        let target = Some(gain.min(proposed.target)).filter(|it| *it > 0)?;
+        let mut proposal = self.cleanup(dir, &list, target, choices);
+        if let StepKind::Plan { action, arguments } = &proposal.shown.kind {
+            let text = format!(
+                "Choose a topic that is not compacted: no metadata has the settings of {topic}. To {action}, run: krescue {}",
+                shell::join(arguments)
+            );
+            proposal.shown = NextStep::outside(Some(NAME_TOPIC), text);
+        }
+        Some(proposal)
+    }
+}

@@ -1,0 +1,134 @@
+//! A full volume on which Kafka has emptied its metadata log.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::broker::{Broker, METADATA, edit, losses, next_command, resize};
+use crate::support::namespace::inside;
+
+fn empty_the_log(broker: &Broker) {
+    resize(&broker.file(METADATA, 0, "log"), 0);
+}
+
+fn damage_the_log(broker: &Broker) {
+    edit(&broker.file(METADATA, 0, "log"), |bytes| bytes[70] ^= 1);
+}
+
+/// Returns the topics whose valid records a plan deletes.
+fn losing_topics(summary: &Value) -> BTreeSet<&str> {
+    let entries = losses(summary)
+        .iter()
+        .filter(|it| it["cause"] == "plan" && it["state"] == "valid");
+    entries
+        .map(|it| {
+            it["partition"]
+                .as_str()
+                .unwrap()
+                .rsplit_once('-')
+                .unwrap()
+                .0
+        })
+        .collect()
+}
+
+fn cleanup(broker: &Broker, options: &str) -> Value {
+    let mut command = Broker::options();
+    command.extend(["cleanup", "--on", broker.path("data1").to_str().unwrap()].map(str::to_owned));
+    broker
+        .run_exactly(
+            &command,
+            &format!("--free 1GiB --quarantine none --json {options}"),
+        )
+        .summary()
+}
+
+/// Takes each step until the broker may start, and returns their codes.
+fn follow_all(broker: &Broker) -> Vec<Value> {
+    let mut codes = Vec::new();
+    loop {
+        let mut summary = broker.verdict();
+        if summary["verdict"] != "do_not_start" {
+            return codes;
+        }
+        codes.push(summary["next_code"].clone());
+        assert!(codes.len() <= 8, "{codes:?}");
+        if summary["next_code"] == "name_topic" {
+            assert_eq!(next_command(&summary), None);
+            let (_, command) = summary["next_text"]
+                .as_str()
+                .unwrap()
+                .split_once("run: krescue ")
+                .unwrap();
+            summary["next_command"] = shlex::split(command).into();
+        }
+        broker.follow(&summary);
+    }
+}
+
+#[test]
+fn without_any_metadata_the_operator_names_the_topic() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    empty_the_log(&broker);
+    broker.fill_volume(0);
+    let codes = follow_all(&broker);
+    assert!(codes.contains(&"name_topic".into()), "{codes:?}");
+    assert!(codes.contains(&"metadata_log".into()), "{codes:?}");
+}
+
+#[test]
+fn a_backup_supplies_the_settings() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    broker.run("metadata backup --to backups").exits(0);
+    empty_the_log(&broker);
+    // Now only the backup shows which topics are compacted.
+    for dir in ["data1", "data2"] {
+        broker.write(&format!("{dir}/cleaner-offset-checkpoint"), "0\n0\n");
+    }
+    broker.fill_volume(0);
+    let all = cleanup(&broker, "");
+    let topics = losing_topics(&all);
+    assert!(
+        topics.contains("plain") && !topics.contains("compacted"),
+        "{topics:?}"
+    );
+    let codes = follow_all(&broker);
+    assert!(!codes.contains(&"name_topic".into()), "{codes:?}");
+    assert!(codes.contains(&"metadata_log".into()), "{codes:?}");
+}
+
+#[test]
+fn only_the_named_topic_loses_records_unless_it_was_compacted() {
+    for fault in [empty_the_log, damage_the_log] {
+        let broker = Broker::sole();
+        fault(&broker);
+        let named = cleanup(&broker, "--from-topic plain");
+        assert_eq!(losing_topics(&named), ["plain"].into());
+        assert_eq!(named["class"], "C");
+        let shortened = broker
+            .result("cleanup --past-retention plain --what-if retention.bytes=1 --quarantine none");
+        assert_eq!(losing_topics(&shortened), ["plain"].into());
+        for options in ["--from-topic compacted", "--from-topic __consumer_offsets"] {
+            assert_ne!(cleanup(&broker, options)["class"], "C", "{options}");
+        }
+    }
+}
+
+#[test]
+fn a_backup_from_before_a_topic_was_recreated_is_not_used() {
+    let broker = Broker::sole();
+    broker.run("metadata backup --to backups").exits(0);
+    empty_the_log(&broker);
+    assert!(losing_topics(&cleanup(&broker, "")).contains("plain"));
+    broker.write(
+        "data1/plain-0/partition.metadata",
+        "version: 0\ntopic_id: MkU3OEVBNTcwNTJENDM2Qg",
+    );
+    assert!(!losing_topics(&cleanup(&broker, "")).contains("plain"));
+}
