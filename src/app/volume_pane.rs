@@ -1,11 +1,14 @@
 //! The text of the Volumes pane, and of the volume problems in the verdict.
 
-use crate::present::volumes::{self, Load, NEARLY_FULL, SOON_SECONDS, UNKNOWN, known};
+use crate::present::pressure::cause_text;
+use crate::present::volumes::{self, Load, NEARLY_FULL, UNKNOWN, known};
 use std::cmp::Reverse;
 use std::path::Path;
 
 use crate::log::{Finding, UsageKind};
-use crate::plan::volumes::{DirProblem, DirState, Growth, GrowthSource, VolumeRow};
+use crate::plan::volumes::{
+    DirProblem, DirState, Growth, GrowthSource, Pressure, SOON_SECONDS, VolumeRow,
+};
 use crate::terms::{Order, Timestamp};
 
 use super::state::{State, Subject, UsageItem, UsageKey, World};
@@ -106,6 +109,15 @@ fn load(state: &State, row: &VolumeRow) -> Option<Load> {
         return Some(Load::BrokerStopped);
     }
     state.view.volumes.loads.of(row).map(Load::Measured)
+}
+
+/// Returns the causes that the last walk found on the volume of `row`, with the newest space and forecast.
+pub(crate) fn pressure(state: &State, row: &VolumeRow) -> Option<Pressure> {
+    let mut pressure = state.view.volumes.loads.pressure(row)?;
+    if state.shown().presence() != Some(&Presence::Down) && !row.is_full() {
+        pressure.full_in = Projection::of(state, row).map(|it| it.seconds);
+    }
+    Some(pressure)
 }
 
 /// When a volume will be full.
@@ -280,6 +292,8 @@ pub(crate) fn figures(state: &State, row: &VolumeRow) -> Vec<String> {
         known(row.foreign)
     ));
     lines.extend(volumes::growth(row, load(state, row)));
+    let cause = pressure(state, row).map(|it| cause_text(&it));
+    lines.extend(cause.filter(|it| !it.is_empty()));
     if row.sparse_indexes() > 0 {
         let sparse = text::bytes(row.sparse_indexes());
         lines.push(format!(

@@ -10,6 +10,7 @@ use super::text::plural;
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::Problem;
+use crate::plan::volumes::Pressure;
 
 /// How far a check has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -63,6 +64,8 @@ pub(crate) struct HostReport {
     pub(crate) assessment: Assessment,
     /// The verdict while the log dirs are in use.
     pub(crate) health: Option<Health>,
+    /// The state of each volume, worst first. It is empty before the scan has ended, and during a startup.
+    pub(crate) pressure: Vec<Pressure>,
     /// What is lost if the broker starts now.
     pub(crate) loss: LossAccount,
     /// Set only during a long scan.
@@ -87,6 +90,13 @@ impl HostReport {
     /// Returns the health, if it says more than that the broker is running.
     pub(crate) fn notable_health(&self) -> Option<&Health> {
         self.health.as_ref().filter(|it| it.label != Label::Running)
+    }
+
+    /// Returns a nearly full volume of a stopped broker. The health names that of a running one.
+    pub(crate) fn filled_volume(&self) -> Option<&Pressure> {
+        self.pressure
+            .iter()
+            .find(|it| self.health.is_none() && it.is_nearly_full())
     }
 
     /// Returns the next step, which is to do nothing if none was chosen.

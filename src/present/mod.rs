@@ -25,6 +25,7 @@ pub mod mirror;
 pub(crate) mod next_step;
 pub(crate) mod offline;
 pub(crate) mod plan_line;
+pub(crate) mod pressure;
 pub mod recording;
 pub(crate) mod records;
 pub mod recovery;

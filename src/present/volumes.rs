@@ -1,12 +1,10 @@
 //! The volumes of this host and of the other brokers.
 
-use std::collections::BTreeMap;
-use std::path::PathBuf;
-
 use serde::{Deserialize, Serialize};
 
 use crate::log::UsageKind;
 use crate::observe::cluster::{BrokerVolume, DirState};
+pub(crate) use crate::plan::volumes::NEARLY_FULL;
 use crate::plan::volumes::{Forecast, GrowthSource, MAX_FORECAST_S, VolumeReport, VolumeRow};
 use crate::present::cleanup::summary::usage_text;
 use crate::present::text;
@@ -14,11 +12,6 @@ use crate::terms::Timestamp;
 
 /// From this usage on, in percent, a volume is drawn as a warning.
 pub(crate) const FILLING_UP: u64 = 80;
-/// From this usage on, in percent, a volume is nearly full and drawn in red.
-pub(crate) const NEARLY_FULL: u64 = 90;
-
-/// A volume that is full within this many seconds is filling.
-pub(crate) const SOON_SECONDS: u64 = 86_400;
 
 /// What is known about the current load of a volume.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -111,7 +104,7 @@ pub(crate) fn growth(row: &VolumeRow, load: Option<Load>) -> Vec<String> {
         Load::Measured(Forecast { bytes_per_s: 0, .. }) => "Now: not growing.".to_owned(),
         Load::Measured(forecast) => {
             let outlook = forecast.full_in.map_or_else(
-                || "With retention, the volume does not fill at this rate".to_owned(),
+                || "That is not expected to fill it".to_owned(),
                 |seconds| format!("At this rate it is full in {}", text::duration(seconds)),
             );
             let rate = text::rate(forecast.bytes_per_s);
@@ -166,20 +159,6 @@ pub(crate) fn details(row: &VolumeRow) -> Vec<String> {
     [balance, next, sparse].into_iter().flatten().collect()
 }
 
-/// Returns which volume is full first, if that is soon.
-pub(crate) fn filling(rows: &[&VolumeRow], loads: &BTreeMap<PathBuf, Load>) -> Option<String> {
-    let dirs = rows.iter().filter(|row| !row.is_full());
-    let dirs = dirs.map(|row| &row.facts.dir);
-    let times = dirs.filter_map(|dir| Some((loads.get(dir)?.forecast()?.full_in?, dir)));
-    let times = times.filter(|(seconds, _)| (1..=SOON_SECONDS).contains(seconds));
-    let (seconds, dir) = times.min()?;
-    Some(format!(
-        "The volume of {} will be full in {} at the current rate.",
-        dir.display(),
-        text::duration(seconds)
-    ))
-}
-
 /// Returns the answer of `volumes`. `troubled` has the log dirs with a warning or worse.
 pub(crate) fn headline(rows: &[&VolumeRow], troubled: &[&VolumeRow]) -> String {
     let all = text::plural(rows.len() as u64, "log dir", "log dirs");
@@ -207,7 +186,10 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
         .count();
     let brokers = text::plural(unanswered as u64, "broker", "brokers");
     let missing = (unanswered > 0).then(|| format!("The log dirs of {brokers} are unknown."));
+    let nearly_full = dirs.iter().filter(|it| is_nearly_full(it)).count();
     let state = match troubled {
+        0 if nearly_full == 1 => Some(format!("1 of {all} is nearly full.")),
+        0 if nearly_full > 1 => Some(format!("{nearly_full} of {all} are nearly full.")),
         0 if unanswered > 0 => None,
         0 => Some(format!("No problems found in {all}.")),
         1 => Some(format!("1 of {all} is offline or full.")),
@@ -221,4 +203,8 @@ pub(crate) fn cluster_headline(dirs: &[BrokerVolume], unanswered: usize, full_at
         fullest.map(|(used, broker)| format!("The fullest is on broker {broker}, at {used}%."));
     let sentences: Vec<String> = [state, missing, usage].into_iter().flatten().collect();
     sentences.join(" ")
+}
+
+pub(crate) fn is_nearly_full(dir: &BrokerVolume) -> bool {
+    dir.used_percent >= Some(NEARLY_FULL)
 }

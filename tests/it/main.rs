@@ -45,6 +45,7 @@ mod ownership;
 mod plan_job;
 mod power_cut;
 mod preflight_host;
+mod pressure;
 #[cfg(feature = "tui")]
 mod pty;
 mod recovery;

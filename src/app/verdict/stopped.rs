@@ -9,6 +9,7 @@ use crate::app::state::{Logs, State, Subject, WorkKind, World};
 use crate::plan::loss::{LossAccount, LossEntry};
 use crate::plan::preflight::StartupEffect;
 use crate::present::host_report::{Stage, StartRisk};
+use crate::present::pressure::{cause_text, filled_text};
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
 use crate::present::text::{bytes, finding_sentence, plural};
@@ -43,7 +44,13 @@ fn of_disk(state: &State) -> HostVerdict {
             next_step(state),
         );
         let last_stop = world.logs.last_stop().and_then(|it| it.brief.clone());
-        let more = second_problem(&world.logs).into_iter().chain(last_stop);
+        let more = [
+            second_problem(&world.logs),
+            filled_volume(&world.logs),
+            last_stop,
+        ]
+        .into_iter()
+        .flatten();
         more.fold(assessed, |verdict, more| verdict.before(&more))
     };
     let check_again = || press('r', "to check again.");
@@ -87,6 +94,19 @@ fn of_disk(state: &State) -> HostVerdict {
         }
         (None, _) => assessed(),
     }
+}
+
+/// Says what has filled a volume. If it is too full for a start, the verdict has named it already.
+fn filled_volume(logs: &Logs) -> Option<String> {
+    let report = logs.report()?;
+    let volume = report.filled_volume()?;
+    let is_named = report.full_dir().is_some_and(|dir| volume.holds(dir));
+    let text = if is_named {
+        cause_text(volume)
+    } else {
+        filled_text(volume)
+    };
+    (!text.is_empty()).then_some(text)
 }
 
 /// Describes another problem that forbids the start, besides the one that the verdict is about.

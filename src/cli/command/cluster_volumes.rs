@@ -8,7 +8,7 @@ use crate::cli::report::{BootFindingLine, JsonReport, Line, Summary};
 use crate::log::Severity;
 use crate::ops::volumes::cluster::ClusterVolumes;
 use crate::ops::{Context, Exit, OpError};
-use crate::present::volumes::{CAVEAT, cells, cluster_headline};
+use crate::present::volumes::{CAVEAT, cells, cluster_headline, is_nearly_full};
 
 /// The width of a usage bar. It is short so that the table fits 80 columns.
 const BAR_CELLS: usize = 10;
@@ -62,11 +62,8 @@ fn write_text(
     full_at: u8,
     exit: Exit,
 ) -> io::Result<()> {
-    let style = if exit == Exit::Ok {
-        Style::Good
-    } else {
-        Style::Warning
-    };
+    let is_fine = exit == Exit::Ok && !cluster.dirs.iter().any(is_nearly_full);
+    let style = if is_fine { Style::Good } else { Style::Warning };
     let answer = cluster_headline(&cluster.dirs, cluster.unanswered.len(), full_at);
     output::paragraph(out, 0, style.paint(answer))?;
     writeln!(out)?;
@@ -82,7 +79,7 @@ fn write_text(
     ]);
     for volume in &cluster.dirs {
         let [broker, dir, state, size, free, mut used, kafka, replicas] = cells(volume);
-        let style = if volume.needs_attention(full_at) {
+        let style = if volume.needs_attention(full_at) || is_nearly_full(volume) {
             Style::Danger
         } else {
             Style::Plain
@@ -104,7 +101,7 @@ fn write_text(
         let text = format!("Broker {broker} did not answer: {cause} {code}");
         output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
     }
-    if exit != Exit::Ok {
+    if !is_fine {
         output::next_command(
             out,
             "On the host of an affected broker, find the cause:",

@@ -12,6 +12,7 @@ use crate::present::account;
 use crate::present::findings::{Layout, Occasion, Row, printable, sections};
 use crate::present::host_report::HostReport;
 use crate::present::next_step::NextStep;
+use crate::present::pressure::filled_text;
 use crate::present::start_verdict::{Impact, StartVerdict};
 use crate::present::startup::last_stop::LastStop;
 use crate::present::urgency::Urgency;
@@ -60,6 +61,13 @@ pub(super) fn headline(report: &HostReport) -> Option<(Style, String)> {
         Some(_) => Style::Warning,
     };
     Some((style, report.notable_health()?.headline()))
+}
+
+/// Prints what has filled a volume of a stopped broker.
+pub(super) fn write_filled_volume(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
+    report.filled_volume().map_or(Ok(()), |it| {
+        write_answer(out, Style::Warning, &filled_text(it))
+    })
 }
 
 /// Prints a command's answer.

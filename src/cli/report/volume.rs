@@ -6,7 +6,8 @@ use serde::Serialize;
 
 use crate::log::UsageKind;
 use crate::ops::volumes::growable::growable;
-use crate::plan::volumes::{DirProblem, DirState, Forecast, GrowthSource, VolumeRow};
+use crate::plan::volumes::{DirProblem, DirState, Forecast, GrowthSource, Pressure, VolumeRow};
+use crate::present::pressure::cause_fields;
 use crate::terms::Timestamp;
 
 /// A log dir and its volume; all sizes in bytes.
@@ -66,10 +67,22 @@ pub(crate) struct VolumeLine {
     pub(crate) takes_next: bool,
     /// By how much the file system can grow on its device.
     pub(crate) growable: Option<u64>,
+    /// What grows fastest on a volume that is filling, or else takes the most of one that is nearly full.
+    pub(crate) filled_by: Option<&'static str>,
+    pub(crate) filled_by_topic: Option<String>,
+    /// The sum of `retention.bytes` over the volume's replicas, if it exceeds `total`.
+    pub(crate) excess_limits: Option<u64>,
 }
 
 impl VolumeLine {
-    pub(crate) fn of(row: &VolumeRow, forecast: Option<Forecast>) -> Self {
+    pub(crate) fn of(
+        row: &VolumeRow,
+        forecast: Option<Forecast>,
+        pressure: Option<&Pressure>,
+    ) -> Self {
+        let tight = pressure.filter(|it| it.is_tight());
+        let share = tight.and_then(|it| it.fastest().or_else(|| it.largest()));
+        let (filled_by, topic) = share.map(|it| cause_fields(&it.cause)).unzip();
         let facts = &row.facts;
         let space = facts.space;
         let kafka = row.kinds.kafka();
@@ -131,6 +144,9 @@ impl VolumeLine {
             full_in_24h_s: row.full_in[1],
             takes_next: row.takes_next,
             growable: growable(row),
+            filled_by,
+            filled_by_topic: topic.flatten(),
+            excess_limits: pressure.and_then(|it| it.excess_limits),
         }
     }
 }

@@ -57,7 +57,7 @@ fn settings_refused(live: &ReportedLogs, has_files: bool) -> Option<Finding> {
 }
 
 /// Reads the log cleaner's errors since the running broker started. A restart makes the cleaner try again.
-fn cleaner_log(inspection: &Inspection) -> CleanerLog {
+pub(crate) fn cleaner_log(inspection: &Inspection) -> CleanerLog {
     let proc = Path::new("/proc");
     let read = |pid| {
         let log = log_file_of(proc, pid).ok().flatten()?;

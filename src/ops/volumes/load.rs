@@ -1,68 +1,285 @@
-//! Measures the current load of the volumes for a command that runs once.
+//! Lists the replicas of each volume, and measures how fast they grow.
 
-use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use crate::disk::VolumeSpace;
-use crate::ops::broker::{Inspection, Presence};
-use crate::ops::retention::read_logs_with_answers;
-use crate::ops::{Context, DataOrigin, clock};
-use crate::plan::volumes::{
-    DirState, ExpectedDeletion, Forecast, LoadMeter, MIN_MEASURED_MS, VolumeReport, VolumeRow,
+use crate::disk::{
+    DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of,
 };
-use crate::present::volumes::Load;
+use crate::format::file_name::{DirName, FileKind, PartitionFile};
+use crate::log::UsageKind;
+use crate::ops::broker::Inspection;
+use crate::ops::clock;
+use crate::plan::volumes::{
+    Cause, LoadMeter, MIN_MEASURED_MS, Pressure, ReplicaLoad, SegmentTimes, SpaceFacts,
+};
+use crate::terms::{Order, Timestamp, TopicPartition};
 
-/// The number of intervals. One that holds a retention pass is left out of the rate.
+/// The number of intervals. One that holds a retention pass is left out of the volume's rate.
 const INTERVALS: u32 = 6;
+/// A served replica without a write for this many ms does not grow.
+const IDLE_MS: u64 = 10_000;
+/// Any other replica was growing if it was written this many ms before the last write to its volume.
+const STOPPED_IDLE_MS: u64 = 600_000;
+/// Slower growth outside the segments is noise from indexes, checkpoints and the metadata log, in bytes per second.
+const MIN_OTHER_RATE: u64 = 16 << 10;
 
-/// Watches the volumes for a few seconds, unless the broker is stopped. Returns the load for each log dir.
-pub(crate) fn measure_load(
-    context: &Context,
-    inspection: &Inspection,
-    report: &VolumeReport,
-) -> BTreeMap<PathBuf, Load> {
-    let dirs = || report.rows.iter().map(|row| row.facts.dir.clone());
-    if inspection.presence == Presence::Down {
-        return dirs().map(|dir| (dir, Load::BrokerStopped)).collect();
+/// Where a replica's files are.
+pub(super) struct ReplicaDir {
+    path: PathBuf,
+    mtime_ns: i64,
+    /// `None` for a stale dir and for the metadata log.
+    pub(super) partition: Option<TopicPartition>,
+}
+
+/// A volume with its replicas. `places` and `replicas` have the same order.
+pub(super) struct VolumeLoad {
+    dirs: Vec<PathBuf>,
+    space: SpaceFacts,
+    pub(super) is_served: bool,
+    pub(super) places: Vec<ReplicaDir>,
+    pub(super) replicas: Vec<ReplicaLoad>,
+    other_rate: Option<u64>,
+}
+
+/// Returns the size and the free space of the volume of `dir`.
+pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
+    let space = VolumeSpace::of(dir).ok()?;
+    Some(SpaceFacts {
+        total: space.total,
+        free: space.free_user,
+        free_root: space.free_root,
+        inodes: space.inodes,
+        free_inodes: space.free_inodes,
+    })
+}
+
+impl VolumeLoad {
+    /// Lists the log dirs, and estimates the rates from the times of the segments. No file is opened.
+    pub(super) fn list(inspection: &Inspection, now: Timestamp) -> Vec<Self> {
+        let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
+        for dir in &inspection.log_dirs {
+            if let Ok(volume) = Volume::of(dir) {
+                by_volume
+                    .entry(volume.identity())
+                    .or_default()
+                    .push(dir.clone());
+            }
+        }
+        let presence = &inspection.presence;
+        let of = |dirs: Vec<PathBuf>| {
+            let mut volume = Self {
+                space: space_of(dirs.first()?)?,
+                is_served: !presence.is_down() && dirs.iter().any(|it| !presence.is_offline(it)),
+                dirs: dirs.clone(),
+                places: Vec::new(),
+                replicas: Vec::new(),
+                other_rate: Some(0),
+            };
+            if dirs
+                .iter()
+                .any(|dir| volume.add_dir(inspection.disk(), dir).is_err())
+            {
+                // The unread part may be the cause, so none is named.
+                (volume.places, volume.replicas, volume.other_rate) =
+                    (Vec::new(), Vec::new(), None);
+            }
+            volume.estimate(now);
+            Some(volume)
+        };
+        by_volume.into_values().filter_map(of).collect()
     }
-    if context.now_given || context.whose == DataOrigin::Demo {
-        return BTreeMap::new();
+
+    fn add_dir(&mut self, disk: &dyn Storage, dir: &Path) -> Result<(), DiskError> {
+        let device = disk.stat(dir)?.device;
+        let is_here = |it: &Listed| {
+            it.stat.kind == EntryKind::Dir
+                && (it.stat.device == device || pool_of(&dir.join(&it.name)) == pool_of(dir))
+        };
+        for entry in disk.list(dir)?.into_iter().filter(is_here) {
+            let (name, path) = (DirName::parse(&entry.name), dir.join(&entry.name));
+            let kind = UsageKind::of_dir(&name);
+            let (cause, partition) = match name {
+                DirName::Invalid => continue,
+                DirName::Normal(it) => (Cause::Topic(it.topic.clone()), Some(it)),
+                DirName::Future(it) => (Cause::Move, Some(it)),
+                _ => (Cause::StaleFiles, None),
+            };
+            let files = match disk.list(&path) {
+                Err(error) if error.is_not_found() => continue,
+                listed => listed?,
+            };
+            let partition = partition.filter(|_| kind != UsageKind::Metadata);
+            let mut replica = replica_of(cause, kind, &files);
+            replica.segments.retain(|_| partition.is_some());
+            self.replicas.push(replica);
+            self.places.push(ReplicaDir {
+                path,
+                mtime_ns: entry.stat.mtime_ns,
+                partition,
+            });
+        }
+        Ok(())
     }
-    let is_first = |row: &&VolumeRow| row.shares_with.is_none();
-    let firsts = report.rows.iter().filter(is_first);
-    let mut meters: Vec<_> = firsts.map(|row| (row, LoadMeter::default())).collect();
+
+    fn estimate(&mut self, now: Timestamp) {
+        let (until, idle_ms) = match self
+            .replicas
+            .iter()
+            .filter_map(ReplicaLoad::written_at)
+            .max()
+        {
+            Some(last) if !self.is_served => (last, STOPPED_IDLE_MS),
+            _ => (now, IDLE_MS),
+        };
+        for replica in &mut self.replicas {
+            replica.until = until.max(replica.written_at().unwrap_or(until));
+            replica.bytes_per_s = replica.recent_rate(idle_ms).unwrap_or(0);
+        }
+    }
+
+    pub(super) fn pressure(&self) -> Pressure {
+        Pressure::of(
+            self.dirs.clone(),
+            self.space,
+            &self.replicas,
+            self.other_rate,
+        )
+    }
+
+    fn tails(&self) -> Vec<Option<u64>> {
+        let replicas = self.places.iter().zip(&self.replicas);
+        replicas
+            .map(|(place, it)| place.bytes_from(it.segments.last()?.base_offset))
+            .collect()
+    }
+
+    /// Takes the rates since the tails were `before`. `total` is the rate of the whole volume.
+    fn set_rates(&mut self, before: &[Option<u64>], elapsed: Duration, total: u64) {
+        let ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
+        let rate = |(now, before): (Option<u64>, &Option<u64>)| {
+            now?.checked_sub((*before)?)?
+                .saturating_mul(1000)
+                .checked_div(ms)
+        };
+        let rates: Vec<_> = self.tails().into_iter().zip(before).map(rate).collect();
+        let mut by_cause: BTreeMap<Cause, u64> = BTreeMap::new();
+        for (replica, rate) in self.replicas.iter().zip(&rates) {
+            *by_cause.entry(replica.cause.clone()).or_default() += rate.unwrap_or(0);
+        }
+        for (replica, rate) in self.replicas.iter_mut().zip(rates) {
+            // A topic without any write may be between two bursts, and keeps its estimate.
+            if let Some(rate) = rate.filter(|_| by_cause.get(&replica.cause) > Some(&0)) {
+                replica.bytes_per_s = rate;
+            }
+        }
+        // A file system allocates ahead of the writes, so only a clear excess counts.
+        let kafka: u64 = by_cause.values().sum();
+        let other = total.saturating_sub(kafka);
+        if other > kafka.max(MIN_OTHER_RATE)
+            && !self.places.iter().any(ReplicaDir::is_being_cleaned)
+        {
+            self.other_rate = self.other_rate.map(|_| other);
+        }
+    }
+}
+
+impl ReplicaDir {
+    /// Returns the current size of the segments from `base_offset` on. The dir is listed only if its entries have changed.
+    fn bytes_from(&self, base_offset: i64) -> Option<u64> {
+        if RealStorage.stat(&self.path).ok()?.mtime_ns == self.mtime_ns {
+            let active = self.path.join(format!("{base_offset:020}.log"));
+            return Some(written(&RealStorage.stat(&active).ok()?));
+        }
+        let files = RealStorage.list(&self.path).ok()?;
+        let later = files
+            .iter()
+            .filter_map(segment_of)
+            .filter(|it| it.base_offset >= base_offset);
+        Some(later.map(|it| it.bytes).sum())
+    }
+
+    fn is_being_cleaned(&self) -> bool {
+        let names = std::fs::read_dir(&self.path)
+            .into_iter()
+            .flatten()
+            .flatten();
+        let mut files = names.map(|it| PartitionFile::parse(&it.file_name().to_string_lossy()));
+        files.any(|it| matches!(it, PartitionFile::Cleaned { .. }))
+    }
+}
+
+/// Watches the served volumes for a few seconds, and replaces the estimated rates.
+pub(super) fn watch(volumes: &mut [VolumeLoad]) {
+    let begun = Instant::now();
+    let served = volumes.iter_mut().filter(|it| it.is_served);
+    let mut watched: Vec<_> = served
+        .map(|it| (it.tails(), LoadMeter::default(), it))
+        .collect();
     let pause = Duration::from_millis(MIN_MEASURED_MS.unsigned_abs() + 100) / INTERVALS;
     for round in 0..=INTERVALS {
         std::thread::sleep(if round == 0 { Duration::ZERO } else { pause });
-        for (row, meter) in &mut meters {
-            if let Ok(space) = VolumeSpace::of(&row.facts.dir) {
-                meter.note(clock::now(), space.total.saturating_sub(space.free_root));
+        for (_, meter, volume) in &mut watched {
+            if let Some(space) = volume.dirs.first().and_then(|dir| space_of(dir)) {
+                meter.note(clock::now(), space.used());
             }
         }
     }
-    // If the segments cannot be read, the forecast counts on no deletion.
-    let host = LazyCell::new(|| {
-        let read = read_logs_with_answers(context, inspection, (None, None), &|| true);
-        let mut host = read.ok()?.host;
-        host.now = clock::now();
-        Some(host)
-    });
-    let mut loads = BTreeMap::new();
-    for (first, meter) in meters {
-        let rows = || report.on_volume_of(first);
-        let served = rows().filter(|row| row.state <= DirState::Cordoned);
-        let served: Vec<&Path> = served.map(|row| row.facts.dir.as_path()).collect();
-        let expected = || {
-            let host = host.as_ref();
-            host.map_or_else(Vec::new, |host| ExpectedDeletion::all(host, &served))
+    let elapsed = begun.elapsed();
+    for (before, meter, volume) in watched {
+        let total = meter.forecast(volume.space.free, Vec::new);
+        volume.set_rates(&before, elapsed, total.map_or(0, |it| it.bytes_per_s));
+    }
+}
+
+/// A preallocated segment is longer than what was written to it.
+fn written(stat: &FileStat) -> u64 {
+    stat.len.min(stat.allocated)
+}
+
+fn modified(file: &Listed) -> Timestamp {
+    Timestamp(file.stat.mtime_ns.div_euclid(1_000_000))
+}
+
+fn segment_of(file: &Listed) -> Option<SegmentTimes> {
+    match PartitionFile::parse(&file.name) {
+        PartitionFile::Segment {
+            offset,
+            kind: FileKind::Log,
+        } => Some(SegmentTimes {
+            base_offset: offset.0,
+            bytes: written(&file.stat),
+            written_at: modified(file),
+        }),
+        _ => None,
+    }
+}
+
+fn replica_of(cause: Cause, kind: UsageKind, files: &[Listed]) -> ReplicaLoad {
+    let mut replica = ReplicaLoad::new(cause);
+    replica.segments = files.iter().filter_map(segment_of).collect();
+    replica.segments.order_by_key(|it| it.base_offset);
+    let first = replica.segments.first().copied();
+    for file in files {
+        let name = PartitionFile::parse(&file.name);
+        match kind.of_file(&name) {
+            UsageKind::Foreign => {}
+            of_file if of_file == kind => replica.bytes += file.stat.allocated,
+            _ => replica.stale_bytes += file.stat.allocated,
+        }
+        // Kafka writes a snapshot when it begins a segment, and `partition.metadata` before the first one.
+        let precedes = |first: SegmentTimes| match name {
+            PartitionFile::Segment {
+                offset,
+                kind: FileKind::Snapshot,
+            } => offset.0 == first.base_offset,
+            PartitionFile::PartitionMetadata => true,
+            _ => false,
         };
-        let forecast: Option<Forecast> = (first.facts.space)
-            .and_then(|space| meter.forecast(space.free_below(report.full_at), expected));
-        if let Some(forecast) = forecast {
-            loads.extend(rows().map(|row| (row.facts.dir.clone(), Load::Measured(forecast))));
+        if first.is_some_and(|it| precedes(it) && modified(file) < it.written_at) {
+            replica.begun = replica.begun.max(Some(modified(file)));
         }
     }
-    loads
+    replica
 }

@@ -3,5 +3,6 @@
 pub(crate) mod cluster;
 pub(crate) mod growable;
 pub(crate) mod load;
+pub(crate) mod pressure;
 pub(crate) mod usage;
 pub(crate) mod walk;

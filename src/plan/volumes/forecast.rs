@@ -13,8 +13,7 @@
 
 use std::collections::VecDeque;
 
-use super::SpaceFacts;
-use super::deletions::ExpectedDeletion;
+use super::{ExpectedDeletion, SpaceFacts};
 use crate::terms::{Order, Timestamp};
 
 /// The write rate is the average of this many ms.
@@ -186,6 +185,12 @@ fn full_in(mut free: f64, rate: f64, mut expected: Vec<ExpectedDeletion>) -> Opt
         }
     }
     Some(elapsed + free / net)
+}
+
+/// Returns the seconds that `free` bytes last at a rate, or `None` if they are not used up.
+pub(super) fn lasts(free: u64, bytes_per_s: u64, expected: Vec<ExpectedDeletion>) -> Option<u64> {
+    let seconds = (bytes_per_s > 0).then(|| full_in(float(free), float(bytes_per_s), expected))?;
+    seconds.map(whole).filter(|it| *it < MAX_FORECAST_S)
 }
 
 impl SpaceFacts {

@@ -3,20 +3,24 @@
 //! [`VolumeFacts`] holds the measurements, and [`VolumeReport::of`] interprets them. Kafka's usage is counted in
 //! allocated bytes, because preallocated indexes look large but occupy little space.
 
-mod deletions;
 mod facts;
 mod forecast;
 mod growth;
+mod pressure;
+mod replica_load;
 mod report;
 mod state;
 
-pub(crate) use deletions::ExpectedDeletion;
 pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts,
     VolumeFacts, Written,
 };
 pub(crate) use forecast::{Forecast, LoadMeter, MAX_FORECAST_S, MIN_MEASURED_MS};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
+#[cfg(feature = "tui")]
+pub(crate) use pressure::SOON_SECONDS;
+pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
+pub(crate) use replica_load::{ExpectedDeletion, ReplicaLoad, SizeLimits};
 pub use report::{VolumeReport, VolumeRow};
 pub use state::DirState;
 

@@ -274,15 +274,6 @@ impl VolumeReport {
         let beyond = device.checked_sub(total)?;
         (beyond > total / TABLES_SHARE + total.min(MAX_JOURNAL_BYTES)).then_some(beyond)
     }
-
-    /// Returns the log dirs that share the volume of `first`, starting with `first`.
-    pub(crate) fn on_volume_of<'a>(
-        &'a self,
-        first: &'a VolumeRow,
-    ) -> impl Iterator<Item = &'a VolumeRow> {
-        let shares = |row: &&VolumeRow| row.shares_with.as_ref() == Some(&first.facts.dir);
-        std::iter::once(first).chain(self.rows.iter().filter(shares))
-    }
 }
 
 fn is_quota(option: &str) -> bool {

@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use crate::cli::command::findings::{
-    headline, layout, write_account, write_answer, write_findings, write_last_stop,
-    write_provenance,
+    headline, layout, write_account, write_answer, write_filled_volume, write_findings,
+    write_last_stop, write_provenance,
 };
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
@@ -28,6 +28,7 @@ pub(super) fn write_status(
     } else {
         write_answer(out, Style::Heading, &report.state_text)?;
     }
+    write_filled_volume(out, &report.host)?;
     write_last_stop(out, report.host.last_stop.as_ref())?;
     write_log_dirs(out, &status.dirs, &inspection.presence)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;

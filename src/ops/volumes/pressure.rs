@@ -1,0 +1,232 @@
+//! Finds what fills each volume. A volume that lasts even without retention costs only the listings.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::load::{VolumeLoad, watch};
+use crate::cluster::{ConfigSource, MetadataImage};
+use crate::ops::broker::{Inspection, TopicSettings};
+use crate::ops::cluster::connection::{live_client_with, runtime};
+use crate::ops::retention::EffectiveConfig;
+use crate::ops::retention::host_logs::cleaner_log;
+use crate::ops::{Context, DataOrigin};
+use crate::plan::retention::{BrokerRules, RetentionLimits};
+use crate::plan::volumes::{Cause, Forecast, Pressure, ReplicaLoad, SizeLimits};
+use crate::present::volumes::Load;
+use crate::terms::{Order, TopicPartition};
+
+/// The time for asking the leaders how large their logs are.
+const LEADERS_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// Which volumes get their settings read and their writes watched for a few seconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Examine {
+    /// Those that are tight by their listings.
+    IfTight,
+    Always,
+}
+
+/// Returns the state of each volume, worst first. It is read once for a snapshot.
+pub(crate) fn pressures(context: &Context, inspection: &Inspection) -> Vec<Pressure> {
+    read_pressures(context, inspection, Examine::IfTight)
+}
+
+/// Returns the state of the volume of a log dir.
+pub(crate) fn pressure_on(
+    context: &Context,
+    inspection: &Inspection,
+    dir: &Path,
+) -> Option<Pressure> {
+    pressures(context, inspection)
+        .into_iter()
+        .find(|it| it.holds(dir))
+}
+
+/// Works like [`pressures`]. The first call for a snapshot decides what is examined.
+pub(crate) fn read_pressures(
+    context: &Context,
+    inspection: &Inspection,
+    examine: Examine,
+) -> Vec<Pressure> {
+    inspection.remembered_pressures(|| {
+        let mut volumes = VolumeLoad::list(inspection, context.now);
+        add_moves(&mut volumes);
+        let is_suspect = |it: &VolumeLoad| examine == Examine::Always || it.pressure().is_tight();
+        if inspection.topics.image.is_some() || volumes.iter().any(is_suspect) {
+            // ZooKeeper is asked only by the commands that always do so.
+            let read =
+                (!inspection.topics.is_zookeeper).then(|| inspection.cluster_topics(context));
+            let read = read.and_then(Result::ok);
+            let topics = read.as_ref().unwrap_or(&inspection.topics);
+            add_limits(&mut volumes, inspection, topics);
+            if is_live(context) && volumes.iter().any(|it| it.is_served && is_suspect(it)) {
+                watch(&mut volumes);
+            }
+            if let Some(image) = &topics.image {
+                add_catch_ups(&mut volumes, context, inspection, image);
+            }
+        }
+        let mut all: Vec<Pressure> = volumes.iter().map(VolumeLoad::pressure).collect();
+        all.order_by_key(Pressure::rank);
+        all
+    })
+}
+
+fn is_live(context: &Context) -> bool {
+    !context.now_given && context.whose != DataOrigin::Demo
+}
+
+/// Returns the current load of each log dir. A volume counts as full from `full_at` percent on.
+pub(crate) fn loads(
+    context: &Context,
+    inspection: &Inspection,
+    volumes: &[Pressure],
+    full_at: u64,
+) -> BTreeMap<PathBuf, Load> {
+    let presence = &inspection.presence;
+    let load = |it: &Pressure| {
+        if presence.is_down() {
+            return Some(Load::BrokerStopped);
+        }
+        let is_served = it.dirs.iter().any(|dir| !presence.is_offline(dir));
+        let forecast = if is_served {
+            it.forecast(it.space.free_below(full_at))
+        } else {
+            Forecast {
+                bytes_per_s: 0,
+                full_in: None,
+            }
+        };
+        is_live(context).then_some(Load::Measured(forecast))
+    };
+    let dirs = volumes
+        .iter()
+        .flat_map(|it| it.dirs.iter().map(move |dir| (dir, it)));
+    dirs.filter_map(|(dir, it)| Some((dir.clone(), load(it)?)))
+        .collect()
+}
+
+fn replicas(volume: &mut VolumeLoad) -> impl Iterator<Item = (&TopicPartition, &mut ReplicaLoad)> {
+    let all = volume.places.iter().zip(&mut volume.replicas);
+    all.filter_map(|(place, replica)| Some((place.partition.as_ref()?, replica)))
+}
+
+/// A move ends when the copy is as large as its source.
+fn add_moves(volumes: &mut [VolumeLoad]) {
+    let all = volumes.iter_mut().flat_map(replicas);
+    let (copies, sources): (Vec<_>, Vec<_>) = all.partition(|it| it.1.cause == Cause::Move);
+    let sources: BTreeMap<_, _> = sources.into_iter().collect();
+    for (partition, copy) in copies {
+        let whole = sources.get(partition).map_or(0, |it| it.log_bytes());
+        copy.incoming = whole.saturating_sub(copy.log_bytes());
+    }
+}
+
+fn add_limits(volumes: &mut [VolumeLoad], inspection: &Inspection, topics: &TopicSettings) {
+    let version = inspection.version.version;
+    let config = EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), version);
+    let broker = BrokerRules {
+        remote_storage: true,
+        ..config.broker_rules()
+    };
+    let limits_of = |topic: &str| {
+        let (settings, error) = config.of(topic);
+        let has_overrides =
+            topics.named.contains_key(topic) || topics.image.is_some() && topics.damage.is_none();
+        let sources = [
+            settings.retention_ms.source,
+            settings.retention_bytes.source,
+            settings.cleanup_policy.source,
+        ];
+        let is_set =
+            config.has_server_properties() || sources.iter().any(|it| *it != ConfigSource::Default);
+        let limits = RetentionLimits::of(topic, &settings, broker);
+        let limit = |value: i64| u64::try_from(value).ok().filter(|_| limits.deletes());
+        let delay_ms = broker
+            .check_interval_ms
+            .saturating_add(settings.file_delete_delay_ms.value);
+        (has_overrides && is_set && error.is_none()).then(|| SizeLimits {
+            ms: limit(limits.retention_ms),
+            bytes: limit(limits.retention_bytes),
+            is_compacted: limits.policy.compacts(),
+            segment_bytes: u64::try_from(settings.segment_bytes.value).unwrap_or(0),
+            delay_ms: u64::try_from(delay_ms).unwrap_or(0),
+        })
+    };
+    let cleaner = std::cell::LazyCell::new(|| cleaner_log(inspection));
+    let mut by_topic = BTreeMap::new();
+    for volume in volumes {
+        let is_at_risk = volume.pressure().is_tight();
+        for (partition, replica) in replicas(volume).filter(|it| it.1.cause != Cause::Move) {
+            let topic = partition.topic.as_str();
+            replica.limits = *by_topic.entry(topic).or_insert_with(|| limits_of(topic));
+            let is_given_up = || {
+                cleaner.died.is_some()
+                    || cleaner.given_up.iter().any(|it| it.partition == *partition)
+            };
+            if is_at_risk
+                && replica.limits.is_some_and(|it| it.is_compacted)
+                && (!broker.cleaner_enabled || is_given_up())
+            {
+                replica.cause = Cause::DeadCleaner(topic.to_owned());
+                replica.limits = Some(SizeLimits::default());
+            }
+        }
+    }
+}
+
+/// A catch-up ends at the size of the leader's log. The leaders are asked only if its rate would fill the volume.
+fn add_catch_ups(
+    volumes: &mut [VolumeLoad],
+    context: &Context,
+    inspection: &Inspection,
+    image: &Arc<MetadataImage>,
+) {
+    let leader_ahead = |partition: &TopicPartition| {
+        let (known, id) = (image.partition(partition)?, inspection.node_id()?);
+        known.leader.filter(|_| !known.isr.contains(&id))
+    };
+    let (mut behind, mut leaders) = (Vec::new(), BTreeSet::new());
+    for volume in volumes.iter_mut().filter(|it| it.is_served) {
+        let is_at_risk = volume.pressure().is_tight();
+        for (partition, replica) in replicas(volume).filter(|it| it.1.cause != Cause::Move) {
+            if let Some(leader) = leader_ahead(partition).filter(|_| replica.bytes_per_s > 0) {
+                replica.cause = Cause::CatchUp;
+                leaders.extend(is_at_risk.then_some(leader));
+                behind.push(((leader, partition.clone()), replica));
+            }
+        }
+    }
+    if leaders.is_empty() {
+        return;
+    }
+    let (candidate, mut sizes) = (inspection.candidate.clone(), BTreeMap::new());
+    let ask = || {
+        let client = live_client_with(context, Ok(candidate), Some(Arc::clone(image)))
+            .ok()?
+            .client;
+        let requests = async {
+            client.metadata(Some(&[])).await.ok()?;
+            for leader in leaders {
+                let dirs = client.log_dirs(leader).await.unwrap_or_default();
+                let logs = dirs
+                    .into_iter()
+                    .flat_map(|it| it.replicas)
+                    .filter(|it| !it.is_future);
+                sizes.extend(logs.map(|it| ((leader, it.partition), it.bytes)));
+            }
+            Some(())
+        };
+        runtime()
+            .ok()?
+            .block_on(async { tokio::time::timeout(LEADERS_TIMEOUT, requests).await.ok()? })
+    };
+    // The caller may be a task of another runtime. Without an answer, nothing shows that the catch-up will not fit.
+    let _ = std::thread::scope(|scope| scope.spawn(ask).join());
+    for (key, replica) in behind {
+        let whole = sizes.get(&key).copied().unwrap_or(0);
+        replica.incoming = whole.saturating_sub(replica.log_bytes());
+    }
+}

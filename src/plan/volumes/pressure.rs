@@ -1,0 +1,230 @@
+//! How full a volume is, how long it lasts, and what fills it.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use super::forecast::lasts;
+use super::{ExpectedDeletion, Forecast, ReplicaLoad, SpaceFacts};
+use crate::terms::Order;
+
+/// From this usage on, in percent, a volume is nearly full and drawn in red.
+pub(crate) const NEARLY_FULL: u64 = 90;
+/// A volume that is full within this many seconds is filling.
+pub(crate) const SOON_SECONDS: u64 = 86_400;
+
+/// A flood takes at least one part in this many of the volume.
+const MIN_FLOOD_DIVISOR: u64 = 10;
+
+/// Something that takes space on a volume.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Cause {
+    Topic(String),
+    /// A compacted topic that the log cleaner no longer compacts.
+    DeadCleaner(String),
+    /// Replicas that are not in sync, and fetch from their leaders.
+    CatchUp,
+    /// Replicas that are being moved here from another log dir.
+    Move,
+    /// Kafka's files that belong to no live replica.
+    StaleFiles,
+    OtherFiles,
+}
+
+impl Cause {
+    /// Checks whether its writes end by themselves.
+    pub(crate) fn is_copy(&self) -> bool {
+        matches!(self, Self::CatchUp | Self::Move)
+    }
+}
+
+/// The part of a volume and of its growth that has one cause.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Share {
+    pub(crate) cause: Cause,
+    pub(crate) bytes: u64,
+    pub(crate) bytes_per_s: u64,
+    /// The number of its partition dirs on the volume.
+    pub(crate) partitions: u64,
+    /// Its growth in the last day and the next hour, beyond what retention deletes.
+    surplus: u64,
+}
+
+impl Share {
+    fn new(cause: Cause, bytes: u64, bytes_per_s: u64) -> Self {
+        Self {
+            cause,
+            bytes,
+            bytes_per_s,
+            partitions: 0,
+            surplus: 0,
+        }
+    }
+}
+
+/// The state of one volume.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Pressure {
+    /// The log dirs on the volume.
+    pub(crate) dirs: Vec<PathBuf>,
+    pub(crate) space: SpaceFacts,
+    /// The recent writes, before deletions and without moves and catch-ups, which end. If Kafka does not serve the
+    /// volume, these are its last writes.
+    pub(crate) bytes_per_s: u64,
+    /// The seconds until the volume is full, counted from the start of a stopped broker. `None` if it does not fill.
+    pub(crate) full_in: Option<u64>,
+    /// What is on the volume, fastest first.
+    pub(crate) shares: Vec<Share>,
+    /// The sum of `retention.bytes` over the replicas here, if the volume is smaller than that.
+    pub(crate) excess_limits: Option<u64>,
+    /// The bytes that moves and catch-ups are known to write still.
+    pub(crate) incoming: u64,
+    pub(crate) deletions: Vec<ExpectedDeletion>,
+}
+
+impl Pressure {
+    /// Sums up the replicas of a volume. `other_rate` is the growth of all other files, or `None` if some replicas are
+    /// missing from the list.
+    pub(crate) fn of(
+        dirs: Vec<PathBuf>,
+        space: SpaceFacts,
+        replicas: &[ReplicaLoad],
+        other_rate: Option<u64>,
+    ) -> Self {
+        let sum =
+            |part: fn(&ReplicaLoad) -> u64| replicas.iter().map(part).fold(0, u64::saturating_add);
+        let mut by_cause = BTreeMap::new();
+        let stale = Share::new(Cause::StaleFiles, sum(|it| it.stale_bytes), 0);
+        by_cause.insert(&Cause::StaleFiles, stale);
+        for replica in replicas {
+            let new = || Share::new(replica.cause.clone(), 0, 0);
+            let share = by_cause.entry(&replica.cause).or_insert_with(new);
+            share.bytes += replica.bytes;
+            share.bytes_per_s += replica.bytes_per_s;
+            share.partitions += 1;
+            share.surplus = share.surplus.saturating_add(replica.surplus());
+        }
+        let other = space
+            .used()
+            .saturating_sub(sum(|it| it.bytes + it.stale_bytes));
+        let other = other_rate.map(|rate| Share::new(Cause::OtherFiles, other, rate));
+        let mut shares: Vec<Share> = by_cause.into_values().chain(other).collect();
+        shares.retain(|it| it.bytes > 0);
+        shares.order_by_key(|it| Reverse((it.bytes_per_s, it.bytes)));
+        let lasting = shares.iter().filter(|it| !it.cause.is_copy());
+        let limits = sum(|it| it.limits.and_then(|limits| limits.bytes).unwrap_or(0));
+        let mut pressure = Self {
+            dirs,
+            space,
+            bytes_per_s: lasting.map(|it| it.bytes_per_s).sum(),
+            full_in: None,
+            shares,
+            excess_limits: (limits > space.total).then_some(limits),
+            incoming: sum(|it| it.incoming),
+            deletions: replicas.iter().flat_map(ReplicaLoad::deletions).collect(),
+        };
+        pressure.full_in = pressure.forecast(space.free).full_in;
+        pressure
+    }
+
+    /// Returns the rate of all writes, and how long `free` bytes last.
+    pub(crate) fn forecast(&self, free: u64) -> Forecast {
+        let bytes_per_s = self.bytes_per_s + self.copy_rate();
+        let without_end = lasts(free, bytes_per_s, self.deletions.clone());
+        let full_in = match free.checked_sub(self.incoming) {
+            // A slow copy has not written all its bytes by the time that the rest is used up.
+            Some(rest) => lasts(rest, self.bytes_per_s, self.deletions.clone())
+                .map(|it| it.max(without_end.unwrap_or(0))),
+            None => without_end,
+        };
+        Forecast {
+            bytes_per_s,
+            full_in,
+        }
+    }
+
+    /// Returns the bytes per second that moves and catch-ups write.
+    pub(crate) fn copy_rate(&self) -> u64 {
+        let copies = self.shares.iter().filter(|it| it.cause.is_copy());
+        copies.map(|it| it.bytes_per_s).sum()
+    }
+
+    pub(crate) fn holds(&self, dir: &Path) -> bool {
+        self.dirs.iter().any(|it| it == dir)
+    }
+
+    /// Checks whether the volume is nearly full or will be full soon.
+    pub(crate) fn is_tight(&self) -> bool {
+        self.is_nearly_full() || self.time_left().is_some()
+    }
+
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.space.used_percent() >= NEARLY_FULL
+    }
+
+    /// Returns the seconds until the volume is full, if that is soon.
+    pub(crate) fn time_left(&self) -> Option<u64> {
+        self.full_in.filter(|it| *it <= SOON_SECONDS)
+    }
+
+    /// Returns the key that sorts the worst volume first.
+    pub(crate) fn rank(&self) -> (u64, Reverse<u64>) {
+        (
+            self.time_left().unwrap_or(u64::MAX),
+            Reverse(self.space.used_percent()),
+        )
+    }
+
+    /// Returns what takes the most space.
+    pub(crate) fn largest(&self) -> Option<&Share> {
+        self.shares.iter().rev().max_by_key(|it| it.bytes)
+    }
+
+    /// Returns what grows fastest on a volume that is filling. A copy that will fit does not count, and a flood comes
+    /// before busier topics that retention keeps in check.
+    pub(crate) fn fastest(&self) -> Option<&Share> {
+        self.time_left()?;
+        let fits = self.incoming <= self.space.free;
+        let is_growing = |it: &&Share| it.bytes_per_s > 0 && !(fits && it.cause.is_copy());
+        let first = self.shares.iter().find(is_growing)?;
+        let flood = self.flood().map(|it| it.1).filter(is_growing);
+        Some(
+            flood
+                .filter(|_| matches!(first.cause, Cause::Topic(_)))
+                .unwrap_or(first),
+        )
+    }
+
+    /// Returns the topics that have grown much and hold a quarter of the used space, fastest first, with their sizes.
+    pub(crate) fn growers(&self) -> Vec<(String, u64)> {
+        let is_large = |it: &&Share| {
+            it.surplus > self.space.total / MIN_FLOOD_DIVISOR && it.bytes > self.space.used() / 4
+        };
+        let named = |it: &Share| match &it.cause {
+            Cause::Topic(name) | Cause::DeadCleaner(name) => Some((name.clone(), it.bytes)),
+            _ => None,
+        };
+        self.shares
+            .iter()
+            .filter(is_large)
+            .filter_map(named)
+            .collect()
+    }
+
+    /// Returns the user topic that floods the volume: it has most of the growth, and that is much for this volume.
+    ///
+    /// The growth of the last day counts, so a flood remains the cause after its producers were slowed.
+    pub(crate) fn flood(&self) -> Option<(&str, &Share)> {
+        let all = self
+            .shares
+            .iter()
+            .map(|it| it.surplus)
+            .fold(0, u64::saturating_add);
+        let least = (all / 2).max(self.space.total / MIN_FLOOD_DIVISOR);
+        let share = self.shares.iter().find(|it| it.surplus > least)?;
+        match &share.cause {
+            Cause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),
+            _ => None,
+        }
+    }
+}

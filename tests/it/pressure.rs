@@ -1,0 +1,244 @@
+//! The verdict names the volume, the time left and what fills it.
+
+use std::fs::{self, File};
+use std::io::Write as _;
+use std::path::PathBuf;
+use std::time::{Duration, SystemTime};
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::support::lock::hold_lock_as_broker;
+use crate::support::namespace::{inside, mount_tmpfs};
+use crate::support::program::{RunOutput, run};
+
+const NOW: u64 = 1_800_000_000;
+const MIB: usize = 1 << 20;
+const FUTURE: &str = "a/d/bulk-0.3f0c1e9ad2b64c1c8a7be6f1a2b3c4d5-future";
+
+/// A running broker with a log dir on each of the volumes `a` of 20 MiB and `b` of 100 MiB.
+struct Host {
+    home: TempDir,
+    locks: Vec<File>,
+}
+
+impl Host {
+    fn new(broker: &str, bulk: &str) -> Self {
+        let mut host = Self {
+            home: tempfile::tempdir().unwrap(),
+            locks: Vec::new(),
+        };
+        let dirs = [("a", "size=20m"), ("b", "size=100m")].map(|(name, size)| {
+            mount_tmpfs(&host.path(name), size);
+            let dir = host.path(name).join("d");
+            fs::create_dir(&dir).unwrap();
+            fs::write(dir.join("meta.properties"), "version=0\nbroker.id=1\n").unwrap();
+            host.locks.push(hold_lock_as_broker(&dir));
+            dir.display().to_string()
+        });
+        let config = format!(
+            "broker.id=1\nlog.dirs={}\nlog.segment.bytes={MIB}\n{broker}\n",
+            dirs.join(",")
+        );
+        fs::write(host.path("server.properties"), config).unwrap();
+        fs::write(host.path("topics"), format!("bulk {bulk}\n")).unwrap();
+        host
+    }
+
+    fn plain() -> Self {
+        Self::new("", "retention.ms=-1")
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.home.path().join(name)
+    }
+
+    /// Writes `count` segments of 1 MiB, one each `step` seconds until `idle` seconds ago.
+    fn log(&self, dir: &str, count: u64, step: u64, idle: u64) {
+        fs::create_dir(self.path(dir)).unwrap();
+        for number in 1..=count {
+            let mut file = File::create(self.path(&format!("{dir}/{number:020}.log"))).unwrap();
+            file.write_all(&vec![1; MIB]).unwrap();
+            let at = Duration::from_secs(NOW - idle - (count - number) * step);
+            file.set_modified(SystemTime::UNIX_EPOCH + at).unwrap();
+        }
+    }
+
+    fn run(&self, command: &[&str]) -> RunOutput {
+        let [config, topics] =
+            ["server.properties", "topics"].map(|it| self.path(it).display().to_string());
+        let now = NOW.to_string();
+        let options = [
+            "--config",
+            &config,
+            "--topic-config",
+            &topics,
+            "--now",
+            &now,
+        ];
+        run(self.home.path(), &[&options[..], command].concat())
+    }
+
+    fn status(&self) -> Value {
+        self.run(&["status", "--json"]).kind("status").remove(0)
+    }
+
+    #[track_caller]
+    fn assert_filling(&self, cause: &str, texts: &[&str]) {
+        let status = self.status();
+        assert_eq!(status["health"], "disk_filling", "{status}");
+        let verdict = status["health_text"].as_str().unwrap();
+        assert!(texts.iter().all(|it| verdict.contains(it)), "{verdict}");
+        assert_eq!(
+            self.run(&["volumes", "--json"]).kind("volume")[0]["filled_by"],
+            cause
+        );
+    }
+
+    #[track_caller]
+    fn assert_prints(&self, command: &str, text: &str) {
+        let out = self.run(&[command]).out;
+        assert!(
+            out.split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" ")
+                .contains(text),
+            "{out}"
+        );
+    }
+}
+
+#[test]
+fn a_red_volume_is_named_by_each_command_although_nothing_grows() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.log("a/d/bulk-0", 2, 64, 9_000);
+    assert_eq!(host.status()["health"], "running");
+    fs::write(host.path("a/java.hprof"), vec![1; 16 * MIB]).unwrap();
+    host.assert_filling("other_files", &["a/d is 91% full"]);
+    for _running_and_stopped in 0..2 {
+        for command in ["status", "preflight", "volumes"] {
+            host.assert_prints(command, "is 91% full. Files that are not Kafka's hold 88%");
+        }
+        host.locks.clear();
+    }
+}
+
+#[test]
+fn the_growing_topic_is_named_and_not_a_larger_one() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    host.log("a/d/orders-0", 6, 64, 200_000);
+    host.log("a/d/bulk-0", 4, 64, 0);
+    // The free 10 MiB last 640 s.
+    host.assert_filling(
+        "topic",
+        &["full in 10 min", "Topic bulk grows by 16.0 KiB/s"],
+    );
+}
+
+#[test]
+fn a_stopped_broker_keeps_the_rate_of_its_last_writes() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.log("a/d/bulk-0", 19, 64, 30_000);
+    host.locks.clear();
+    host.assert_prints("status", "Topic bulk grows by 16.0 KiB/s");
+}
+
+#[test]
+fn writes_that_retention_keeps_up_with_raise_no_alarm() {
+    if !inside() {
+        return;
+    }
+    for limit in [
+        "retention.bytes=5242880",
+        "retention.ms=300000",
+        "cleanup.policy=compact",
+    ] {
+        let host = Host::new("", limit);
+        host.log("a/d/bulk-0", 5, 64, 0);
+        assert_eq!(host.status()["health"], "running", "{limit}");
+    }
+}
+
+#[test]
+fn size_limits_beyond_the_volume_are_reported() {
+    if !inside() {
+        return;
+    }
+    let host = Host::new("", "retention.bytes=15728640");
+    host.log("a/d/bulk-0", 3, 64, 0);
+    host.log("a/d/bulk-1", 3, 64, 0);
+    host.assert_filling("topic", &["add up to 30.0 MiB"]);
+    host.assert_prints("volumes", "add up to 30.0 MiB");
+}
+
+#[test]
+fn a_compacted_topic_without_a_cleaner_is_the_cause() {
+    if !inside() {
+        return;
+    }
+    let host = Host::new("log.cleaner.enable=false", "cleanup.policy=compact");
+    host.log("a/d/bulk-0", 5, 64, 0);
+    host.assert_filling("dead_cleaner", &["topic bulk"]);
+}
+
+#[test]
+fn a_move_raises_the_alarm_only_if_it_will_not_fit() {
+    if !inside() {
+        return;
+    }
+    let moving = |mib| {
+        let host = Host::plain();
+        host.log("b/d/bulk-0", mib, 64, 9_000);
+        host.log(FUTURE, 5, 4, 0);
+        host
+    };
+    assert_eq!(moving(15).status()["health"], "running");
+    moving(25).assert_filling("move", &["20.0 MiB more"]);
+}
+
+#[test]
+fn a_load_that_the_file_times_do_not_show_is_measured() {
+    if !inside() {
+        return;
+    }
+    for (file, cause) in [
+        ("b/d/bulk-0/00000000000000000001.log", "topic"),
+        ("b/gc.log", "other_files"),
+    ] {
+        let host = Host::plain();
+        host.log("b/d/bulk-0", 1, 0, 0);
+        let mut file = File::options()
+            .create(true)
+            .append(true)
+            .open(host.path(file))
+            .unwrap();
+        let config = host.path("server.properties").display().to_string();
+        let arguments = ["--config", &config, "volumes", "--json"];
+        let line = std::thread::scope(|scope| {
+            let command = scope.spawn(|| run(host.home.path(), &arguments));
+            let (begun, mut written) = (std::time::Instant::now(), 0);
+            while !command.is_finished() {
+                // 500 bytes for each ms, however late this thread wakes up.
+                let due = usize::try_from(begun.elapsed().as_millis()).unwrap() * 500;
+                file.write_all(&vec![1; due - written]).unwrap();
+                written = due;
+                std::thread::sleep(Duration::from_millis(10));
+            }
+            command.join().unwrap().kind("volume").remove(1)
+        });
+        assert_eq!(line["filled_by"], cause, "{line}");
+        assert!(
+            line["rate_now"].as_u64().unwrap().abs_diff(500_000) < 125_000,
+            "{line}"
+        );
+    }
+}
