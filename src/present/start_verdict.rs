@@ -274,9 +274,9 @@ fn damage_reason<'a>(damage: &[&'a Problem]) -> Option<(String, &'a Problem)> {
 
 fn refill_reason<'a>(warnings: &[&'a Problem]) -> Option<(String, &'a Problem)> {
     let first = warnings.iter().find(|it| it.rule == REFILLS)?;
-    let text = first.finding.text.trim_end_matches('.');
+
     Some((
-        format!("the volume of {} may soon be full. {text}", subject(first)?),
+        format!("the volume of {} may soon be full", subject(first)?),
         first,
     ))
 }

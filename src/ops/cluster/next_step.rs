@@ -3,6 +3,7 @@
 use crate::client::{Client, OffsetSpec};
 use crate::engine::{ActiveChange, LiveStore};
 use crate::observe::cluster::{BrokerVolume, Cause, ReplicaRow};
+use crate::ops::admin::facts::topic_values;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
@@ -169,6 +170,9 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
     let (request, keep) = (change.plan.restore_request()?, change.plan.keep_request()?);
     ours.retain(|it| it.plan.keep_request().as_ref() == Some(&keep));
     if ours.iter().all(|it| it.plan.limits_size())
+        && let Some(topic) = change.plan.topic()
+        && retains_a_segment(client, topic).await
+        && is_written_to(client, report, &request).await
         && let Some(step) = route.propose(&keep, TEMPORARY_CHANGE).await
     {
         return Some(step);
@@ -194,6 +198,14 @@ async fn for_temporary_change(route: Route<'_>, report: &ReplicaReport) -> Optio
         "A temporary change is in effect: {what}. With --keep it stays for good. {reason}: {command}"
     );
     Some(NextStep::outside(Some(TEMPORARY_CHANGE), text))
+}
+
+/// Checks whether the size limit of a topic is at least one segment. A lower one is a purge.
+async fn retains_a_segment(client: &Client, topic: &str) -> bool {
+    let values = topic_values(client, topic).await.unwrap_or_default();
+    let number = |key: &str| values.get(key)?.value.as_deref()?.parse::<i64>().ok();
+    let sizes = number("retention.bytes").zip(number("segment.bytes"));
+    sizes.is_some_and(|(limit, segment)| limit < 0 || limit >= segment)
 }
 
 /// Checks whether a topic that `restore` would set free has recent records, or that is unknown.

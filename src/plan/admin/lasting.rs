@@ -2,6 +2,9 @@
 
 use super::{ClusterRequest, KeyChange, LiveAction, LivePlan};
 
+/// A size limit up to this is meant to empty a topic, not to stay.
+const MAX_PURGE_BYTES: u64 = 1 << 20;
+
 impl LivePlan {
     /// Checks whether the plan only makes Kafka keep records longer. Restoring the old values would delete them.
     pub(crate) fn only_keeps_more(&self) -> bool {
@@ -12,7 +15,10 @@ impl LivePlan {
     pub(crate) fn limits_size(&self) -> bool {
         let is_limit = |it: &KeyChange| {
             matches!(it.key.as_str(), "retention.bytes" | "local.retention.bytes")
-                && it.value.iter().any(|it| it.parse::<u64>().is_ok())
+                && it
+                    .value
+                    .iter()
+                    .any(|it| it.parse::<u64>().is_ok_and(|bytes| bytes > MAX_PURGE_BYTES))
         };
         matches!(&self.act, LiveAction::TopicConfigs { changes, .. }
             if changes.iter().any(is_limit) && changes.iter().all(|it| is_limit(it) || it.key == "segment.bytes"))

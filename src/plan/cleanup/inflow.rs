@@ -21,6 +21,8 @@ pub(crate) struct Inflow {
     pub(crate) startup: u64,
     pub(crate) bytes_per_second: u64,
     pub(crate) flood: Option<Flood>,
+    /// The topics that fill the volume together, internal ones too, with their sizes.
+    pub(crate) growers: Vec<(String, u64)>,
 }
 
 /// The topic that fills a volume.
@@ -47,6 +49,7 @@ impl Inflow {
             bytes_per_second: pressure
                 .bytes_per_s
                 .saturating_sub(other.map_or(0, |it| it.bytes_per_s)),
+            growers: pressure.growers(),
             flood: pressure.flood().map(|(topic, share)| Flood {
                 topic: topic.to_owned(),
                 bytes: share.bytes,
@@ -150,6 +153,7 @@ mod tests {
             free: 50 * GIB,
             startup: 0,
             bytes_per_second: 128 * MIB,
+            growers: Vec::new(),
             flood: Some(Flood {
                 topic: "bulk".to_owned(),
                 bytes: 800 * GIB,

@@ -647,6 +647,12 @@ mod tests {
                 .propose(needed, more, &Choices::all(true));
             assert_eq!(volume.select(it.target, &it.choices), rows);
         }
+        volume.others.inflow.flood = None;
+        for (topic, bytes, rows) in [("bulk", 30, "bulk-0:2"), ("__consumer_offsets", 60, "")] {
+            volume.others.inflow.growers = vec![(topic.to_owned(), bytes)];
+            let it = volume.candidates().propose(5, 5, &Choices::all(true));
+            assert_eq!(volume.select(it.target, &it.choices), rows);
+        }
     }
 
     #[test]

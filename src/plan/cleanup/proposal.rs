@@ -25,7 +25,7 @@ impl Candidates<'_> {
         } else {
             inflow.wanted().max(needed)
         };
-        let flood = inflow.topic();
+        let flood = inflow.topic().or_else(|| self.grower());
         let mut choices = Choices {
             is_lossless: true,
             ..allowed.clone()
@@ -66,6 +66,16 @@ impl Candidates<'_> {
             choices,
             files,
         }
+    }
+
+    /// Returns the topic to take from if no single user topic floods the volume. One that holds half of the volume is
+    /// the cause even if none of its segments can be deleted.
+    fn grower(&self) -> Option<&str> {
+        let inflow = &self.others.inflow;
+        let mut growers = inflow.growers.iter();
+        let deletable = growers.clone().find(|it| self.newest_bytes(&it.0) > 0);
+        let found = deletable.or_else(|| growers.find(|it| it.1 > inflow.total / 2));
+        found.map(|it| it.0.as_str())
     }
 
     /// Returns the size of the newest deletable segments of a topic. They stay, as their times show its rate.
