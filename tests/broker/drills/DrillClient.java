@@ -70,6 +70,7 @@ public final class DrillClient {
     /** The partitions in which each group has committed. */
     private final Map<String, Set<TopicPartition>> groups = new TreeMap<>();
     private final Map<String, KafkaProducer<byte[], byte[]>> producers = new ConcurrentHashMap<>();
+    private final Map<String, SteadyProducer> steady = new HashMap<>();
     private Thread load;
     private volatile boolean isStopping;
 
@@ -131,8 +132,14 @@ public final class DrillClient {
             // load RECORD_BYTES TOPIC_OR_PARTITION..: writes in the background, until a write fails or "stop" ends it.
             case "load" -> startLoad(Integer.parseInt(words[1]), partitionsOf(rest.subList(1, rest.size())));
             case "acknowledged" -> {
-                return "" + acknowledged.get();
+                return "" + (rest.isEmpty() ? acknowledged : steady.get(words[1]).acknowledged);
             }
+            // history TOPIC_OR_PARTITION BYTES_PER_SECOND BYTES
+            case "history" -> new SteadyProducer(this, words[1], words[2]).writeHistory(Long.parseLong(words[3]));
+            // steady TOPIC BYTES_PER_SECOND: writes until "end-steady TOPIC". "acknowledged TOPIC" counts its records.
+            case "steady" -> steady.computeIfAbsent(words[1], topic -> new SteadyProducer(this, topic, words[2]).start());
+            case "end-steady" -> steady.remove(words[1]).stop();
+            case "retention-runs" -> ledger.println(words[0]);
             case "stop" -> stop();
             // commit GROUP PERCENT with-epoch|without-epoch TOPIC..: the group reads that part of each partition.
             case "commit" -> commit(words[1], Integer.parseInt(words[2]), words[3].equals("with-epoch"), rest.subList(3, rest.size()));
@@ -181,7 +188,7 @@ public final class DrillClient {
                 producer.beginTransaction();
             }
             for (int number = 0; number < BATCH; number++) {
-                last.put(partition, send(producer, partition, bytes, ageInDays, isTransactional ? transaction : -1));
+                last.put(partition, send(producer, partition, bytes, System.currentTimeMillis() - ageInDays * DAY, isTransactional ? transaction : -1));
             }
         }
         producers.values().forEach(KafkaProducer::flush);
@@ -202,16 +209,15 @@ public final class DrillClient {
         return offsets;
     }
 
-    private Future<RecordMetadata> send(KafkaProducer<byte[], byte[]> producer, TopicPartition partition, int bytes, long ageInDays, long transaction) {
+    Future<RecordMetadata> send(KafkaProducer<byte[], byte[]> producer, TopicPartition partition, int bytes, long timestamp, long transaction) {
         long id = ids.getAndIncrement();
         // Half of the compacted topic's records replace an older one.
         String key = partition.topic().equals("profiles") && id % 2 == 0 ? "user" + id % 20 : "key" + id;
         byte[] value = new byte[bytes];
         new Random(id).nextBytes(value);
         ByteBuffer.wrap(value).putLong(id);
-        long timestamp = System.currentTimeMillis() - ageInDays * DAY;
         byte[] keyBytes = key.getBytes(StandardCharsets.UTF_8);
-        boolean isExpired = partition.topic().equals("sessions") && ageInDays > 0;
+        boolean isExpired = partition.topic().equals("sessions") && timestamp <= System.currentTimeMillis() - DAY;
         ledger.println("sent " + id + " " + partition + " " + key + " " + checksum(timestamp, keyBytes, value) + " " + transaction + " " + isExpired);
         return producer.send(new ProducerRecord<>(partition.topic(), partition.partition(), timestamp, keyBytes, value), (metadata, error) -> {
             if (error == null) {
@@ -449,7 +455,7 @@ public final class DrillClient {
         return new KafkaConsumer<>(properties, new ByteArrayDeserializer(), new ByteArrayDeserializer());
     }
 
-    private Properties properties() {
+    Properties properties() {
         Properties properties = new Properties();
         properties.put("bootstrap.servers", bootstrap);
         properties.put("enable.metrics.push", "false");
@@ -458,7 +464,7 @@ public final class DrillClient {
     }
 
     /** Returns the partitions of each topic in names. A name with a dash is one partition. */
-    private List<TopicPartition> partitionsOf(List<String> names) {
+    List<TopicPartition> partitionsOf(List<String> names) {
         List<TopicPartition> partitions = new ArrayList<>();
         for (String name : names) {
             if (name.contains("-")) {

@@ -8,6 +8,9 @@ use super::intact::Intact;
 use super::ledger::{Ledger, Lifetime, Outcome, Record};
 use super::reading::{COMMITTED, Reader, Reading, UNCOMMITTED};
 
+/// The topic that fills a volume. All others are bystanders.
+pub(super) const FLOOD: &str = "bulk";
+
 /// What must hold in every drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Check {
@@ -25,6 +28,10 @@ pub(super) enum Check {
     GroupsGoOn,
     /// krescue and Kafka together read the undamaged, unflushed bytes at most 1.1 times.
     IsNotSlower,
+    /// The fault has not come back after a minute of the same load.
+    Lasts,
+    /// Under load, a node that the fault left running is never stopped.
+    NeverStops,
 }
 
 /// The failures of each check that failed.
@@ -72,6 +79,8 @@ pub(super) enum Unavoidable {
     Nothing,
     /// Also the oldest records of any partition, because there is no other way to get space.
     OldestRecords,
+    /// Only the oldest records of [`FLOOD`].
+    OldestOfFlood,
     /// Only the records whose offsets an unclean election gave to others before the operator came.
     Overwritten,
 }
@@ -250,6 +259,9 @@ impl Case<'_> {
                     Unavoidable::Nothing => true,
                     Unavoidable::Destroyed => was_intact,
                     Unavoidable::Overwritten => !taken.contains(&(&record.partition, *offset)),
+                    Unavoidable::OldestOfFlood => {
+                        !record.partition.starts_with(FLOOD) || oldest.is_some_and(|it| it < offset)
+                    }
                     Unavoidable::OldestRecords => {
                         was_intact && oldest.is_some_and(|it| it < offset)
                     }

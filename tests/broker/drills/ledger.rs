@@ -6,6 +6,7 @@
 //! acked ID PARTITION OFFSET
 //! transaction ID committing|committed|aborted
 //! committed GROUP PARTITION OFFSET
+//! retention-runs
 //! repaired
 //! ```
 
@@ -31,7 +32,7 @@ pub(super) enum Lifetime {
     Kept,
     /// It is older than its topic's retention.
     Expired,
-    /// A later record has the same key, so compaction may delete it.
+    /// A later record has the same key, so compaction may delete it. Or retention was free to delete it before the fault.
     Superseded,
 }
 
@@ -93,6 +94,12 @@ impl Ledger {
                 ["committed", group, partition, offset] => {
                     let key = (group.to_owned(), partition.to_owned());
                     ledger.commits.insert(key, number(offset));
+                }
+                ["retention-runs"] => {
+                    let records = ledger.records.values_mut();
+                    for record in records.filter(|it| it.lifetime == Lifetime::Expired) {
+                        record.lifetime = Lifetime::Superseded;
+                    }
                 }
                 ["repaired"] => is_new = true,
                 ["topic", ..] => {}

@@ -10,9 +10,9 @@ use nix::unistd::Pid;
 
 use super::intact::checkpoint;
 use super::passes::Environment;
+use super::supervisor::Supervisor;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::kafka::Kafka;
-use crate::support::process::Process;
 
 const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qg";
 /// Each drill has its own network namespace, so the ports are fixed.
@@ -54,7 +54,9 @@ pub(super) struct Node {
     /// Whether its host is lost for good.
     pub(super) is_gone: bool,
     kafka: Arc<Kafka>,
-    process: Option<Process>,
+    /// How often its supervisor restarts it after a launch.
+    pub(super) restart_limit: usize,
+    supervisor: Option<Supervisor>,
 }
 
 impl Node {
@@ -73,7 +75,8 @@ impl Node {
             heap: "256m",
             is_gone: false,
             kafka: Arc::clone(kafka),
-            process: None,
+            restart_limit: 0,
+            supervisor: None,
         };
         let (broker, controller) = (
             format!("PLAINTEXT://{}", node.address()),
@@ -150,15 +153,20 @@ impl Node {
 
     pub(super) fn launch_with(&mut self, overrides: &[&str], environment: Environment) {
         let log = self.folder.join("logs/server.log");
-        if log.exists() {
-            let rotated = (1..).map(|number| log.with_extension(format!("log.{number}")));
-            fs::rename(&log, { rotated }.find(|it| !it.exists()).unwrap()).unwrap();
-        }
         let mut command = self.kafka.attached(self.heap, "kafka.Kafka");
         command.current_dir(&self.folder).arg(self.config());
         command.envs(environment);
         command.args(overrides.iter().flat_map(|it| ["--override", it]));
-        self.process = Some(Process::spawn(&mut command, &log));
+        self.supervisor = Some(Supervisor::start(command, log, self.restart_limit));
+    }
+
+    /// Returns what the newest process has logged.
+    fn output(&self) -> String {
+        let output = self
+            .supervisor
+            .as_ref()
+            .map(|it| it.service().process.output());
+        output.unwrap_or_default()
     }
 
     /// Waits until the node has logged `text`. Returns its last errors if it exits or hangs before that.
@@ -166,7 +174,7 @@ impl Node {
         let deadline = Instant::now() + STARTUP_TIMEOUT;
         loop {
             let is_running = self.is_running();
-            if self.process.as_ref().unwrap().output().contains(text) {
+            if self.output().contains(text) {
                 return Ok(());
             }
             if !is_running || Instant::now() > deadline {
@@ -182,36 +190,54 @@ impl Node {
 
     /// Returns the broker whose session timed out last, if this node is the controller.
     pub(super) fn last_fenced(&self) -> Option<u32> {
-        let output = self.process.as_ref()?.output();
+        let output = self.output();
         let (_, rest) = output.rsplit_once("Fencing broker ")?;
         rest.split(' ').next()?.parse().ok()
     }
 
     /// Returns the last errors in its log.
     pub(super) fn errors(&self) -> String {
-        let output = self
-            .process
-            .as_ref()
-            .map(Process::output)
-            .unwrap_or_default();
+        let output = self.output();
         let is_error = |line: &&str| line.contains("] ERROR ") || line.starts_with("java.");
         let errors: Vec<_> = output.lines().filter(is_error).collect();
         errors[errors.len().saturating_sub(3)..].join("\n")
     }
 
-    pub(super) fn is_running(&mut self) -> bool {
-        self.process.as_mut().is_some_and(|it| !it.has_ended())
+    /// Checks whether it runs, or is about to be restarted.
+    pub(super) fn is_running(&self) -> bool {
+        self.supervisor.as_ref().is_some_and(Supervisor::is_active)
+    }
+
+    /// Checks whether it has exited since its launch, even if it was restarted.
+    pub(super) fn has_failed(&self) -> bool {
+        self.supervisor.as_ref().is_some_and(Supervisor::has_failed)
+    }
+
+    pub(super) fn process_id(&self) -> Option<u32> {
+        Some(self.supervisor.as_ref()?.service().process.id())
     }
 
     /// Sends `signal` and waits for the exit.
     pub(super) fn stop(&mut self, signal: Signal) {
-        if let Some(mut process) = self.process.take() {
-            process.stop(signal);
+        if let Some(supervisor) = self.supervisor.take() {
+            supervisor.stop(signal);
+        }
+    }
+
+    /// Lets the process go on, if it is frozen.
+    pub(super) fn thaw(&self) {
+        let mut service = self.supervisor.as_ref().unwrap().service();
+        if !service.process.has_ended() {
+            kill(
+                Pid::from_raw(service.process.id().cast_signed()),
+                Signal::SIGCONT,
+            )
+            .unwrap();
         }
     }
 
     pub(super) fn freeze(&self) {
-        let pid = self.process.as_ref().unwrap().id().cast_signed();
+        let pid = self.process_id().unwrap().cast_signed();
         kill(Pid::from_raw(pid), Signal::SIGSTOP).unwrap();
     }
 }

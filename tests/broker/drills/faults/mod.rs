@@ -2,6 +2,7 @@
 
 mod disks;
 mod files;
+mod load;
 mod processes;
 mod volume;
 
@@ -11,6 +12,8 @@ use super::cluster::{Cluster, Shape};
 use super::judge::Unavoidable;
 use crate::support::random::Random;
 pub(super) use files::Damage;
+pub(super) use load::FLOOD_RECORDS;
+use load::Load;
 use volume::Volume;
 
 /// A step outside krescue, such as raising the heap.
@@ -38,6 +41,9 @@ pub(super) struct Scene {
     pub(super) rebalances_leaders: bool,
     /// The `next_text` that the current remedy follows.
     pub(super) advice: String,
+    /// Whether several hosts need the same repair, so that the limit of steps applies to each.
+    pub(super) counts_steps_per_node: bool,
+    load: Load,
     random: Random,
     /// The partitions whose files were damaged. Each is chosen only once.
     pub(super) damaged: BTreeSet<(u32, String)>,
@@ -56,6 +62,8 @@ impl Scene {
             remedies: Vec::new(),
             rebalances_leaders: false,
             advice: String::new(),
+            counts_steps_per_node: false,
+            load: Load::default(),
             random: Random::new(seed),
             damaged: BTreeSet::new(),
             volumes: BTreeMap::new(),
