@@ -242,3 +242,33 @@ fn a_load_that_the_file_times_do_not_show_is_measured() {
         );
     }
 }
+
+#[test]
+fn a_move_that_fits_is_offered_although_its_destination_grows() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    host.log("a/d/orders-0", 18, 64, 9_000);
+    host.log("b/d/bulk-0", 20, 16, 0);
+    let dir = host.path("a/d").display().to_string();
+    let ways = host
+        .run(&["cleanup", "--free", "5MiB", "--on", &dir, "--json"])
+        .kind("live_way");
+    let best = ways.iter().find(|it| it["best"] == true).unwrap();
+    assert_eq!([&best["what"], &best["topic"]], ["move", "orders"]);
+}
+
+#[test]
+fn a_red_volume_comes_before_one_that_lasts_half_an_hour() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    fs::write(host.path("a/java.hprof"), vec![1; 18 * MIB]).unwrap();
+    host.log("b/d/bulk-0", 9, 20, 0);
+    host.assert_filling(
+        "other_files",
+        &["a/d is 91% full", "b/d will be full in 30 min"],
+    );
+}

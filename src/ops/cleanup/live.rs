@@ -21,6 +21,7 @@ use crate::ops::{Context, OpError};
 use crate::plan::cleanup::{Choices, LiveStep, LiveWay, LiveWays, RowName, ServedVolume, Way};
 use crate::plan::retention::WhatIf;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest, Copies};
+use crate::present::text::capitalized;
 use crate::terms::{Timestamp, TopicPartition};
 
 /// Checks whether a running broker serves a log dir on the volume of the log dir `dir`.
@@ -96,7 +97,14 @@ pub(crate) fn ways_for(
         return None;
     };
     let dir = on.as_ref().filter(|dir| is_served(inspection, dir))?;
-    read_ways(context, inspection, dir, Some(*target), choices).ok()
+    let mut ways = read_ways(context, inspection, dir, Some(*target), choices).ok()?;
+    let by_hand = super::alternatives::without_data_loss(context, inspection, dir);
+    ways.warnings.extend(
+        by_hand
+            .iter()
+            .map(|it| format!("{}: {}", capitalized(&it.text), it.next)),
+    );
+    Some(ways)
 }
 
 /// Returns the ways to free `target` bytes on the volume of the log dir `dir`. Without a target, it proposes one.
@@ -151,6 +159,7 @@ fn read_ways(
             && closed.iter().all(|it| it != "*" && Path::new(it) != *dir)
     };
     let held = HeldSpace::of_served(inspection.disk(), &on, &mut read.host.logs);
+    let mut warnings: Vec<String> = held.warnings().collect();
     let volume = ServedVolume {
         held: &|log, count| held.of_oldest(&log.facts, count),
         pressure,
@@ -164,14 +173,14 @@ fn read_ways(
         host: &read.host,
         broker: inspection.node_id(),
         holders: &holders,
-        files: outside_ways(context, inspection, dir),
+        files: outside_ways(context, inspection, dir, &mut warnings),
         deleted_dirs: on
             .iter()
             .flat_map(|it| deleted_dirs(inspection, it))
             .collect(),
     };
     let mut ways = volume.ways(dir, target, choices);
-    ways.warnings.extend(held.warnings());
+    ways.warnings = warnings;
     Ok(ways)
 }
 
@@ -192,6 +201,15 @@ fn deleted_dirs(inspection: &Inspection, log_dir: &Path) -> Vec<(u64, Timestamp)
 }
 
 /// Returns the rows that touch no file of Kafka.
-pub(super) fn outside_ways(context: &Context, inspection: &Inspection, dir: &Path) -> Vec<Way> {
-    [files(context, inspection, dir), backups(context, dir)].concat()
+pub(super) fn outside_ways(
+    context: &Context,
+    inspection: &Inspection,
+    dir: &Path,
+    warnings: &mut Vec<String>,
+) -> Vec<Way> {
+    [
+        files(context, inspection, dir, warnings),
+        backups(context, dir),
+    ]
+    .concat()
 }

@@ -99,14 +99,16 @@ impl Advisor<'_> {
         };
         let filling = pressure_on(context, inspection, dir).filter(is_filled_by_producers);
         let on_cluster = filling.and_then(|pressure| {
-            let inflow = &Inflow::of(&pressure);
+            let inflow = &Inflow::of(&pressure).among(&pressures(context, inspection));
             let quota = needs_quota(&pressure, &ways)
                 .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
-            // While there is time, a limit is proposed only if it deletes nothing yet on any broker.
+            // While there is time, a limit is proposed only if it deletes nothing yet on any broker. The time that a
+            // quota buys does not count, because the quota cannot be lifted without a limit.
             let limit = async |client: &Client| {
                 let found = limit_topic(context, client, inflow).await?;
-                let made = trial(context, client, &found.1).await?;
-                (made.plan.loss.records == Some(0)).then_some(found)
+                let is_due = pressure.is_soon_full()
+                    || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota));
+                (is_due || trial(context, client, &found.1).await?.plan.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;
             quota
@@ -221,7 +223,9 @@ fn is_filled_by_producers(pressure: &Pressure) -> bool {
 /// Checks whether the freed space would come too late or not last. Deleting a file is faster than setting a quota.
 fn needs_quota(pressure: &Pressure, ways: &LiveWays) -> bool {
     let (inflow, best) = (Inflow::of(pressure), ways.best_way());
-    if best.is_some_and(|it| it.is_harmless() && it.request().is_none()) {
+    if best
+        .is_some_and(|it| it.request().is_none() && (it.is_harmless() || inflow.topic().is_none()))
+    {
         return false;
     }
     let delay_ms = best.and_then(|it| it.within_ms).unwrap_or(ways.pending_ms);

@@ -15,12 +15,14 @@ use crate::terms::{Order, Timestamp, TopicPartition};
 
 /// The proposed amount brings a volume down to this usage, in percent.
 const GOAL_PERCENT: u64 = 80;
-/// Moves fill their destination up to this usage, in percent, with an hour of writes included.
+/// Moves fill their destination up to this usage, in percent.
 const DESTINATION_PERCENT: u64 = 85;
 /// A row is worth a step if it frees one part in this many of the volume.
 const STEP_DIVISOR: u64 = 100;
 /// The proposed amount is at least one part in this many of the volume.
 const TARGET_DIVISOR: u64 = 20;
+/// A file that may be needed is worth a question if it frees enough, or one part in this many of the volume.
+const QUESTION_DIVISOR: u64 = 5;
 const MAX_MOVES: usize = 3;
 /// The most topics for each kind of row.
 const MAX_TOPICS: usize = 10;
@@ -63,7 +65,10 @@ impl Pressure {
 impl ServedVolume<'_> {
     /// Returns the rows for the `asked` bytes. Without an amount, it proposes one.
     pub(crate) fn ways(&self, dir: &Path, asked: Option<u64>, choices: &Choices) -> LiveWays {
-        let (space, inflow) = (self.pressure.space, Inflow::of(self.pressure));
+        let (space, inflow) = (
+            self.pressure.space,
+            Inflow::of(self.pressure).among(self.volumes),
+        );
 
         let for_growth = if self.pressure.is_soon_full() {
             inflow.wanted()
@@ -85,7 +90,14 @@ impl ServedVolume<'_> {
 
         let file = |way: &Way| self.local(LiveStep::Files(way.clone()), way.freed, 0);
         let mut ways: Vec<LiveWay> = self.files.iter().map(file).collect();
-        ways.extend(self.moves(&topics, amount));
+        let lasting = self.moves(&topics, amount, HOUR_SECONDS);
+        // A move whose destination fills within the hour is listed, but taken only for an amount that was asked for.
+        let may_move = asked.is_some() || !lasting.is_empty();
+        ways.extend(if lasting.is_empty() {
+            self.moves(&topics, amount, 0)
+        } else {
+            lasting
+        });
         let mut add = |row: &dyn Fn(&TopicLogs<'_>) -> Option<LiveWay>| {
             ways.extend(topics.iter().filter_map(row).take(MAX_TOPICS));
         };
@@ -94,14 +106,15 @@ impl ServedVolume<'_> {
         add(&|it| self.retention(it, amount, asked.is_none().then_some(&inflow)));
         add(&|it| self.deleted_records(it, amount));
 
+        let is_named = |it: &LiveWay| choices.topic.is_none() || it.topic() == source;
+        ways.retain(|it| !it.loses_records() || !choices.is_lossless && is_named(it));
+
         let missing = needed.saturating_sub(pending);
         let waits = pending >= least || (1..=pending).contains(&needed);
         let worth = (space.total / STEP_DIVISOR).min(missing);
         let find = |test: &dyn Fn(&LiveWay) -> bool| ways.iter().position(test);
-        let may_shrink = |it: &LiveWay| {
-            !choices.is_lossless
-                && source.map_or(asked.is_some(), |topic| it.topic() == Some(topic))
-        };
+        let is_move =
+            |it: &LiveWay| matches!(it.action, LiveStep::Move { .. } | LiveStep::Balance { .. });
         // A deletion does not end the growth, so it is taken only for an amount that the operator has asked for.
         let is_allowed = |it: &LiveWay| {
             it.loses_records()
@@ -109,11 +122,13 @@ impl ServedVolume<'_> {
         };
         let is_roll = |it: &LiveWay| matches!(it.action, LiveStep::Roll { .. });
         let costly = || {
-            find(&|it| it.may_be_needed() && it.freed >= missing)
-                .or_else(|| find(&|it| is_allowed(it) && may_shrink(it) && it.freed >= worth))
-                .or_else(|| find(&|it| is_roll(it) && it.topic() == inflow.topic()))
+            find(&|it| {
+                it.may_be_needed() && it.freed >= missing.min(space.total / QUESTION_DIVISOR)
+            })
+            .or_else(|| find(&|it| is_allowed(it) && it.topic() == source && it.freed >= worth))
+            .or_else(|| find(&|it| is_roll(it) && it.topic() == inflow.topic()))
         };
-        let best = find(&|it| it.is_harmless() && it.freed >= worth)
+        let best = find(&|it| it.is_harmless() && it.freed >= worth && (may_move || !is_move(it)))
             .or_else(|| costly().filter(|_| !waits));
         LiveWays {
             warnings: Vec::new(),
@@ -318,8 +333,8 @@ impl ServedVolume<'_> {
         })
     }
 
-    /// Returns the bytes that another volume can take, beside the moves to it that have begun.
-    fn room(&self, volume: &Pressure) -> u64 {
+    /// Returns the bytes that another volume can take, beside the moves to it that have begun and `seconds` of writes.
+    fn room(&self, volume: &Pressure, seconds: u64) -> u64 {
         let copies = self
             .logs(LogRole::Future)
             .filter(|it| volume.holds(&it.facts.log_dir));
@@ -336,15 +351,15 @@ impl ServedVolume<'_> {
         let arriving: u64 = self.logs(LogRole::Current).filter_map(left).sum();
         let growth = volume
             .full_in
-            .map_or(0, |_| volume.bytes_per_s.saturating_mul(HOUR_SECONDS));
+            .map_or(0, |_| volume.bytes_per_s.saturating_mul(seconds));
         volume
             .space
             .free_below(DESTINATION_PERCENT)
             .saturating_sub(arriving.saturating_add(growth))
     }
 
-    /// Returns by how much one replica of a topic grows in an hour.
-    fn hourly_growth(&self, topic: &TopicLogs<'_>) -> u64 {
+    /// Returns by how much one replica of a topic grows in `seconds`.
+    fn growth(&self, topic: &TopicLogs<'_>, seconds: u64) -> u64 {
         let mut shares = self
             .pressure
             .shares
@@ -352,19 +367,20 @@ impl ServedVolume<'_> {
             .take_while(|it| it.bytes_per_s > 0 && self.pressure.full_in.is_some());
         let share = shares.find(|it| matches!(&it.cause, Cause::Topic(name) | Cause::DeadCleaner(name) if name == topic.name));
         share.map_or(0, |it| {
-            it.bytes_per_s.saturating_mul(HOUR_SECONDS) / topic.logs.len().max(1) as u64
+            it.bytes_per_s.saturating_mul(seconds) / topic.logs.len().max(1) as u64
         })
     }
 
     /// Returns the smallest moves that free `amount`. If there is none, it returns a balance and the largest moves.
-    fn moves(&self, topics: &[TopicLogs<'_>], amount: u64) -> Vec<LiveWay> {
+    /// Each destination keeps room for `seconds` of writes.
+    fn moves(&self, topics: &[TopicLogs<'_>], amount: u64, seconds: u64) -> Vec<LiveWay> {
         let others = self
             .volumes
             .iter()
             .filter(|it| it.dirs != self.pressure.dirs);
         let rooms = others.filter_map(|it| {
             Some((
-                self.room(it),
+                self.room(it, seconds),
                 self.open_dirs.iter().find(|dir| it.holds(dir))?,
             ))
         });
@@ -373,7 +389,7 @@ impl ServedVolume<'_> {
         };
         let growth: BTreeMap<&str, u64> = topics
             .iter()
-            .map(|it| (it.name, self.hourly_growth(it)))
+            .map(|it| (it.name, self.growth(it, seconds)))
             .collect();
         let need = |of: &TopicPartition, bytes: u64| {
             bytes.saturating_add(growth.get(of.topic.as_str()).copied().unwrap_or(0))
@@ -392,7 +408,9 @@ impl ServedVolume<'_> {
         logs.order_by_key(|(bytes, _)| (*bytes < amount, bytes.abs_diff(amount)));
         let too_small = logs.first().filter(|(bytes, _)| *bytes < amount);
         let balance = too_small.and_then(|(largest, log)| {
-            let (moves, freed) = self.balance(&need).filter(|(_, freed)| freed > largest)?;
+            let (moves, freed) = self
+                .balance(&need, seconds)
+                .filter(|(_, freed)| freed > largest)?;
             Some(self.local(
                 LiveStep::Balance { broker, moves },
                 freed,
@@ -415,7 +433,11 @@ impl ServedVolume<'_> {
     }
 
     /// Returns the number of moves of a balance and what they free here, if each destination has room for their `need`.
-    fn balance(&self, need: &dyn Fn(&TopicPartition, u64) -> u64) -> Option<(u64, u64)> {
+    fn balance(
+        &self,
+        need: &dyn Fn(&TopicPartition, u64) -> u64,
+        seconds: u64,
+    ) -> Option<(u64, u64)> {
         if self.logs(LogRole::Future).next().is_some() {
             return None;
         }
@@ -447,7 +469,7 @@ impl ServedVolume<'_> {
             arriving
                 .map(|it| need(&it.partition, it.bytes))
                 .sum::<u64>()
-                <= self.room(volume)
+                <= self.room(volume, seconds)
         });
         let leaving = moves
             .iter()

@@ -202,7 +202,13 @@ fn records_go_last_and_not_while_kafka_is_freeing_space() {
         best(&broker, "--free 5MiB --from-topic plain").unwrap()["what"],
         "retention"
     );
-    assert_eq!(best(&broker, "--free 5MiB --lossless"), None);
+    // No topic floods the volume, so only the operator chooses one.
+    assert_eq!(best(&broker, "--free 5MiB"), None);
+    assert!(
+        ways(&broker, "--free 5MiB --lossless")
+            .iter()
+            .all(|it| it["class"] != "C")
+    );
     fs::rename(&logs[0], logs[0].with_extension("log.deleted")).unwrap();
     assert_eq!(best(&broker, "--free 12MiB --from-topic plain"), None);
     assert_eq!(broker.result("status")["next_code"], "freeing_space");
