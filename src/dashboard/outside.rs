@@ -4,7 +4,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use crate::app::state::volumes::ROTATED_LOGS;
-use crate::disk::tree_usage;
+use crate::disk::TreeUsage;
 use crate::format::other_file::OtherFileKind;
 use crate::log::{Usage, UsageKind};
 use crate::plan::cleanup::outside_name;
@@ -64,7 +64,7 @@ fn usage_of(path: &Path, log_dirs: &[PathBuf]) -> Option<Usage> {
             sum
         });
     }
-    let tree = tree_usage(path);
+    let tree = TreeUsage::with_shares(path);
     Some(Usage {
         files: tree.files,
         len: tree.len,

@@ -17,13 +17,14 @@ const MAX_FILES: usize = 10;
 /// ZooKeeper keeps its snapshots and transaction logs in a directory of this name.
 const ZOOKEEPER_DATA: &str = "version-2";
 
-/// A regular file with one link, outside all partition directories.
+/// A regular file outside all partition directories.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct OtherFile {
     pub(crate) dir: PathBuf,
     pub(crate) name: String,
     pub(crate) kind: OtherFileKind,
     pub(crate) allocated: u64,
+    pub(crate) links: u64,
     pub(crate) modified: Timestamp,
 }
 
@@ -33,6 +34,7 @@ pub fn reclaimable_files(mount: &Path, log_dir: &Path) -> Vec<(PathBuf, u64)> {
     let files = other_files(mount, &[log_dir.to_owned()], &[]).into_iter();
     files
         .filter(|it| it.kind != OtherFileKind::Unknown && it.allocated >= MIN_RECLAIMABLE_BYTES)
+        .filter(|it| it.links == 1)
         .map(|it| (it.dir.join(it.name), it.allocated))
         .take(MAX_FILES)
         .collect()
@@ -82,12 +84,13 @@ pub(crate) fn other_files(
                 metadata.blocks().saturating_mul(512),
             );
             let counts = allocated >= MIN_RECLAIMABLE_BYTES || kind == OtherFileKind::OldLogs;
-            if counts && metadata.is_file() && metadata.nlink() == 1 {
+            if counts && metadata.is_file() {
                 found.push(OtherFile {
                     dir: dir.clone(),
                     name,
                     kind,
                     allocated,
+                    links: metadata.nlink(),
                     modified: Timestamp(metadata.mtime().saturating_mul(1000)),
                 });
             }

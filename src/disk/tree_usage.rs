@@ -22,52 +22,70 @@ pub struct TreeUsage {
 
 /// Sums everything below `path` on the same device. Symlinks are not followed, and hard links count once.
 pub fn tree_usage(path: &Path) -> TreeUsage {
-    let mut usage = TreeUsage::default();
-    let Ok(top) = std::fs::symlink_metadata(path) else {
-        usage.is_partial = true;
-        return usage;
-    };
     let mut linked = BTreeSet::new();
-    let mut dirs: Vec<PathBuf> = Vec::new();
-    let mut entries = 0_u64;
-    let mut take = |path: PathBuf, metadata: &std::fs::Metadata, dirs: &mut Vec<PathBuf>| {
-        if metadata.dev() != top.dev() {
-            return;
-        }
-        if metadata.nlink() > 1 && !metadata.is_dir() && !linked.insert(metadata.ino()) {
-            return;
-        }
-        usage.allocated = usage
-            .allocated
-            .saturating_add(metadata.blocks().saturating_mul(512));
-        if metadata.is_dir() {
-            dirs.push(path);
-        } else {
-            usage.files += 1;
-            usage.len = usage.len.saturating_add(metadata.len());
-        }
-    };
-    take(path.to_owned(), &top, &mut dirs);
-    let mut is_partial = false;
-    while let Some(dir) = dirs.pop() {
-        let Ok(listed) = std::fs::read_dir(&dir) else {
-            is_partial = true;
-            continue;
-        };
-        for entry in listed.flatten() {
-            entries += 1;
-            if entries > MAX_ENTRIES {
-                usage.is_partial = true;
-                return usage;
-            }
-            match entry.metadata() {
-                Ok(metadata) => take(entry.path(), &metadata, &mut dirs),
-                Err(error) => is_partial |= error.kind() != std::io::ErrorKind::NotFound,
-            }
-        }
+    TreeUsage::of(path, |file| linked.insert(file.ino()).then_some(1))
+}
+
+impl TreeUsage {
+    /// Works like [`tree_usage`], but divides a file among its hard links, so that several trees add up to their space.
+    #[cfg(feature = "tui")]
+    pub(crate) fn with_shares(path: &Path) -> Self {
+        Self::of(path, |file| Some(file.nlink()))
     }
-    usage.is_partial = is_partial;
-    usage
+
+    /// For a file with several links, `divisor` returns what its size is divided by, or `None` to leave it out.
+    fn of(path: &Path, mut divisor: impl FnMut(&std::fs::Metadata) -> Option<u64>) -> Self {
+        let mut usage = Self::default();
+        let Ok(top) = std::fs::symlink_metadata(path) else {
+            usage.is_partial = true;
+            return usage;
+        };
+        let mut dirs: Vec<PathBuf> = Vec::new();
+        let mut entries = 0_u64;
+        let mut take = |path: PathBuf, metadata: &std::fs::Metadata, dirs: &mut Vec<PathBuf>| {
+            if metadata.dev() != top.dev() {
+                return;
+            }
+            let is_linked = metadata.nlink() > 1 && !metadata.is_dir();
+            let Some(parts) = (if is_linked {
+                divisor(metadata)
+            } else {
+                Some(1)
+            }) else {
+                return;
+            };
+            usage.allocated = usage
+                .allocated
+                .saturating_add(metadata.blocks().saturating_mul(512) / parts);
+            if metadata.is_dir() {
+                dirs.push(path);
+            } else {
+                usage.files += 1;
+                usage.len = usage.len.saturating_add(metadata.len() / parts);
+            }
+        };
+        take(path.to_owned(), &top, &mut dirs);
+        let mut is_partial = false;
+        while let Some(dir) = dirs.pop() {
+            let Ok(listed) = std::fs::read_dir(&dir) else {
+                is_partial = true;
+                continue;
+            };
+            for entry in listed.flatten() {
+                entries += 1;
+                if entries > MAX_ENTRIES {
+                    usage.is_partial = true;
+                    return usage;
+                }
+                match entry.metadata() {
+                    Ok(metadata) => take(entry.path(), &metadata, &mut dirs),
+                    Err(error) => is_partial |= error.kind() != std::io::ErrorKind::NotFound,
+                }
+            }
+        }
+        usage.is_partial = is_partial;
+        usage
+    }
 }
 
 #[cfg(test)]
@@ -85,6 +103,11 @@ mod tests {
         std::os::unix::fs::symlink(dir.path(), root.join("link")).unwrap();
         let usage = tree_usage(&root);
         assert_eq!(usage.files, 2);
+        #[cfg(feature = "tui")]
+        assert_eq!(
+            ["below", "two"].map(|it| TreeUsage::with_shares(&root.join(it)).len),
+            [2500; 2]
+        );
         assert!((8192..40960).contains(&usage.allocated));
         assert!(!usage.is_partial);
         assert!(tree_usage(&dir.path().join("none")).is_partial);

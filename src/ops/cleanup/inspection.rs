@@ -155,7 +155,7 @@ impl CleanupInspection {
         let mut others = OtherWays::default();
         if let (Some(dir), true) = (&request.on, is_served) {
             files.leftovers.clear();
-            others.ways = super::live::outside_ways(context, inspection, dir);
+            others.ways = super::live::outside_ways(context, inspection, dir, &mut deletable.notes);
         } else if is_listed {
             let finder = WayFinder {
                 context,
@@ -165,7 +165,7 @@ impl CleanupInspection {
                 followers: &followers,
                 needs: &needs,
             };
-            others = finder.find(deleted_by_leader);
+            others = finder.find(deleted_by_leader, &mut deletable.notes);
         }
         let pace = || ReadRateLimiter::limited(Some(context.settings.live_read_rate.value));
         let mut read = Self {
@@ -337,6 +337,7 @@ fn unknown_row(row: RowName) -> OpError {
     OpError::usage(format!(
         "{row} is not in the list of what can be freed on this volume"
     ))
+    .hint("The list leaves out files that are open, have another hard link, or are in a snapshot.")
     .hint("To see the whole list, replace --select with --free SIZE --verbose.")
 }
 

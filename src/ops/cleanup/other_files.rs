@@ -1,22 +1,24 @@
 //! Lists the files on a volume that the operator may give up: those that are not Kafka's, and krescue's own backups.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::inspection::device_of;
-use crate::disk::HolderSearch;
-use crate::disk::{MIN_RECLAIMABLE_BYTES, OtherFile, Volume, other_files, users_in};
+use crate::disk::{
+    HolderSearch, MIN_RECLAIMABLE_BYTES, OtherFile, SpaceHolder, Volume, other_files, users_in,
+};
 use crate::engine::{JobOutcome, list_backups};
 use crate::format::other_file::OtherFileKind;
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::plan::cleanup::{Way, WayAction};
+use crate::present::text::bytes;
 use crate::terms::Order;
 
 /// The most rows of files in a list.
 const MAX_ROWS: usize = 20;
+const MAX_WARNINGS: usize = 2;
 /// On a volume that is mounted here, a file of an unknown kind probably belongs to another program.
 const SHARED_MOUNTS: [&str; 9] = [
     "/", "/dev/shm", "/home", "/opt", "/srv", "/tmp", "/usr", "/var", "/var/lib",
@@ -45,7 +47,14 @@ pub(super) fn backups(context: &Context, dir: &Path) -> Vec<Way> {
 }
 
 /// Returns the files on the volume of `dir` that are not Kafka's and that no process has open, largest first.
-pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> Vec<Way> {
+///
+/// `warnings` gets a sentence for the largest files whose deletion would free nothing.
+pub(super) fn files(
+    context: &Context,
+    inspection: &Inspection,
+    dir: &Path,
+    warnings: &mut Vec<String>,
+) -> Vec<Way> {
     let Ok(Volume { mount_point, .. }) = Volume::of(dir) else {
         return Vec::new();
     };
@@ -70,14 +79,17 @@ pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> V
         let may_be_needed = is_shared || KAFKA_ENDINGS.iter().any(|end| it.name.ends_with(end));
         it.kind != OtherFileKind::Unknown || !may_be_needed
     });
+    let linked: Vec<_> = single.extract_if(.., |it| it.links > 1).collect();
     single.truncate(MAX_ROWS);
-    drop_open_files(&mut single);
+    single.extend(linked.into_iter().take(MAX_WARNINGS));
+    single.order_by_key(|it| Reverse(it.allocated));
     // The garbage collector's current log can have the name of a rotated one.
     single.extend(logs);
-    discount_held(&mount_point, &mut single);
-    let (logs, single): (Vec<_>, Vec<_>) = single
+    warnings.extend(discount_held(&mount_point, &mut single));
+    let (logs, mut single): (Vec<_>, Vec<_>) = single
         .into_iter()
         .partition(|it| it.kind == OtherFileKind::OldLogs);
+    drop_open_files(&mut single);
     let mut by_dir: BTreeMap<PathBuf, Vec<OtherFile>> = BTreeMap::new();
     for log in logs {
         by_dir.entry(log.dir.clone()).or_default().push(log);
@@ -92,10 +104,11 @@ pub(super) fn files(context: &Context, inspection: &Inspection, dir: &Path) -> V
     ways
 }
 
-/// Lowers each size to what the deletion frees, and drops the files whose space stays in use.
-fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) {
+/// Lowers each size to what the deletion frees, and drops the files whose space stays in use. Returns their warnings.
+fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
+    let mut warnings = Vec::new();
     if files.is_empty() {
-        return;
+        return warnings;
     }
     let names: HashSet<&str> = files.iter().map(|it| it.name.as_str()).collect();
     let search = HolderSearch::with_open_files(|name| names.contains(name));
@@ -103,8 +116,29 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) {
     files.retain_mut(|it| {
         let held = search.find(&it.dir.join(&it.name), it.allocated, has_extents);
         it.allocated -= held.map_or(0, |(_, bytes)| bytes);
+        if let Some((holder, size @ MIN_RECLAIMABLE_BYTES..)) = held
+            && it.allocated == 0
+            && warnings.len() < MAX_WARNINGS
+        {
+            let cause = match holder {
+                SpaceHolder::HardLink | SpaceHolder::SymbolicLink => {
+                    format!("all its {} hard links are deleted", it.links)
+                }
+                SpaceHolder::SharedExtents => {
+                    "its snapshot or reflink copy is deleted too".to_owned()
+                }
+                SpaceHolder::Process(pid) => format!("process {pid} closes it"),
+            };
+            let path = it.dir.join(&it.name);
+            warnings.push(format!(
+                "Deleting {} frees its {} only once {cause}.",
+                path.display(),
+                bytes(size)
+            ));
+        }
         held.is_none() || it.allocated > 0
     });
+    warnings
 }
 
 /// Deleting an open file frees nothing.

@@ -95,7 +95,11 @@ pub(super) struct WayFinder<'a> {
 }
 
 impl WayFinder<'_> {
-    pub(super) fn find(&self, deleted_by_leader: BTreeSet<TopicPartition>) -> OtherWays {
+    pub(super) fn find(
+        &self,
+        deleted_by_leader: BTreeSet<TopicPartition>,
+        warnings: &mut Vec<String>,
+    ) -> OtherWays {
         let inflow = |dir: &std::path::PathBuf| {
             super::inflow_on(self.context, self.inspection, self.needs, dir)
         };
@@ -104,7 +108,7 @@ impl WayFinder<'_> {
         let mut ways = Vec::new();
         if let Some(dir) = spec.on.first() {
             ways.extend(backups(context, dir));
-            ways.extend(files(context, self.inspection, dir));
+            ways.extend(files(context, self.inspection, dir, warnings));
         }
         let on_disk = LazyCell::new(|| read_follower_logs(self.inspection.disk(), &spec.on));
         let log_end = |it: &TopicPartition| Some(on_disk.get(it)?.log.log_end);

@@ -272,3 +272,22 @@ fn no_way_promises_the_space_of_linked_partitions() {
         "{verdict}"
     );
 }
+
+#[test]
+fn a_linked_file_that_is_not_kafkas_is_named_but_not_offered() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_one_volume();
+    broker.write("disk/db.tar", vec![1; 4 << 20]);
+    shell(&broker, "ln disk/db.tar disk/db.link");
+    for is_running in [false, true] {
+        let _lock = is_running.then(|| hold_lock_as_broker(&broker.path("data1")));
+        let text = cleanup(&broker, &[], EVERYTHING).out;
+        assert!(
+            text.contains("db.tar frees its 4.00 MiB only once all its 2 hard links"),
+            "{text}"
+        );
+        assert!(!text.contains("file:"), "{text}");
+    }
+}
