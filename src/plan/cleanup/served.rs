@@ -24,7 +24,6 @@ const TARGET_DIVISOR: u64 = 20;
 /// A file that may be needed is worth a question if it frees enough, or one part in this many of the volume.
 const QUESTION_DIVISOR: u64 = 5;
 const MAX_MOVES: usize = 3;
-/// The most topics for each kind of row.
 const MAX_TOPICS: usize = 10;
 /// Kafka has forgotten a renamed file that is still there this long after its delay.
 const OVERDUE_MS: u64 = 600_000;
@@ -34,7 +33,6 @@ const MIB: u64 = 1 << 20;
 /// The facts about a volume and its broker.
 pub(crate) struct ServedVolume<'a> {
     pub(crate) pressure: &'a Pressure,
-    /// All volumes of the broker.
     pub(crate) volumes: &'a [Pressure],
     /// The log dirs that accept replicas.
     pub(crate) open_dirs: Vec<PathBuf>,
@@ -49,7 +47,6 @@ pub(crate) struct ServedVolume<'a> {
     pub(crate) deleted_dirs: Vec<(u64, Timestamp)>,
 }
 
-/// The replicas of one topic on the volume.
 struct TopicLogs<'a> {
     name: &'a str,
     logs: Vec<&'a RetainedLog>,
@@ -69,7 +66,6 @@ impl ServedVolume<'_> {
             self.pressure.space,
             Inflow::of(self.pressure).among(self.volumes),
         );
-
         let for_growth = if self.pressure.is_soon_full() {
             inflow.wanted()
         } else {
@@ -105,7 +101,6 @@ impl ServedVolume<'_> {
         add(&|it| self.roll(it, amount, inflow.topic() == Some(it.name)));
         add(&|it| self.retention(it, amount, asked.is_none().then_some(&inflow)));
         add(&|it| self.deleted_records(it, amount));
-
         let is_named = |it: &LiveWay| choices.topic.is_none() || it.topic() == source;
         ways.retain(|it| !it.loses_records() || !choices.is_lossless && is_named(it));
 
