@@ -305,3 +305,16 @@ fn unrelated_output_and_endless_lines_are_not_a_startup() {
     assert!(reader.is_foreign());
     assert!(reader.cut_lines() >= 1);
 }
+
+#[test]
+fn fatal_errors_minutes_apart_belong_to_two_processes() {
+    let (mut reader, mut boots) = (LogReader::new(), Boots::default());
+    for time in ["11:19:01", "11:19:02", "11:21:03"] {
+        let line = format!(
+            "2026-12-30T{time}.127201755Z LogDirFailureHandler ERROR Shutdown broker because all log dirs in /k have failed\n"
+        );
+        reader.feed(line.as_bytes(), |event| boots.take(event));
+    }
+    reader.finish(|event| boots.take(event));
+    assert_eq!(boots.all().len(), 2);
+}

@@ -20,6 +20,10 @@ use crate::terms::{Order, Timestamp, TopicPartition};
 const INTERVALS: u32 = 6;
 /// A served replica without a write for this many ms does not grow.
 const IDLE_MS: u64 = 10_000;
+/// A quota can pause a client for this many ms after one large request.
+const THROTTLED_IDLE_MS: u64 = 300_000;
+/// A single burst is spread over this many seconds.
+const BURST_PERIOD_S: u64 = 60;
 /// Any other replica was growing if it was written this many ms before the last write to its volume.
 const STOPPED_IDLE_MS: u64 = 600_000;
 /// Slower growth outside the segments is noise from indexes, checkpoints and the metadata log, in bytes per second.
@@ -41,6 +45,8 @@ pub(super) struct VolumeLoad {
     pub(super) places: Vec<ReplicaDir>,
     pub(super) replicas: Vec<ReplicaLoad>,
     other_rate: Option<u64>,
+    /// The bytes per second to which krescue has limited each producer.
+    quota: Option<u64>,
 }
 
 /// Returns the size and the free space of the volume of `dir`.
@@ -57,7 +63,7 @@ pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
 
 impl VolumeLoad {
     /// Lists the log dirs, and estimates the rates from the times of the segments. No file is opened.
-    pub(super) fn list(inspection: &Inspection, now: Timestamp) -> Vec<Self> {
+    pub(super) fn list(inspection: &Inspection, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
         let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
         for dir in &inspection.log_dirs {
             if let Ok(volume) = Volume::of(dir) {
@@ -76,6 +82,7 @@ impl VolumeLoad {
                 places: Vec::new(),
                 replicas: Vec::new(),
                 other_rate: Some(0),
+                quota,
             };
             if dirs
                 .iter()
@@ -131,7 +138,7 @@ impl VolumeLoad {
             .max()
         {
             Some(last) if !self.is_served => (last, STOPPED_IDLE_MS),
-            _ => (now, IDLE_MS),
+            _ => (now, self.quota.map_or(IDLE_MS, |_| THROTTLED_IDLE_MS)),
         };
         for replica in &mut self.replicas {
             replica.until = until.max(replica.written_at().unwrap_or(until));
@@ -155,27 +162,51 @@ impl VolumeLoad {
             .collect()
     }
 
-    /// Takes the rates since the tails were `before`. `total` is the rate of the whole volume.
-    fn set_rates(&mut self, before: &[Option<u64>], elapsed: Duration, total: u64) {
-        let ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
-        let rate = |(now, before): (Option<u64>, &Option<u64>)| {
-            now?.checked_sub((*before)?)?
-                .saturating_mul(1000)
-                .checked_div(ms)
-        };
-        let rates: Vec<_> = self.tails().into_iter().zip(before).map(rate).collect();
-        let mut by_cause: BTreeMap<Cause, u64> = BTreeMap::new();
-        for (replica, rate) in self.replicas.iter().zip(&rates) {
-            *by_cause.entry(replica.cause.clone()).or_default() += rate.unwrap_or(0);
+    /// Takes the rates from the tails at the start and in the middle of a watch. `total` is the rate of the whole volume.
+    ///
+    /// Only steady writes replace the estimate. A quota makes them come in rare bursts, and then bounds the estimate.
+    fn set_rates(&mut self, earlier: &[Vec<Option<u64>>], elapsed: Duration, total: u64) {
+        let [start, middle] = earlier else { return };
+        let ms = u64::try_from(elapsed.as_millis())
+            .unwrap_or(u64::MAX)
+            .max(1);
+        let tails = start.iter().zip(middle).zip(self.tails());
+        let halves = tails.map(|((start, middle), end)| {
+            Some((
+                (*middle)?.checked_sub((*start)?)?,
+                end?.checked_sub((*middle)?)?,
+            ))
+        });
+        let halves: Vec<(u64, u64)> = halves.map(Option::unwrap_or_default).collect();
+        let mut by_cause: BTreeMap<Cause, [u64; 3]> = BTreeMap::new();
+        for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
+            replica.bytes_per_s = replica
+                .bytes_per_s
+                .max((grown.0 + grown.1) / BURST_PERIOD_S);
+            let [first, second, estimate] = by_cause.entry(replica.cause.clone()).or_default();
+            *first += grown.0;
+            *second += grown.1;
+            *estimate += replica.bytes_per_s;
         }
-        for (replica, rate) in self.replicas.iter_mut().zip(rates) {
-            // A topic without any write may be between two bursts, and keeps its estimate.
-            if let Some(rate) = rate.filter(|_| by_cause.get(&replica.cause) > Some(&0)) {
-                replica.bytes_per_s = rate;
+        for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
+            let [first, second, estimate] =
+                by_cause.get(&replica.cause).copied().unwrap_or_default();
+            if first.min(second) > first.max(second) / 4 {
+                replica.bytes_per_s = (grown.0 + grown.1).saturating_mul(1000) / ms;
+            } else if let Some(quota) = self
+                .quota
+                .filter(|it| *it < estimate && !replica.cause.is_copy())
+            {
+                replica.bytes_per_s = replica.bytes_per_s.saturating_mul(quota) / estimate;
             }
         }
         // A file system allocates ahead of the writes, so only a clear excess counts.
-        let kafka: u64 = by_cause.values().sum();
+        let kafka = halves
+            .iter()
+            .map(|it| it.0 + it.1)
+            .sum::<u64>()
+            .saturating_mul(1000)
+            / ms;
         let other = total.saturating_sub(kafka);
         if other > kafka.max(MIN_OTHER_RATE)
             && !self.places.iter().any(ReplicaDir::is_being_cleaned)
@@ -215,12 +246,15 @@ pub(super) fn watch(volumes: &mut [VolumeLoad]) {
     let begun = Instant::now();
     let served = volumes.iter_mut().filter(|it| it.is_served);
     let mut watched: Vec<_> = served
-        .map(|it| (it.tails(), LoadMeter::default(), it))
+        .map(|it| (vec![it.tails()], LoadMeter::default(), it))
         .collect();
     let pause = Duration::from_millis(MIN_MEASURED_MS.unsigned_abs() + 100) / INTERVALS;
     for round in 0..=INTERVALS {
         std::thread::sleep(if round == 0 { Duration::ZERO } else { pause });
-        for (_, meter, volume) in &mut watched {
+        for (tails, meter, volume) in &mut watched {
+            if round == INTERVALS / 2 {
+                tails.push(volume.tails());
+            }
             if let Some(space) = volume.dirs.first().and_then(|dir| space_of(dir)) {
                 meter.note(clock::now(), space.used());
             }

@@ -7,11 +7,14 @@ use std::time::Duration;
 
 use super::load::{VolumeLoad, watch};
 use crate::cluster::{ConfigSource, MetadataImage};
+use crate::engine::LiveStore;
 use crate::ops::broker::{Inspection, TopicSettings};
 use crate::ops::cluster::connection::{live_client_with, runtime};
 use crate::ops::retention::EffectiveConfig;
 use crate::ops::retention::host_logs::cleaner_log;
+use crate::ops::startup::probe::starting_process;
 use crate::ops::{Context, DataOrigin};
+use crate::plan::LiveAction;
 use crate::plan::retention::{BrokerRules, RetentionLimits};
 use crate::plan::volumes::{Cause, Forecast, Pressure, ReplicaLoad, SizeLimits};
 use crate::present::volumes::Load;
@@ -51,7 +54,7 @@ pub(crate) fn read_pressures(
     examine: Examine,
 ) -> Vec<Pressure> {
     inspection.remembered_pressures(|| {
-        let mut volumes = VolumeLoad::list(inspection, context.now);
+        let mut volumes = VolumeLoad::list(inspection, context.now, quota(context, inspection));
         add_moves(&mut volumes);
         let is_suspect = |it: &VolumeLoad| examine == Examine::Always || it.pressure().is_tight();
         if inspection.topics.image.is_some() || volumes.iter().any(is_suspect) {
@@ -61,7 +64,10 @@ pub(crate) fn read_pressures(
             let read = read.and_then(Result::ok);
             let topics = read.as_ref().unwrap_or(&inspection.topics);
             add_limits(&mut volumes, inspection, topics);
-            if is_live(context) && volumes.iter().any(|it| it.is_served && is_suspect(it)) {
+            if is_live(context)
+                && volumes.iter().any(|it| it.is_served && is_suspect(it))
+                && starting_process(inspection).is_err()
+            {
                 watch(&mut volumes);
             }
             if let Some(image) = &topics.image {
@@ -72,6 +78,29 @@ pub(crate) fn read_pressures(
         all.order_by_key(Pressure::rank);
         all
     })
+}
+
+/// Returns the quota for all producers of a running broker, if it was set from this host and is still to be restored.
+fn quota(context: &Context, inspection: &Inspection) -> Option<u64> {
+    let state_dir = context
+        .settings
+        .state_dir
+        .as_ref()
+        .filter(|_| !inspection.presence.is_down())?;
+    let cluster_id = inspection.identity.cluster_id.as_deref();
+    let changes = LiveStore::new(&state_dir.value).active_changes();
+    let ours = changes
+        .iter()
+        .filter(|it| !it.plan.is_for_another(cluster_id));
+    let quotas = ours.filter_map(|it| match it.plan.act {
+        LiveAction::ProducerQuota {
+            client_id: None,
+            bytes_per_s,
+            ..
+        } => Some((it.since, bytes_per_s)),
+        _ => None,
+    });
+    quotas.max()?.1
 }
 
 fn is_live(context: &Context) -> bool {

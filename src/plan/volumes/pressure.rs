@@ -13,6 +13,8 @@ pub(crate) const NEARLY_FULL: u64 = 90;
 /// A volume that is full within this many seconds is filling.
 pub(crate) const SOON_SECONDS: u64 = 86_400;
 
+/// One burst can fill a nearly full volume, so it ranks like one that lasts at most this many seconds.
+const NEARLY_FULL_SECONDS: u64 = 900;
 /// A flood takes at least one part in this many of the volume.
 const MIN_FLOOD_DIVISOR: u64 = 10;
 
@@ -169,8 +171,12 @@ impl Pressure {
 
     /// Returns the key that sorts the worst volume first.
     pub(crate) fn rank(&self) -> (u64, Reverse<u64>) {
+        let times = self
+            .time_left()
+            .into_iter()
+            .chain(self.is_nearly_full().then_some(NEARLY_FULL_SECONDS));
         (
-            self.time_left().unwrap_or(u64::MAX),
+            times.min().unwrap_or(u64::MAX),
             Reverse(self.space.used_percent()),
         )
     }

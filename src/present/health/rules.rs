@@ -256,9 +256,14 @@ fn filling(facts: &HealthFacts<'_>, applies: fn(&Pressure) -> bool) -> Option<He
         .dirs
         .iter()
         .filter_map(|it| Some((it, it.pressure.as_ref()?)));
-    let dirs = dirs.filter(|(dir, it)| dir.state != DirState::Offline && applies(it));
+    let dirs = dirs.filter(|(dir, it)| dir.state != DirState::Offline && it.is_tight());
+    let urgent = dirs.clone().find(|it| applies(it.1))?;
     let (dir, pressure) = dirs.min_by_key(|it| it.1.rank())?;
-    let reason = filling_text(&dir.name, pressure);
+    let mut reason = filling_text(&dir.name, pressure);
+    if !applies(pressure) {
+        let second = filling_text(&urgent.0.name, urgent.1);
+        reason = format!("{reason} {}", first_sentence(&second));
+    }
 
     Some(verdict(
         Label::DiskFilling,

@@ -179,14 +179,17 @@ const MAX_PROBLEMS: usize = 10_000;
 impl Boots {
     /// Applies the next event.
     pub fn take(&mut self, timed: TimedEvent) {
-        if timed.event == BootEvent::ProcessStarted {
+        let is_start = timed.event == BootEvent::ProcessStarted;
+        if is_start || self.last().is_some_and(|it| it.is_over_before(&timed)) {
             if let Some(boot) = self.boots.last_mut() {
                 boot.close(boot.end_if_gone());
             }
             if self.boots.len() == MAX_BOOTS {
                 self.boots.remove(0);
             }
-            self.boots.push(Boot::new(Some(timed.time)));
+            self.boots.push(Boot::new(is_start.then_some(timed.time)));
+        }
+        if is_start {
             return;
         }
         if self.boots.is_empty() {
