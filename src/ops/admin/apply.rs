@@ -245,7 +245,12 @@ impl LiveApply<'_> {
                 client
                     .set_producer_quota(client_id.as_deref(), *bytes_per_s)
                     .await?;
-                "the brokers now enforce the quota".to_owned()
+                bytes_per_s
+                    .map_or(
+                        "the quota is removed",
+                        |_| "the brokers now enforce the quota",
+                    )
+                    .to_owned()
             }
             LiveAction::GroupPositions(positions) => {
                 return Ok(super::groups::set_each(client, &positions.changes).await.0);

@@ -6,7 +6,7 @@ use super::space::space_needs;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
-use crate::ops::volumes::pressure::pressure_on;
+use crate::ops::volumes::pressure::{pressure_on, pressures};
 use crate::plan::cleanup::Inflow;
 use crate::plan::preflight::{Problem, SpaceNeed, StartupEffect, StartupFacts};
 use crate::plan::volumes::Pressure;
@@ -20,7 +20,9 @@ pub(crate) fn inflow_on(
     needs: &[SpaceNeed],
     dir: &Path,
 ) -> Inflow {
-    pressure_on(context, inspection, dir).map_or_else(Inflow::default, |it| after_start(&it, needs))
+    pressure_on(context, inspection, dir).map_or_else(Inflow::default, |it| {
+        after_start(&it, needs).among(&pressures(context, inspection))
+    })
 }
 
 fn after_start(pressure: &Pressure, needs: &[SpaceNeed]) -> Inflow {

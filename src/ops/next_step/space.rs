@@ -176,7 +176,9 @@ impl Advisor<'_> {
                 shell::join(any.arguments(&self.context))
             )
         });
-        let lasts = lasts_text(&list.others.inflow, selection.gain);
+        // After a move, its destination may fill first. The next check judges both volumes.
+        let lasts = lasts_text(&list.others.inflow, selection.gain)
+            .filter(|_| !selection.marked().any(Way::is_move));
         let lasts = lasts.map(|it| format!(" ({it})")).unwrap_or_default();
         for step in [Some(step.clone()), step.without_backup()]
             .into_iter()

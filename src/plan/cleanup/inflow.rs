@@ -21,6 +21,8 @@ pub(crate) struct Inflow {
     pub(crate) startup: u64,
     pub(crate) bytes_per_second: u64,
     pub(crate) flood: Option<Flood>,
+    /// The size that a partition of the flooding topic can have on the tightest volume of the broker.
+    pub(crate) least_share: Option<u64>,
     /// The topics that fill the volume together, internal ones too, with their sizes.
     pub(crate) growers: Vec<(String, u64)>,
 }
@@ -50,6 +52,7 @@ impl Inflow {
                 .bytes_per_s
                 .saturating_sub(other.map_or(0, |it| it.bytes_per_s)),
             growers: pressure.growers(),
+            least_share: None,
             flood: pressure.flood().map(|(topic, share)| Flood {
                 topic: topic.to_owned(),
                 bytes: share.bytes,
@@ -57,6 +60,20 @@ impl Inflow {
                 is_growing: share.bytes_per_s > 0,
             }),
         }
+    }
+
+    /// Makes the size limit fit all `volumes`, because it applies to every partition of the topic.
+    pub(crate) fn among(mut self, volumes: &[Pressure]) -> Self {
+        let cause = self.topic().map(|it| Cause::Topic(it.to_owned()));
+        let shares = volumes.iter().filter_map(|volume| {
+            let it = volume
+                .shares
+                .iter()
+                .find(|it| Some(&it.cause) == cause.as_ref())?;
+            Self::of(volume).share(it.bytes, it.partitions)
+        });
+        self.least_share = shares.min();
+        self
     }
 
     /// Returns the bytes to free so that the volume has room for an hour.
@@ -111,6 +128,11 @@ impl Inflow {
         quota <= (self.total / GOAL_SECONDS).max(KIB)
     }
 
+    /// Checks whether the producers write about as fast as `quota` allows, so that the growth hides their real rate.
+    pub(crate) fn is_held_back_by(&self, quota: u64) -> bool {
+        self.is_slowed_by(quota) && self.bytes_per_second >= quota / 4
+    }
+
     /// Returns the request for the quota. Kafka has no quota for a topic, so it is the default of all clients.
     pub(crate) fn quota(&self) -> AdminRequest {
         AdminRequest::Quota {
@@ -122,14 +144,18 @@ impl Inflow {
     /// Returns the `retention.bytes` with which the flooding topic fits for good. A partition exceeds that limit by up
     /// to one segment, of `segment_bytes`.
     pub(crate) fn retention_bytes(&self, segment_bytes: u64) -> Option<u64> {
-        let reserve = (self.total / RESERVE_DIVISOR).min(self.room() / 4 * 3);
-        let share = (self.room() - reserve).checked_div(self.flood.as_ref()?.partitions)?;
+        let flood = self.flood.as_ref()?;
+        let share = self
+            .share(flood.bytes, flood.partitions)?
+            .min(self.least_share.unwrap_or(u64::MAX));
         Some(rounded(share - segment_bytes.min(share / 2)))
     }
 
-    /// Returns the bytes that nothing but the flooding topic uses.
-    fn room(&self) -> u64 {
-        (self.free).saturating_add(self.flood.as_ref().map_or(0, |it| it.bytes))
+    /// Returns the size that each of a topic's `partitions` can have here. Together they now have `bytes`.
+    fn share(&self, bytes: u64, partitions: u64) -> Option<u64> {
+        let room = self.free.saturating_add(bytes);
+        let reserve = (self.total / RESERVE_DIVISOR).min(room / 4 * 3);
+        (room - reserve).checked_div(partitions)
     }
 }
 
@@ -154,6 +180,7 @@ mod tests {
             startup: 0,
             bytes_per_second: 128 * MIB,
             growers: Vec::new(),
+            least_share: None,
             flood: Some(Flood {
                 topic: "bulk".to_owned(),
                 bytes: 800 * GIB,
@@ -184,10 +211,30 @@ mod tests {
             ..flooded()
         };
         assert!(slowed.is_slowed_by(32 * MIB) && !slowed.is_slowed_by(GIB));
+        assert!(slowed.is_held_back_by(2 * MIB) && !slowed.is_held_back_by(32 * MIB));
     }
 
     #[test]
     fn the_size_limit_leaves_a_quarter_free() {
         assert_eq!(flooded().retention_bytes(GIB), Some(59 * GIB));
+    }
+
+    #[test]
+    fn the_size_limit_fits_the_tightest_volume() {
+        use crate::plan::volumes::{ReplicaLoad, SpaceFacts};
+        let space = SpaceFacts {
+            total: 100 * GIB,
+            free: 30 * GIB,
+            free_root: 30 * GIB,
+            inodes: None,
+            free_inodes: None,
+        };
+        let mut replica = ReplicaLoad::new(Cause::Topic("bulk".to_owned()));
+        replica.bytes = 20 * GIB;
+        let other = Pressure::of(Vec::new(), space, &[replica], Some(0));
+        assert_eq!(
+            flooded().among(&[other]).retention_bytes(GIB),
+            Some(24 * GIB)
+        );
     }
 }

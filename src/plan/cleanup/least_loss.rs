@@ -656,6 +656,20 @@ mod tests {
     }
 
     #[test]
+    fn a_dump_goes_before_a_move_that_would_fill_its_destination() {
+        let mut volume = Volume::default();
+        volume.others.ways = vec![
+            file("core.1", OtherFileKind::CoreDump, 186),
+            moved("a", 20, 0),
+        ];
+        for (free, files) in [(24, 1), (500, 0)] {
+            volume.others.rooms = vec![room("/d2", free)];
+            let it = volume.candidates().propose(2, 15, &Choices::all(true));
+            assert_eq!((it.files.len(), it.choices.also.len()), (files, 1 - files));
+        }
+    }
+
+    #[test]
     fn the_operator_is_asked_about_files_before_a_record_is_proposed() {
         let mut volume = Volume {
             logs: vec![log("a", 0, 1)],

@@ -33,7 +33,23 @@ impl Candidates<'_> {
         let mut lossless = select(needed, &choices);
         // No backup or replica is given up only for the space that is not needed.
         choices.also = lossless.also();
-        let gain = select(hour.max(roomy), &choices).gain.min(hour.max(roomy));
+        let mut wanted = hour.max(roomy);
+        if more > 0 && lossless.marked().any(Way::is_move) {
+            // A move takes the growth with it, so it should leave half of the room at its destination.
+            let spare = self.others.rooms.iter().map(|it| it.bytes / 2).sum::<u64>();
+            wanted = hour.min(spare).max(roomy);
+            let is_tight = select(wanted, &choices).gain > spare;
+            let files = self.files_for(if is_tight { needed } else { u64::MAX });
+            if (is_tight || hour > wanted) && files.iter().map(Way::gain).sum::<u64>() >= needed {
+                choices.also.clear();
+                return Proposal {
+                    target: needed,
+                    choices,
+                    files,
+                };
+            }
+        }
+        let gain = select(wanted, &choices).gain.min(wanted);
         // A quota cannot stretch so little space until the flooding topic has a limit.
         let is_futile =
             more > 0 && needed > 0 && flood.is_some() && gain < roomy && inflow.is_short(gain);
