@@ -101,12 +101,9 @@ fn replicas_offers_to_restore_a_temporary_change_once_the_emergency_is_over() {
     assert_eq!(summary["next_command"], json!(words));
     let text = cluster.run(REPLICAS).out;
     assert!(text.ends_with(&format!(" krescue {command}\n")), "{text}");
-    assert!(
-        follow(&cluster, &summary)
-            .exits(0)
-            .out
-            .contains("the quota is removed")
-    );
+    follow(&cluster, &summary).exits(0);
+    let audit = cluster.run("--state-dir kept audit --json").out;
+    assert!(audit.contains("the quota is removed"), "{audit}");
     assert_eq!(cluster.script().changes.len(), 2);
     assert_eq!(replicas(&cluster, 0).get("next_text"), Some(&Value::Null));
 }
