@@ -10,7 +10,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /** An application that writes to one topic at a fixed rate, and retries through any outage. Its client id is the topic. */
 final class SteadyProducer {
-    private static final int RECORD_BYTES = 8_000;
+    private static final int RECORD_BYTES = 10_000;
 
     final AtomicLong acknowledged = new AtomicLong();
     private final DrillClient client;

@@ -17,7 +17,7 @@ use crate::support::batches::batches;
 const SIZE: u64 = 128 << 20;
 const FLOOD_RATE: u64 = 80_000;
 /// The records of the flood for each second and partition.
-pub(in crate::drills) const FLOOD_RECORDS: u64 = 5;
+pub(in crate::drills) const FLOOD_RECORDS: u64 = 4;
 /// The bytes per second of a topic that is not flooded.
 const USUAL_RATE: u64 = 100;
 const BYSTANDERS: [&str; 2] = ["orders", "audit"];
@@ -87,6 +87,7 @@ impl Scene {
 
     /// Fills the volumes to `percent` with a flood that goes on.
     pub(in crate::drills) fn flood(&mut self, percent: u64) {
+        self.fill_an_active_segment();
         self.write_history(FLOOD, FLOOD_RATE, percent);
         self.start_producer(FLOOD, FLOOD_RATE);
         self.unavoidable = Unavoidable::OldestOfFlood;
@@ -198,6 +199,19 @@ impl Scene {
             .filter(|it| it.has_failed() && it.is_running())
         {
             node.stop(nix::sys::signal::SIGKILL);
+        }
+    }
+
+    /// Gives each broker 8 MB of a bystander's old records. A real broker's unflushed bytes are far more than its last batches.
+    fn fill_an_active_segment(&mut self) {
+        let ids: Vec<_> = self.cluster.brokers().map(|it| it.id.to_string()).collect();
+        let client = self.cluster.client();
+        client.run(&format!("create video {} retention.ms=-1", ids.join(",")));
+        client.run("fill 160 10000 video");
+        for node in self.cluster.brokers() {
+            for file in segments(&node.partition_dir("video-0").unwrap()) {
+                set_modified(&file, SystemTime::now() - Duration::from_hours(48));
+            }
         }
     }
 
