@@ -110,7 +110,16 @@ fn entry_of(
     forecast: &TruncationForecast,
     plan: Option<&PartitionPlan>,
 ) -> Option<LossEntry> {
+    let end = forecast.log_end;
+    let first = Offset(end.0.saturating_sub_unsigned(forecast.records));
+    let may_be_resent = plan
+        .and_then(|it| it.high_watermark)
+        .is_some_and(|it| it <= first);
     let (state, other_copies) = match forecast.cause? {
+        // A producer that got no acknowledgement sends its records again, to the new leader.
+        TruncationCause::Diverged | TruncationCause::LeaderEndsBefore if may_be_resent => {
+            (RecordState::Valid, Copies::Unknown)
+        }
         // Any other replica that has these records truncates them too.
         TruncationCause::Diverged | TruncationCause::LeaderEndsBefore => {
             (RecordState::Valid, Copies::None)
@@ -118,8 +127,6 @@ fn entry_of(
         TruncationCause::LeaderStartsBehind => (RecordState::Expired, Copies::None),
         TruncationCause::HighWatermark => (RecordState::Valid, Copies::Unknown),
     };
-    let end = forecast.log_end;
-    let first = Offset(end.0.saturating_sub_unsigned(forecast.records));
     let name = partition.to_string();
     let range = (Some(first), Some(end));
     let entry = LossEntry::new(&name, range, Cause::StartupTruncation, state);

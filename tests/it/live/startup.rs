@@ -43,7 +43,11 @@ fn preflight_names_what_a_follower_truncates_and_the_groups_of_other_brokers() {
 
 #[test]
 fn preflight_names_the_export_of_acknowledged_records_that_the_leader_lacks() {
-    for (high_watermark, code) in [(3963, Value::Null), (3964, json!("last_copy"))] {
+    // Producers may have sent the unacknowledged records to the leader again.
+    for (high_watermark, code, copies) in [
+        (3963, Value::Null, "unknown"),
+        (3964, json!("last_copy"), "none"),
+    ] {
         let cluster = Scripted::start();
         super::leaders::assign(&cluster, &[2, 3]);
         cluster.script().epoch_end = Some(3963);
@@ -53,6 +57,10 @@ fn preflight_names_the_export_of_acknowledged_records_that_the_leader_lacks() {
             .write("d1/replication-offset-checkpoint", checkpoint);
         let summary = cluster.run("preflight --json").summary();
         assert_eq!(summary["next_code"], code, "{summary}");
+        assert_eq!(
+            truncations(&cluster, "preflight").0[0]["other_copies"],
+            copies
+        );
         let has_export = summary["next_text"]
             .to_string()
             .contains("export t-0 --from-offset 3963");
