@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::sync::OnceLock;
-use std::time::{Duration, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::process::{Pid, PidfdFlags, pidfd_open};
@@ -221,9 +221,11 @@ pub fn start_job(state_dir: &Path, spec: &JobSpec) -> Result<JobHandle, EngineEr
         return Err(EngineError::ReadOnly { why });
     }
     let (id, dir) = JobDir::create(state_dir, spec)?;
-    let child = spawn(state_dir, &id, &dir)?;
+    let mut child = spawn(state_dir, &id, &dir)?;
     // The job is already running, so this must not report a failed start. The job also writes its pid itself.
     let _ = dir.write_pid(child.id());
+    let dir = dir.started();
+    wait_until_detached(&mut child);
     tracing::info!(target: "engine", "Started job {id}");
     Ok(JobHandle {
         id,
@@ -231,6 +233,18 @@ pub fn start_job(state_dir: &Path, spec: &JobSpec) -> Result<JobHandle, EngineEr
         events_read: 0,
         child: Some(child),
     })
+}
+
+/// Waits a few seconds at most for the job to have its own session. Until then, it would end with the terminal.
+fn wait_until_detached(child: &mut Child) {
+    let pid = nix::unistd::Pid::from_raw(child.id().cast_signed());
+    let deadline = Instant::now() + Duration::from_secs(5);
+    while nix::unistd::getsid(Some(pid)).is_ok_and(|it| it != pid)
+        && matches!(child.try_wait(), Ok(None))
+        && Instant::now() < deadline
+    {
+        std::thread::sleep(Duration::from_millis(1));
+    }
 }
 
 fn spawn(state_dir: &Path, id: &JobId, dir: &JobDir) -> Result<Child, EngineError> {
@@ -330,7 +344,7 @@ fn summary(state_dir: &Path, id: JobId) -> Result<(SystemTime, JobSummary), Engi
 
 fn state_of(dir: &JobDir) -> JobState {
     // Check the process before the outcome: a job writes its outcome while it is still running.
-    let running = dir.running().is_some();
+    let running = dir.is_starting() || dir.running().is_some();
     match dir.outcome() {
         Some(outcome) => JobState::Ended(outcome),
         None if running => JobState::Running,
@@ -374,6 +388,7 @@ mod tests {
     fn killed_running_and_ended_jobs_are_distinguished() {
         let state = tempfile::tempdir().unwrap();
         let (id, dir) = JobDir::create(state.path(), &spec("7f3a91c2")).unwrap();
+        assert_eq!(list_jobs(state.path()).unwrap()[0].state, JobState::Running);
         let mut child = Command::new("sleep").arg("60").spawn().unwrap();
         dir.write_pid(child.id()).unwrap();
         let state_now = || {

@@ -12,8 +12,10 @@
 //! | `outcome` | the job, last, by a rename | the job's result |
 //! | `stderr` | the job | panic output |
 
+use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::job_spec::{JobId, JobSpec};
 use super::process::ProcessId;
@@ -26,6 +28,8 @@ use crate::terms::Timestamp;
 #[derive(Debug, Clone)]
 pub(in crate::engine) struct JobDir {
     dir: PathBuf,
+    /// The creator's lock on the folder. Until there is a `pid` file, it shows that the job is starting.
+    _lock: Option<Arc<File>>,
 }
 
 impl JobDir {
@@ -45,7 +49,11 @@ impl JobDir {
                     return Err(DiskError::new(DiskAction::Create, &dir, error).into());
                 }
                 Ok(()) => {
-                    let this = Self { dir };
+                    let lock = File::open(&dir).ok().filter(|it| it.try_lock().is_ok());
+                    let this = Self {
+                        dir,
+                        _lock: lock.map(Arc::new),
+                    };
                     let path = this.file("spec.json");
                     let text = serde_json::to_vec(spec)
                         .map_err(|error| EngineError::damaged(&path, &error))?;
@@ -67,7 +75,7 @@ impl JobDir {
                 jobs,
             });
         }
-        Ok(Self { dir })
+        Ok(Self { dir, _lock: None })
     }
 
     /// Returns the state dir that contains the folder.
@@ -94,6 +102,20 @@ impl JobDir {
         write_synced(&temp, text.unwrap_or_default().as_bytes())?;
         let whole = self.file("pid");
         files::rename(&temp, &whole).map_err(DiskError::of(DiskAction::Rename, &temp))
+    }
+
+    /// Checks whether the folder's creator is still about to record the job's process.
+    pub(in crate::engine) fn is_starting(&self) -> bool {
+        let is_locked = |it: File| matches!(it.try_lock_shared(), Err(TryLockError::WouldBlock));
+        !self.file("pid").exists() && File::open(&self.dir).is_ok_and(is_locked)
+    }
+
+    /// Releases the creator's lock.
+    pub(in crate::engine) fn started(self) -> Self {
+        Self {
+            dir: self.dir,
+            _lock: None,
+        }
     }
 
     /// Returns the job's process, if it is still running.
