@@ -39,6 +39,7 @@ mod manual;
 mod metadata;
 mod metadata_repair;
 mod mirror;
+mod no_fault;
 mod odd_names;
 mod older;
 mod ownership;

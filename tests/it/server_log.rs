@@ -318,3 +318,21 @@ fn fatal_errors_minutes_apart_belong_to_two_processes() {
     reader.finish(|event| boots.take(event));
     assert_eq!(boots.all().len(), 2);
 }
+
+#[test]
+fn a_new_replica_is_an_empty_copy_only_after_a_log_dir_has_failed() {
+    let created = b"[2026-12-30 11:31:42,080] ERROR [Broker id=2] Expected partition reassigned-0 with topic id \
+        ed4QN0SnQkWp1JAun2k7lg to exist, but it was missing. Creating... (state.change.logger)\n";
+    for (name, added) in [
+        ("4.4.0-stray-topic-id.log", 0),
+        ("3.9.1-offline-recovery-point.log", 1),
+    ] {
+        let log = logs()[name].as_slice();
+        let after = boot(&[log, created.as_slice()].concat());
+        assert_eq!(
+            after.troubles.len(),
+            boot(log).troubles.len() + added,
+            "{name}"
+        );
+    }
+}

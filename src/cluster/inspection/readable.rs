@@ -146,6 +146,15 @@ impl ReadableRecords {
         let mut log = Fragments::read(&files.segments, &mut read)?;
         let is_after_base =
             |it: &Fragment| it.next_offset > base.offset && it.epoch.0 >= base.epoch;
+        // A snapshot does not name the deleted topics, but their stray dirs can still be on disk.
+        let older = log.all.iter().filter(|it| it.next_offset <= base.offset);
+        for value in older.flat_map(|it| &it.contents.values) {
+            if let Ok(MetadataRecord::RemoveTopic { topic_id }) = MetadataRecord::decode(value)
+                && replay.records.image.topic_name(topic_id).is_none()
+            {
+                replay.records.deleted_topics.insert(topic_id);
+            }
+        }
         let mut truncated = Fragments::read(deleted, &mut read)?.all;
         truncated.retain(is_after_base);
         log.all.retain(is_after_base);

@@ -20,11 +20,15 @@ mod metadata_log;
 mod older_event;
 mod problem;
 mod reader;
+mod registration;
 mod rotated;
+mod signature;
 mod source;
+mod symptoms;
 mod tail;
 mod wait;
 
+pub(crate) use boot::strays::StrayFilter;
 pub use boot::{Boot, BootDir, BootEnd, BootLog, BootPhase, Boots, DoneLog};
 pub use cause::cause;
 pub(crate) use cause_kind::{CauseKind, paths_in};
@@ -39,7 +43,9 @@ pub(crate) use last_run::{LastRun, RunEnd};
 pub use line::{Level, LineTime, LogLine};
 pub use problem::BootProblem;
 pub use reader::{LogReader, TimedEvent};
+pub(crate) use signature::Signature;
 pub use source::LogSource;
+pub(crate) use symptoms::{ConnectFailure, FailedFetches, LoggedError, RefusedWrites, Symptoms};
 pub use tail::Tail;
 
 #[doc(hidden)]

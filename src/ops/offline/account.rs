@@ -229,16 +229,8 @@ impl Books<'_> {
         } else {
             (GroupCommits::skipped(), false)
         };
-        let truncated = account.of_cause(Cause::StartupTruncation).filter_map(|it| {
-            let name = DirName::parse(&it.partition);
-            let compared = self
-                .inspection
-                .cluster()?
-                .comparisons
-                .get(name.partition()?)?;
-            Some((it.partition.clone(), compared.leader_log.log_end))
-        });
-        let leader_ends: HashMap<String, Offset> = truncated.collect();
+        let leader_ends =
+            cluster_losses::leader_ends(self.context, self.inspection, account, &commits);
         let ends = offsets_of(plan, |log| log.log_end_offset);
         let end_of = |name: &str| leader_ends.get(name).or(ends.get(name)).copied();
         account.name_groups(&commits, is_complete, end_of);
@@ -340,16 +332,30 @@ pub(crate) enum CommitSource {
 }
 
 /// Returns what the consumer groups have committed in `partitions`, according to the cluster and to this host's disk.
-pub(crate) fn known_commits(
+/// It reads from the disk as far as `reach` says.
+pub(crate) fn commits_within(
     context: &Context,
     inspection: &Inspection,
     partitions: &[TopicPartition],
+    reach: CommitReach,
 ) -> (GroupCommits, CommitSource) {
-    commits_within(context, inspection, partitions, CommitReach::All)
+    let (mut commits, source) = consumer_commits(context, inspection, partitions, reach);
+    let Some(text) = unknown_share_groups(inspection).filter(|_| source != CommitSource::Cluster)
+    else {
+        return (commits, source);
+    };
+    commits.unread.push(text);
+    (commits, CommitSource::Partial)
 }
 
-/// Works like [`known_commits`], and reads from the disk as far as `reach` says.
-pub(crate) fn commits_within(
+/// Returns a phrase about share groups, if the cluster has had any.
+pub(crate) fn unknown_share_groups(inspection: &Inspection) -> Option<String> {
+    let topic = inspection.topics.image.as_ref()?.topic(SHARE_STATE_TOPIC);
+    topic.map(|_| "the positions of share groups are unknown".to_owned())
+}
+
+/// Works like [`commits_within`], but the disk's commits can be complete without the share groups.
+pub(crate) fn consumer_commits(
     context: &Context,
     inspection: &Inspection,
     partitions: &[TopicPartition],
@@ -371,10 +377,6 @@ pub(crate) fn commits_within(
     let is_alone =
         image.is_some_and(|it| it.brokers().all(|(id, _)| Some(id) == inspection.node_id()));
     let has_no_groups = image.is_some_and(|it| it.topic(GROUPS_TOPIC).is_none());
-    if image.is_some_and(|it| it.topic(SHARE_STATE_TOPIC).is_some()) {
-        let text = "the positions of share groups are unknown";
-        commits.unread.push(text.to_owned());
-    }
     if is_alone && (has_no_groups || commits.gaps().is_none()) {
         (commits, CommitSource::OnlyBroker)
     } else {

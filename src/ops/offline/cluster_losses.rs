@@ -6,12 +6,15 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
+use crate::client::OffsetSpec;
 use crate::engine::{ReplicaOnDisk, read_follower_logs};
+use crate::format::file_name::DirName;
 use crate::ops::Context;
 use crate::ops::admin::groups_below::group_commits;
 use crate::ops::broker::Inspection;
 use crate::ops::cluster::forecast::is_stray;
 use crate::plan::cleanup::GroupCommits;
+use crate::plan::loss::LossAccount;
 use crate::plan::loss::{Cause, Copies, Count, LossEntry, RecordState, is_dense};
 use crate::plan::{FollowerLog, PartitionPlan, RecoveryPlan, TruncationCause, TruncationForecast};
 use crate::terms::{Offset, TopicPartition};
@@ -87,6 +90,56 @@ pub(crate) fn commits(
     } else {
         ask()
     }
+}
+
+/// Returns the leader's log end offset of each partition that `account` truncates to its leader.
+///
+/// Clients have gone on since the inspection, so a leader is asked again if one of `commits` is after its end.
+pub(super) fn leader_ends(
+    context: &Context,
+    inspection: &Inspection,
+    account: &LossAccount,
+    commits: &GroupCommits,
+) -> HashMap<String, Offset> {
+    let mut ends = HashMap::new();
+    let Some(cluster) = inspection.cluster() else {
+        return ends;
+    };
+    let truncated = account.of_cause(Cause::StartupTruncation).filter_map(|it| {
+        cluster
+            .comparisons
+            .get_key_value(DirName::parse(&it.partition).partition()?)
+    });
+    let mut outdated: HashMap<i32, Vec<TopicPartition>> = HashMap::new();
+    for (partition, compared) in truncated {
+        let end = compared.leader_log.log_end;
+        ends.insert(partition.to_string(), end);
+        let mut committed = commits.committed.get(partition).into_iter().flatten();
+        if committed.any(|(_, at)| *at > end)
+            && let Some(known) = cluster.leaders.get(partition)
+        {
+            outdated
+                .entry(known.leader)
+                .or_default()
+                .push(partition.clone());
+        }
+    }
+    for (leader, partitions) in outdated {
+        let answers = cluster.ask_again(context, |client| async move {
+            timeout(
+                TIMEOUT,
+                client.offsets(leader, OffsetSpec::LogEnd, &partitions),
+            )
+            .await
+            .ok()?
+            .ok()
+        });
+        let answers = answers.flatten().into_iter().flatten();
+        ends.extend(
+            answers.filter_map(|(partition, end)| Some((partition.to_string(), end.ok()??))),
+        );
+    }
+    ends
 }
 
 /// Returns the log with which a replica begins to fetch, or `None` if its files do not show its leader epochs.

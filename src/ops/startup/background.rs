@@ -140,6 +140,7 @@ impl BackgroundWatch<'_> {
         };
         let mut watch = start_watch(setup).ok()?;
         watch.follow_process_log(ports);
+        watch.strays = super::strays::filter(self.inspection);
         Some(watch)
     }
 

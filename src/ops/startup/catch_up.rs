@@ -18,7 +18,7 @@ const METADATA: &str = "__cluster_metadata-0";
 /// Follows the metadata log of a broker.
 #[derive(Debug)]
 pub(crate) struct CatchUpWatch {
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     broker: i32,
     /// The names and sizes of the log's files at the last read.
     seen: Vec<(String, u64)>,

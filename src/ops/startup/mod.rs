@@ -15,4 +15,5 @@ pub(crate) mod lifecycle;
 mod logs;
 pub(crate) mod probe;
 mod setup;
+mod strays;
 mod unit_failures;

@@ -78,6 +78,7 @@ pub(crate) fn probe_startup(
     }) else {
         return StartupProbe::Unknown;
     };
+    watch.strays = super::strays::filter(inspection);
     let begin = Instant::now();
     let mut last: Option<BootReport> = None;
     let mut interval = PollInterval::default();

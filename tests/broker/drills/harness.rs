@@ -179,13 +179,13 @@ fn play(scene: &mut Scene, operator: Operator) -> (Report, usize) {
 }
 
 /// Returns the path `label` in one of the drills' folders.
-fn folder(kind: &str, label: &str) -> PathBuf {
+pub(super) fn folder(kind: &str, label: &str) -> PathBuf {
     let parent = target().join("kafka/drills").join(kind);
     fs::create_dir_all(&parent).unwrap();
     parent.join(label)
 }
 
-fn run_in_namespaces(test: &str, seed: u64, label: &str) {
+pub(super) fn run_in_namespaces(test: &str, seed: u64, label: &str) {
     // Brokers that wait for the CPU miss their heartbeats, which would be a further fault.
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);

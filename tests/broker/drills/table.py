@@ -25,7 +25,9 @@ def main(folder: str) -> None:
     drills: dict[str, list[Result]] = defaultdict(list)
     for path in sorted(Path(folder).iterdir()):
         result = json.loads(path.read_text())
-        if not result["drill"].startswith("judging"):
+        if result["drill"] == "no_fault":
+            print(f"Without a fault, {result['run']} raised false alarms at {result['false_alarms']} of {result['moments']} moments.\n")
+        elif not result["drill"].startswith("judging"):
             drills[result["drill"]].append(result)
     print("| Drill | Runs | Seeded faults | Lost on 4.4.0, Kafka started | Lost on 4.4.0, krescue followed | Failed checks |")
     print("|---|---|---|---|---|---|")

@@ -1,5 +1,6 @@
 //! Fixtures and helpers that the integration tests share.
 
+pub(crate) mod alarms;
 pub(crate) mod apply;
 pub(crate) mod config_text;
 pub(crate) mod damage;

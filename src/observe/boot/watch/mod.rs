@@ -7,6 +7,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::observe::metrics::MetricsPoll;
+use crate::observe::server_log::StrayFilter;
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, BootProblem, Boots, LineTime};
 use crate::observe::supervisor::{KernelKill, cpu_quota_of, kernel_kill_of, supervision_of};
 use crate::terms::{Order, Timestamp};
@@ -78,6 +79,7 @@ pub struct BootWatch {
     search: Option<LogSearch>,
     /// Whether only its open port shows that the broker is up.
     is_up_unlogged: bool,
+    pub(crate) strays: Option<StrayFilter>,
 }
 
 /// The state of the thread counters.
@@ -137,6 +139,7 @@ impl BootWatch {
             reported: Reported::default(),
             search: None,
             is_up_unlogged: false,
+            strays: None,
         }
     }
 
@@ -244,6 +247,9 @@ impl BootWatch {
             || (is_running.is_none() && self.growth != LogGrowth::Possible);
         if gone {
             self.events.finish(&mut self.boots);
+        }
+        if let Some(strays) = &mut self.strays {
+            strays.apply(&mut self.boots);
         }
         let after = self.read_threads(is_running);
         let reads = self.threads.seen.reads();

@@ -1,6 +1,7 @@
 //! Folds server log events into startups, each with its progress and outcome.
 
 mod ending;
+pub(super) mod strays;
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::terms::Offset;
 
 use super::entities::LoadedLog;
-use super::event::{BootEvent, LOADING_FAULT};
+use super::event::{BootEvent, LOADING_FAULT, RAFT_CLIENT};
 use super::failure::Failure;
 use super::line::LineTime;
 use super::problem::BootProblem;
@@ -344,6 +345,10 @@ impl Boot {
             BootEvent::Error(text) if text.starts_with(LOADING_FAULT) => {
                 self.loading_fault(time, text);
             }
+            BootEvent::Error(text) if text.starts_with(RAFT_CLIENT) => self.retried(time, text),
+            // Kafka logs the same for each replica that a reassignment adds.
+            BootEvent::RecreatedEmpty { .. }
+                if !self.dirs.iter().any(|it| it.offline || it.failed > 0) => {}
             event @ (BootEvent::Cut { .. }
             | BootEvent::InvalidMessages { .. }
             | BootEvent::EmptyTried { .. }

@@ -8,6 +8,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{Host, Replica, TIMEOUT};
 use crate::client::EpochRequest;
+use crate::client::OffsetSpec;
 use crate::format::file_name::DirName;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::RecoveryPlan;
@@ -65,10 +66,16 @@ pub(super) fn problem(
                 .await
                 .ok()?
                 .unwrap_or_default();
+            // A leader that has deleted all records of an epoch answers with its log start offset. That only grows, so
+            // it is asked second.
+            let partitions: Vec<_> = answers.keys().cloned().collect();
+            let starts = client.offsets(leader, OffsetSpec::LogStart, &partitions);
+            let starts = timeout_at(deadline, starts).await.ok()?.unwrap_or_default();
             let short = asked.iter().find_map(|it| {
+                let start = (*starts.get(&it.partition)?.as_ref().ok()?)?;
                 let answer = answers.get(&it.partition)?.as_ref().ok()?;
                 let (ours, theirs) = (*ends.get(&it.partition)?, answer.end?);
-                (answer.epoch == Some(it.epoch) && ours < theirs)
+                (answer.epoch == Some(it.epoch) && ours.max(start) < theirs)
                     .then(|| (it.partition.clone(), ours, theirs))
             });
             if short.is_some() {

@@ -11,6 +11,7 @@ use super::broker::Broker;
 use super::catch_up::CatchUpWatch;
 use super::first_pass::FirstPassWatch;
 use super::last_stop::FailureWatch;
+use super::probe::{StartupProbe, starting_process};
 use super::setup::{CannotWatch, NoLog, WatchSetup, dirs_to_load, metrics_agents, start_watch};
 use crate::observe::server_log::{Boot, BootEnd, BootPhase, LogSource};
 use crate::observe::{BootReport, BootWatch, CatchUp, MetricsAgent, Origin, PollInterval, SETTLE};
@@ -132,6 +133,7 @@ pub(crate) fn follow_startup(
         },
     });
     let mut watch = watch.map_err(cannot_watch)?;
+    watch.strays = inspection.and_then(super::strays::filter);
     if request.log.is_none() {
         watch.follow_process_log(ports);
     }
@@ -147,6 +149,11 @@ pub(crate) fn follow_startup(
             .map(|inspection| inspection.candidate.clone())
             .or(candidate),
         saw_locks_released: false,
+        was_up: request.log.is_some()
+            && origin == Origin::Own
+            && process.is_some()
+            && inspection
+                .is_some_and(|it| matches!(starting_process(it), Err(StartupProbe::NotStarting))),
         verdict,
         until_in_sync: request.until_in_sync,
         watch,
@@ -256,6 +263,8 @@ struct Follower<'a, 'l> {
     candidate: Option<Candidate>,
     /// Whether the released locks of the log dirs showed that the broker is gone.
     saw_locks_released: bool,
+    /// Whether the named log file is that of a broker that had started before the watch.
+    was_up: bool,
     until_in_sync: bool,
     watch: BootWatch,
     verdict: VerdictWatch,
@@ -279,6 +288,9 @@ impl Follower<'_, '_> {
                 PROGRESS_INTERVAL
             };
             let report = self.poll(interval)?;
+            if self.is_log_of_running_broker() {
+                return self.finish_running(report);
+            }
             self.verdict.poll(
                 self.context,
                 report.as_ref(),

@@ -1,0 +1,59 @@
+//! Decides which stray dirs of a startup lose nothing.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::catch_up::CatchUpWatch;
+use crate::disk::{RealStorage, Storage as _};
+use crate::engine::{read_valid_records, topic_id};
+use crate::format::file_name::{DirName, FileKind, segment_file_name};
+use crate::observe::server_log::StrayFilter;
+use crate::ops::broker::Inspection;
+use crate::plan::metadata::Assignment;
+use crate::terms::Offset;
+
+/// Returns a filter that reads the metadata log only when Kafka has logged a stray.
+pub(super) fn filter(inspection: &Inspection) -> Option<StrayFilter> {
+    let (broker, metadata) = (inspection.node_id()?, CatchUpWatch::find(inspection)?.dir);
+    let log_dirs = inspection.log_dirs.clone();
+    Some(StrayFilter::new(Box::new(
+        move |mut strays: Vec<String>| {
+            let known = match read_valid_records(&RealStorage, &metadata) {
+                Ok(records) if records.is_whole() => {
+                    Assignment::of(&records.image, records.deleted_topics)
+                }
+                _ => return BTreeSet::new(),
+            };
+            strays.retain(|it| is_harmless(it, &log_dirs, &known, broker) == Some(true));
+            strays.into_iter().collect()
+        },
+    )))
+}
+
+/// Checks whether the topic was deleted, the partition was reassigned, or a kill interrupted the dir's creation.
+fn is_harmless(
+    logged: &str,
+    log_dirs: &[PathBuf],
+    known: &Assignment,
+    broker: i32,
+) -> Option<bool> {
+    // A broker in a container logs other paths. The name is unique.
+    let name = logged.rsplit('/').next()?;
+    let DirName::Stray(partition) = DirName::parse(name) else {
+        return None;
+    };
+    let mut dirs = log_dirs.iter().map(|it| it.join(name));
+    let dir = dirs.find(|it| RealStorage.stat(it).is_ok())?;
+    let Some(id) = topic_id(&RealStorage, &dir) else {
+        let first = segment_file_name(Offset::ZERO, FileKind::Log);
+        let files = RealStorage.list(&dir).ok()?;
+        let mut segments = files.iter().filter(|it| {
+            Path::new(&it.name)
+                .extension()
+                .is_some_and(|it| it == "log")
+        });
+        return Some(segments.all(|it| it.name == first && it.stat.len == 0));
+    };
+    let replicas = known.replicas.get(&(id, partition.partition));
+    Some(known.deleted.contains(&id) || replicas.is_some_and(|it| !it.contains(&broker)))
+}

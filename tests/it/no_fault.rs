@@ -1,0 +1,89 @@
+//! States from the drill without a fault. No checking command may claim damage or loss in them.
+
+use std::fs;
+use std::net::TcpListener;
+use std::path::{Path, PathBuf};
+
+use crate::support::alarms::Moment;
+use crate::support::ports::stop_listening;
+
+/// Unpacks the states of `version` into `home`, and returns the node of each.
+fn nodes(home: &Path, version: &str) -> Vec<PathBuf> {
+    let archive = format!(
+        "{}/tests/golden/no-fault/{version}.tar.zst",
+        env!("CARGO_MANIFEST_DIR")
+    );
+    krescue::disk::unpack(&fs::read(archive).unwrap(), home).unwrap();
+    let states = fs::read_dir(home).unwrap().map(|it| it.unwrap().path());
+    let nodes = states.flat_map(|it| [it.join("node1"), it.join("node2")]);
+    let nodes: Vec<_> = nodes.filter(|it| it.exists()).collect();
+    for node in &nodes {
+        let file = node.join("config/server.properties");
+        let mut config = fs::read_to_string(&file).unwrap();
+        for port in [9091, 9092, 9100] {
+            let free = stop_listening(TcpListener::bind("127.0.0.1:0").unwrap());
+            config = config.replace(&format!("127.0.0.1:{port}"), &free.to_string());
+        }
+        fs::write(file, config.replace("NODE", node.to_str().unwrap())).unwrap();
+    }
+    nodes
+}
+
+fn assert_quiet(version: &str) {
+    let home = tempfile::tempdir().unwrap();
+    let nodes = nodes(home.path(), version);
+    assert!(nodes.len() >= 3, "{nodes:?}");
+    let mut alarms = Vec::new();
+    for node in &nodes {
+        let now = fs::read_to_string(node.with_file_name("now")).unwrap();
+        let moment = Moment {
+            node,
+            version,
+            is_running: false,
+            down_at: Some(&now),
+        };
+        let found = moment.false_alarms(
+            env!("CARGO_BIN_EXE_krescue").as_ref(),
+            &node.with_extension("answers"),
+        );
+        alarms.extend(found.iter().map(|it| format!("{}: {it}", node.display())));
+    }
+    assert!(alarms.is_empty(), "{alarms:#?}");
+}
+
+#[test]
+fn undamaged_nodes_of_4_4_0_raise_no_alarm() {
+    assert_quiet("4.4.0");
+}
+
+#[test]
+fn undamaged_nodes_of_3_9_1_raise_no_alarm() {
+    assert_quiet("3.9.1");
+}
+
+#[test]
+fn a_flipped_bit_in_the_same_state_raises_one() {
+    let (home, version) = (tempfile::tempdir().unwrap(), "4.4.0");
+    nodes(home.path(), version);
+    let node = &home.path().join("stopped/node2");
+    let copies = ["a", "b"].map(|it| node.join(format!("disks/{it}/data/table-0/{:020}.log", 0)));
+    let segment = copies.iter().find(|it| it.exists()).unwrap();
+    let mut bytes = fs::read(segment).unwrap();
+    bytes[30] ^= 1;
+    fs::write(segment, bytes).unwrap();
+    let now = fs::read_to_string(node.with_file_name("now")).unwrap();
+    let moment = Moment {
+        node,
+        version,
+        is_running: false,
+        down_at: Some(&now),
+    };
+    let alarms = moment.false_alarms(
+        env!("CARGO_BIN_EXE_krescue").as_ref(),
+        &home.path().join("answers"),
+    );
+    assert!(
+        alarms.iter().any(|it| it.starts_with("verify: loss")),
+        "{alarms:?}"
+    );
+}
