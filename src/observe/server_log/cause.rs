@@ -1,6 +1,7 @@
 //! Finds the exception that follows an event. It is on its own line, without a time or level.
 
 use super::event::capped;
+use super::signature::needs_frame;
 
 /// The longest prefix from the journal, a container runtime or a log collector, in bytes.
 const PREFIX_CAP: usize = 512;
@@ -24,6 +25,21 @@ pub fn cause(line: &str) -> Option<&str> {
 /// Returns the exception of a `Caused by:` line.
 pub(super) fn nested_cause(line: &str) -> Option<&str> {
     exception(java_line(line)?.strip_prefix(CAUSED_BY)?)
+}
+
+/// Returns a stack frame that a signature needs, as `at Class.method`.
+pub(super) fn needed_frame(line: &str) -> Option<String> {
+    let frame = java_line(Some(line).filter(|it| needs_frame(it))?)?.strip_prefix("at ")?;
+    let mut names = capped(frame).split('(').next()?.rsplit('.');
+    let (method, class) = (names.next()?, names.next()?);
+    Some(format!("at {class}.{method}"))
+}
+
+/// Returns what a later line of a stack trace adds to its first exception.
+pub(super) fn detail(line: &str) -> Option<String> {
+    nested_cause(line)
+        .map(str::to_owned)
+        .or_else(|| needed_frame(line))
 }
 
 /// Returns a line with which the JVM itself reports the end of the process, outside Kafka's logging.

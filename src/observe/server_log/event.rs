@@ -15,6 +15,11 @@ const TEXT_CAP: usize = 2048;
 /// Starts the errors that a broker-only node logs, without exiting, for metadata that it cannot load.
 pub(crate) const LOADING_FAULT: &str = "Encountered metadata loading fault: ";
 
+/// Starts the fatal error of a broker whose registration has timed out.
+pub(super) const NOT_REGISTERED: &str = "Shutting down because we were unable to register";
+/// Starts the messages about a node's connections to the controllers.
+pub(super) const RAFT_CLIENT: &str = "[RaftManager ";
+
 /// A startup event in the server log. Paths are as the broker sees them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -218,8 +223,12 @@ impl BootEvent {
             if is_fatal(line) {
                 return Some(Self::Fatal(capped(message).to_owned()));
             }
-            let is_relevant = line.level >= Level::Error && !is_noise(line.logger);
-            is_relevant.then(|| Self::Error(capped(message).to_owned()))
+            let is_relevant = line.level >= Level::Error && !is_noise(line);
+            // The dump of a controller's response differs at each retry.
+            is_relevant
+                .then(|| message.split(": InboundResponse(").next())
+                .flatten()
+                .map(|text| Self::Error(capped(text).to_owned()))
         })
     }
 
@@ -253,9 +262,19 @@ pub(super) fn capped(text: &str) -> &str {
     }
 }
 
-/// Returns whether a logger's errors never end a startup. A controller logs these on a slow machine.
-fn is_noise(logger: &str) -> bool {
-    let name = logger.rsplit('.').next().unwrap_or(logger);
+/// Returns whether an error never ends a startup.
+fn is_noise(line: &LogLine<'_>) -> bool {
+    // log4j logs the first and goes on. The others come from the shutdown of a broker that has not fully started.
+    const PARTS: [&str; 3] = [
+        "Could not determine local host name",
+        "Attempted to remove publisher",
+        "Acceptor.serverChannel()",
+    ];
+    if PARTS.iter().any(|part| line.message.contains(part)) {
+        return true;
+    }
+    // A controller logs errors of these on a slow machine.
+    let name = line.logger.rsplit('.').next().unwrap_or(line.logger);
     matches!(
         name,
         "ControllerApis"
@@ -468,6 +487,6 @@ fn lifecycle(text: &str) -> Option<BootEvent> {
     if text.starts_with("The broker has been unfenced.") {
         return Some(BootEvent::Unfenced);
     }
-    text.starts_with("Shutting down because we were unable to register")
+    text.starts_with(NOT_REGISTERED)
         .then(|| BootEvent::Fatal(text.to_owned()))
 }

@@ -1,6 +1,6 @@
 //! Finds the error in text without timestamps: a bare stack trace, or the output of a container or a start script.
 
-use super::cause::{cause, java_line, jvm_failure, nested_cause};
+use super::cause::{cause, java_line, jvm_failure, needed_frame, nested_cause};
 use super::event::{BootEvent, capped};
 
 /// Parts of the lines with which a shell, an image's entry point or the `java` launcher gives up.
@@ -57,7 +57,10 @@ impl Excerpt {
             (Some(failure), _) => self.add(BootEvent::Fatal(failure.to_owned())),
             (None, Some((exception, true))) => self.add(BootEvent::Cause(exception.to_owned())),
             (None, Some((exception, false))) => self.add(BootEvent::Error(exception.to_owned())),
-            (None, None) => self.script_output(text),
+            (None, None) => match needed_frame(text).filter(|_| !self.events.is_empty()) {
+                Some(frame) => self.add(BootEvent::Cause(frame)),
+                None => self.script_output(text),
+            },
         }
     }
 

@@ -2,7 +2,9 @@
 
 use serde_json::Value;
 
+use super::cause::detail;
 use super::event::capped;
+use super::failure::add_detail;
 use super::journal::{self, STARTED_ID, STARTING_ID, field, time};
 use super::last_run::{LastRun, RunEnd};
 use crate::terms::Timestamp;
@@ -11,6 +13,9 @@ use crate::terms::Timestamp;
 const EXIT_ID: &str = "98e322203f7a4ed290d09fe03c09fe15";
 /// The statuses of success, and of a JVM after SIGINT and SIGTERM.
 const CLEAN_STATUSES: [&str; 3] = ["0", "130", "143"];
+
+/// The number of SIGABRT, with which the JVM ends after a `-javaagent` has failed.
+const ABORTED: &str = "6";
 
 /// The last start of a unit, whose process exited with an error.
 #[derive(Debug)]
@@ -23,23 +28,29 @@ pub(crate) struct FailedStart {
 impl FailedStart {
     /// Returns `None` if the last start did not fail, is too many lines back, or the journal cannot be read.
     pub(crate) fn of(unit: &str) -> Option<Self> {
-        let entries = journal::entries(&[&format!("--unit={unit}")]);
+        Self::in_entries(&journal::entries(&[&format!("--unit={unit}")]))
+    }
+
+    fn in_entries(entries: &[Value]) -> Option<Self> {
         let start = entries
             .iter()
             .rposition(|it| [STARTING_ID, STARTED_ID].contains(&field(it, "MESSAGE_ID")))?;
         let (start, since) = entries.get(start..)?.split_first()?;
         let exit = since.iter().find(|it| {
             field(it, "MESSAGE_ID") == EXIT_ID
-                && field(it, "EXIT_CODE") == "exited"
+                && (field(it, "EXIT_CODE") == "exited" || field(it, "EXIT_STATUS") == ABORTED)
                 && matches!(field(it, "COMMAND"), "ExecStart" | "ExecStartPre")
                 && !CLEAN_STATUSES.contains(&field(it, "EXIT_STATUS"))
         })?;
-        let mut cause = format!(
-            "the process exited with status {}",
-            field(exit, "EXIT_STATUS")
-        );
+        let mut cause = match field(exit, "EXIT_CODE") {
+            "exited" => format!(
+                "the process exited with status {}",
+                field(exit, "EXIT_STATUS")
+            ),
+            _ => "the process aborted".to_owned(),
+        };
         if let Some(line) = error_line(since) {
-            cause = format!("{} ({cause})", capped(line));
+            cause = format!("{line} ({cause})");
         }
         let at = time(exit)?;
         Some(Self {
@@ -56,16 +67,54 @@ impl FailedStart {
     }
 }
 
-/// Returns the first line of the process that names an error, or else its last line.
-fn error_line(entries: &[Value]) -> Option<&str> {
-    let output = entries.iter().filter(|it| field(it, "_PID") != "1");
+/// Returns the first line of the process that names an error, with its root cause, or else its last line.
+fn error_line(entries: &[Value]) -> Option<String> {
+    let output = entries
+        .iter()
+        .filter(|it| field(it, "_PID") != "1")
+        .map(|it| field(it, "MESSAGE"));
     let mut lines = output
-        .map(|it| field(it, "MESSAGE"))
+        .clone()
         .filter(|it| !it.is_empty() && !it.starts_with(char::is_whitespace));
     let is_error = |line: &&str| {
         ["Error", "Exception", "Unrecognized"]
             .iter()
             .any(|it| line.contains(it))
     };
-    lines.clone().find(is_error).or_else(|| lines.next_back())
+    let first = lines.clone().find(is_error).or_else(|| lines.next_back())?;
+    let mut error = capped(first).to_owned();
+    let later = output.skip_while(|it| *it != first).skip(1);
+    let trace =
+        later.take_while(|it| it.starts_with(char::is_whitespace) || it.starts_with("Caused by"));
+    for more in trace.filter_map(detail) {
+        add_detail(&mut error, &more);
+    }
+    Some(error)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::observe::server_log::CauseKind;
+
+    #[test]
+    fn a_jvm_that_aborts_in_an_agent_is_a_failed_start() {
+        let mut entries = [
+            json!({"_PID": "1", "MESSAGE_ID": STARTED_ID}),
+            json!({"MESSAGE": "Exception in thread \"main\" java.lang.reflect.InvocationTargetException"}),
+            json!({"MESSAGE": "\tat sun.instrument.InstrumentationImpl.loadClassAndStartAgent(Unknown Source)"}),
+            json!({"MESSAGE": "Caused by: java.net.BindException: Address already in use"}),
+            json!({"_PID": "1", "MESSAGE_ID": EXIT_ID, "COMMAND": "ExecStart", "EXIT_CODE": "dumped", "EXIT_STATUS": "6"}),
+        ];
+        for entry in &mut entries {
+            entry["__REALTIME_TIMESTAMP"] = json!("1796025071146000");
+        }
+        let end = FailedStart::in_entries(&entries).unwrap().run.end;
+        assert!(
+            matches!(&end, RunEnd::Error(it) if CauseKind::of(it) == CauseKind::AgentPort),
+            "{end:?}"
+        );
+    }
 }

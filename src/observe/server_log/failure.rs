@@ -1,6 +1,6 @@
 //! Finds the error that made a startup fail, among the errors that it logged.
 
-use super::event::BootEvent;
+use super::event::{BootEvent, NOT_REGISTERED};
 use super::line::LineTime;
 use super::problem::BootProblem;
 
@@ -10,6 +10,8 @@ const EARLIER_ERROR: &str = "; earlier error: ";
 const HANGS: &str = "the startup hangs because Kafka cannot load its metadata log";
 /// Separates an exception from its root cause.
 const CAUSED_BY: &str = "; caused by: ";
+/// Separates an exception from a frame of its stack trace.
+const FRAME: &str = " (at ";
 /// A process that keeps logging for this long after an error has survived it.
 const SURVIVED_MS: i64 = 60_000;
 
@@ -97,15 +99,29 @@ impl Failure {
     }
 }
 
-/// Adds an exception to a trouble. A further exception is the cause of the first one, and only the innermost is kept.
+/// Adds an exception or a stack frame to a trouble.
 pub(super) fn add_exception(trouble: &mut BootProblem, exception: String) {
-    let Some(known) = &mut trouble.cause else {
-        trouble.cause = Some(exception);
-        return;
-    };
-    if !known.contains(message_of(&exception)) {
-        let outer = known.split(CAUSED_BY).next().unwrap_or_default();
-        *known = format!("{outer}{CAUSED_BY}{exception}");
+    match (&mut trouble.cause, &mut trouble.event) {
+        (Some(known), _) => add_detail(known, &exception),
+        // The event itself is an exception that was printed outside Kafka's logging.
+        (None, BootEvent::Error(text) | BootEvent::Fatal(text)) if exception.starts_with("at ") => {
+            add_detail(text, &exception)
+        }
+        (None, _) => trouble.cause = Some(exception),
+    }
+}
+
+/// Adds a stack frame or a cause to an exception. Only the first frame and the innermost cause are kept.
+pub(super) fn add_detail(known: &mut String, detail: &str) {
+    let outer_end = known.find(CAUSED_BY).unwrap_or(known.len());
+    match detail.strip_prefix("at ") {
+        Some(frame) if !known.contains(FRAME) => {
+            known.insert_str(outer_end, &format!("{FRAME}{frame})"))
+        }
+        None if !known.contains(message_of(detail)) => {
+            known.replace_range(outer_end.., &format!("{CAUSED_BY}{detail}"))
+        }
+        _ => {}
     }
 }
 
@@ -135,6 +151,7 @@ fn has_same_exception(error: &BootProblem, fatal: &BootProblem) -> bool {
 
 /// Returns an exception without its class, or the class if it has no message.
 fn message_of(exception: &str) -> &str {
+    let exception = exception.split(FRAME).next().unwrap_or(exception);
     let message = exception.split_once(": ").map(|(_, message)| message);
     message.unwrap_or(exception)
 }
@@ -148,6 +165,9 @@ fn describe(trouble: &BootProblem) -> String {
         _ => "",
     };
     match &trouble.cause {
+        Some(cause) if text.starts_with(NOT_REGISTERED) => {
+            format!("{}: {cause}", text.trim_end_matches('.'))
+        }
         Some(cause) => format!("{text}: {cause}"),
         None => text.to_owned(),
     }

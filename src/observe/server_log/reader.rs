@@ -1,12 +1,14 @@
 //! Turns chunks of a server log into events.
 
-use super::cause::{cause, jvm_failure, nested_cause};
+use super::cause::{cause, detail, jvm_failure};
 use super::event::BootEvent;
 use super::excerpt::Excerpt;
 use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
 use super::line::{LineTime, LogLine};
 use super::metadata_log::TruncationFilter;
 use super::older_event::inline_cause;
+use super::registration::Obstacles;
+use super::symptoms::Symptoms;
 
 /// The number of lines without a time and a level after which the input is refused. A container's start script prints
 /// a few hundred before the broker logs.
@@ -38,7 +40,7 @@ enum Expected {
     Exception,
     /// Its first exception and that exception's causes, because the event is an error.
     ExceptionAndCauses,
-    /// Only `Caused by:` lines, because the first exception was read.
+    /// Only `Caused by:` lines and stack frames, because the first exception was read.
     Causes,
 }
 
@@ -67,10 +69,12 @@ struct Events {
     last: Option<LineTime>,
     expected: Expected,
     truncation: TruncationFilter,
+    obstacles: Obstacles,
     layout: Layout,
     /// Whether the layout has `[thread]: ` before each message. Some of Kafka's own messages start like that.
     has_thread_label: bool,
     excerpt: Excerpt,
+    symptoms: Symptoms,
     /// Whether a line has given an event. The excerpt is then of no use.
     has_reported: bool,
 }
@@ -98,6 +102,12 @@ impl LogReader {
             .finish(&mut |entry| self.events.entry(entry, &mut emit));
         self.events.flush_excerpt(&mut emit);
         self.events.truncation.flush(&mut emit);
+    }
+
+    /// Returns what the lines so far show about a running broker.
+    pub(super) fn symptoms(&mut self) -> &Symptoms {
+        self.events.symptoms.close_line();
+        &self.events.symptoms
     }
 
     /// Returns how many lines were read.
@@ -147,6 +157,7 @@ impl LogReader {
 
 impl Events {
     fn entry(&mut self, entry: Entry<'_>, emit: &mut impl FnMut(TimedEvent)) {
+        self.symptoms.take(entry);
         match entry {
             Entry::Line(time, line) => self.line(time, line, emit),
             Entry::Text(text) => {
@@ -201,6 +212,7 @@ impl Events {
             line.message = message;
         }
         let event = BootEvent::parse(&line);
+        let obstacle = self.obstacles.line(time, &line, event.as_ref());
         self.expected = match event {
             None => Expected::Nothing,
             Some(BootEvent::Error(_) | BootEvent::Fatal(_)) => Expected::ExceptionAndCauses,
@@ -216,7 +228,7 @@ impl Events {
         self.excerpt.survive();
         self.truncation.message(line.message, emit);
         if let Some(event) = event {
-            for event in std::iter::once(event).chain(inline_cause(line.message)) {
+            for event in std::iter::once(event).chain(inline_cause(line.message).or(obstacle)) {
                 self.truncation.event(TimedEvent { time, event }, emit);
             }
         }
@@ -231,6 +243,7 @@ impl Events {
 
     /// Returns the event in a line without time and level.
     fn continuation(&mut self, text: &str) -> Option<BootEvent> {
+        self.obstacles.continuation(text);
         if let Some(failure) = jvm_failure(text) {
             self.expected = Expected::Causes;
             return Some(BootEvent::Fatal(failure.to_owned()));
@@ -239,7 +252,7 @@ impl Events {
             Expected::Nothing => return None,
             Expected::Exception => (cause(text)?, Expected::Nothing),
             Expected::ExceptionAndCauses => (cause(text)?, Expected::Causes),
-            Expected::Causes => (nested_cause(text)?, Expected::Causes),
+            Expected::Causes => return detail(text).map(BootEvent::Cause),
         };
         self.expected = expected;
         Some(BootEvent::Cause(exception.to_owned()))

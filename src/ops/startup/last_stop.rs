@@ -295,7 +295,7 @@ fn error_now(
             let mut entries = dir.entries.iter().map(|entry| dir.path.join(&entry.name));
             is_changed(&dir.path) || entries.any(|path| is_changed(&path))
         }),
-        CauseKind::OpenFiles | CauseKind::MapCount | CauseKind::Other => false,
+        _ => false,
     };
     if is_gone && !problems.iter().any(is_unreadable) {
         CauseNow::Gone

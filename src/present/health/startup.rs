@@ -61,6 +61,11 @@ pub(super) fn is_overcome(
     report: &BootReport,
     check: Option<&StartupCheck>,
 ) -> bool {
+    // A broker loads its partitions even while the controller refuses it.
+    if matches!(&earlier.end, BootEnd::Died { cause } if CauseKind::of(cause) == CauseKind::Registration)
+    {
+        return report.phase > BootPhase::CatchingUp;
+    }
     let (done, total) = earlier.logs;
     let was_loaded = total > 0 && done >= total;
     let is_further =

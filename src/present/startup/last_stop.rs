@@ -248,17 +248,12 @@ fn root_of(cause: &str) -> String {
     let ends = fatal
         .match_indices(": ")
         .filter_map(|(at, _)| fatal.get(at + 2..));
-    let end = std::iter::once(fatal).chain(ends).find(fits);
-    end.map_or_else(
-        || {
-            fatal
-                .chars()
-                .take(MAX_BRIEF_CHARS)
-                .chain("...".chars())
-                .collect()
-        },
-        str::to_owned,
-    )
+    let end = std::iter::once(fatal).chain(ends.clone()).find(fits);
+    let shortened = || {
+        let root = ends.last().unwrap_or(fatal).chars();
+        root.take(MAX_BRIEF_CHARS).chain("...".chars()).collect()
+    };
+    end.map_or_else(shortened, str::to_owned)
 }
 
 fn repeats(run: &LastRun) -> Option<String> {
@@ -290,12 +285,8 @@ fn code(end: &RunEnd) -> FindingCode {
         CauseKind::OpenFiles => FindingCode::OpenFilesLimit,
         CauseKind::MapCount => FindingCode::MapCountLimit,
         CauseKind::Config => FindingCode::ConfigInvalid,
-        CauseKind::Port => FindingCode::PortInUse,
-        CauseKind::Lock
-        | CauseKind::Volume
-        | CauseKind::Access
-        | CauseKind::Files
-        | CauseKind::Other => FindingCode::HostAdvice,
+        CauseKind::Port | CauseKind::AgentPort => FindingCode::PortInUse,
+        _ => FindingCode::HostAdvice,
     }
 }
 

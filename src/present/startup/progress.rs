@@ -7,6 +7,9 @@ use crate::observe::BootReport;
 use crate::observe::server_log::{BootEnd, BootPhase};
 use crate::present::text::{self, count, plural};
 
+/// The most registrations that a controller refuses until the session of a killed broker expires, at the default timeout.
+const MAX_NORMAL_REFUSALS: u64 = 9;
+
 /// Returns what the broker is doing, as a lower-case fragment: `loading 120 of 400 partitions`.
 pub(crate) fn activity(report: &BootReport) -> String {
     let (done, all) = report.logs();
@@ -21,7 +24,10 @@ pub(crate) fn activity(report: &BootReport) -> String {
         String::new()
     };
     match (report.phase, &report.catch_up) {
-        (BootPhase::Starting, _) if report.refused > 0 => {
+        (BootPhase::Starting | BootPhase::CatchingUp, _) if report.refused > MAX_NORMAL_REFUSALS => {
+"refused by the controller again and again: check whether another broker has this node.id".to_owned()
+}
+(BootPhase::Starting, _) if report.refused > 0 => {
             "waiting for the previous session to expire, which is normal".to_owned()
         }
         (BootPhase::Starting, _) => "starting".to_owned(),
@@ -101,7 +107,7 @@ pub(crate) fn details(report: &BootReport, zone: &TimeZone) -> Vec<String> {
                 work.name, work.base_offset
             ));
         }
-        None if report.refused > 0 => {
+        None if (1..=MAX_NORMAL_REFUSALS).contains(&report.refused) => {
             lines.push(
                 "The broker's previous session has not expired yet, which is normal.".to_owned(),
             );

@@ -6,12 +6,18 @@ use std::path::{Path, PathBuf};
 
 use super::ConfigIssueKind;
 use super::config::Config;
+use super::roles::Role;
 use super::value::is_class_name;
 use crate::format::config_table::Type;
 
+const AUTHORIZER: &str = "authorizer.class.name";
+const ZOOKEEPER_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
+const USE_KRAFT_AUTHORIZER: &str = "Set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer, and list \
+    the principals of the brokers and controllers in super.users.";
+
 /// The keys that name classes although their type is a string or a list.
 const CLASS_NAMES: [&str; 7] = [
-    "authorizer.class.name",
+    AUTHORIZER,
     "replica.selector.class",
     "metric.reporters",
     "kafka.metrics.reporters",
@@ -24,6 +30,7 @@ const CLASS_NAMES: [&str; 7] = [
 const JAR_TAIL: u64 = 4 << 20;
 
 pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
+    zookeeper_authorizer(config);
     let known = config.release.keys();
     let mut keys = config.keys_with_prefix("");
     let providers = config.list("config.providers").unwrap_or_default();
@@ -46,6 +53,23 @@ pub(super) fn check(config: &mut Config, jar_dirs: &[PathBuf]) {
     }
 }
 
+/// Rejects the authorizer of ZooKeeper mode on a KRaft node that has no ZooKeeper to connect it to.
+fn zookeeper_authorizer(config: &mut Config) {
+    let is = |key: &str, value: &str| config.text(key).is_some_and(|it| it == value);
+    if is(AUTHORIZER, ZOOKEEPER_AUTHORIZER)
+        && is("zookeeper.connect", "")
+        && is("authorizer.zookeeper.url", "")
+        && config.release.has_plugin(ZOOKEEPER_AUTHORIZER)
+        && Role::of(config).is_some_and(|it| it != Role::ZooKeeperBroker)
+    {
+        let text = format!(
+            "{} needs ZooKeeper, but this node is in KRaft mode.",
+            config.describe(AUTHORIZER)
+        );
+        config.reject(AUTHORIZER, text, USE_KRAFT_AUTHORIZER);
+    }
+}
+
 /// Reports a class that was not found. The broker's class path may have more jars, so this is never certain.
 fn report_missing(config: &mut Config, key: &str, class: &str) {
     let is_of_kafka = class.starts_with("kafka.") || class.starts_with("org.apache.kafka.");
@@ -64,12 +88,11 @@ fn report_missing(config: &mut Config, key: &str, class: &str) {
         "{} names a class {found}. The broker starts only if the class is on its class path.",
         config.describe(key)
     );
-    config.report(
-        kind,
-        key,
-        text,
-        "Check the spelling, and that the jar with the class is installed.",
-    );
+    let next = match class {
+        ZOOKEEPER_AUTHORIZER => USE_KRAFT_AUTHORIZER,
+        _ => "Check the spelling, and that the jar with the class is installed.",
+    };
+    config.report(kind, key, text, next);
 }
 
 fn is_in_jars(class: &str, jar_dirs: &[PathBuf]) -> bool {

@@ -56,7 +56,7 @@ impl Host {
         run(self.home(), &[&OPTIONS, command].concat())
     }
 
-    fn preflight(&self, exit: i32) -> Value {
+    pub(crate) fn preflight(&self, exit: i32) -> Value {
         self.run(&["preflight", "--json"]).exits(exit).summary()
     }
 

@@ -97,6 +97,16 @@ impl Boot {
         }
     }
 
+    /// Keeps an error that Kafka logs at each retry only once, with its newest time.
+    pub(super) fn retried(&mut self, time: LineTime, text: String) {
+        let event = BootEvent::Error(text);
+        let mut recent = self.troubles.iter_mut().skip(self.failure.survived);
+        match recent.rfind(|it| it.event == event) {
+            Some(known) => known.time = time,
+            None => self.add_problem(time, event),
+        }
+    }
+
     pub(super) fn take_exception(&mut self, exception: String) {
         let Some(trouble) = self.troubles.last_mut().filter(|_| self.accepts_exception) else {
             return;

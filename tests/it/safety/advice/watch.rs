@@ -43,7 +43,7 @@ fn log(lines: &[&str]) -> String {
     log_with_step(1, lines)
 }
 
-fn watch_with(log: impl AsRef<[u8]>, arguments: &[&str]) -> RunOutput {
+pub(super) fn watch_with(log: impl AsRef<[u8]>, arguments: &[&str]) -> RunOutput {
     let home = tempfile::tempdir().unwrap();
     let path = home.path().join("server.log");
     fs::write(&path, log).unwrap();
@@ -58,7 +58,7 @@ fn watch_with(log: impl AsRef<[u8]>, arguments: &[&str]) -> RunOutput {
 }
 
 /// Returns the text and the next step of the summary.
-fn outcome(log: impl AsRef<[u8]>, exit: i32) -> (String, String) {
+pub(super) fn outcome(log: impl AsRef<[u8]>, exit: i32) -> (String, String) {
     let summary = watch_with(log, &["--json"]).exits(exit).summary();
     let field = |name: &str| summary[name].as_str().unwrap_or_default().to_owned();
     (field("text"), field("next"))

@@ -184,6 +184,18 @@ fn a_class_that_the_release_dropped_is_a_warning() {
 }
 
 #[test]
+fn the_authorizer_of_zookeeper_mode_is_replaced_on_a_kraft_node() {
+    let node = Node::with("authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
+    for (version, severity) in [("3.9.1", "fatal"), ("4.4.0", "warning")] {
+        let finding = only_finding(&node, version, severity, &["AclAuthorizer"]);
+        assert!(
+            finding["next"].to_string().contains("StandardAuthorizer"),
+            "{finding}"
+        );
+    }
+}
+
+#[test]
 fn a_plugin_is_looked_for_in_the_jars_of_the_installation() {
     let node = Node::with("metric.reporters=com.example.Reporter");
     only_finding(&node, "4.4.0", "warning", &["did not find"]);
