@@ -11,8 +11,9 @@ use super::run::Dashboard;
 use crate::app::state::forms::PartitionDir;
 use crate::app::state::forms::query::{Answer, Question, Report};
 use crate::app::{AppEvent, Event, Level};
+use crate::engine::CommitReach;
 use crate::ops::OpError;
-use crate::ops::offline::account::known_commits;
+use crate::ops::offline::account::commits_within;
 use crate::ops::offline::global_arguments;
 use crate::ops::records::PartitionRecords;
 use crate::terms::printable::printable;
@@ -80,10 +81,11 @@ impl Dashboard {
         };
         let context = with_current_time(&self.context);
         spawn_event(&self.messages, move || {
-            let (mut commits, _) = known_commits(
+            let (mut commits, _) = commits_within(
                 &context,
                 &opened.for_pane(),
                 std::slice::from_ref(&partition),
+                CommitReach::All,
             );
             let groups = commits.committed.remove(&partition).unwrap_or_default();
             AppEvent::Answered(Answer::Commits(dir, groups))

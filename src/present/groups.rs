@@ -136,6 +136,8 @@ pub(crate) struct GroupReport {
     pub(crate) rows: Vec<GroupRow>,
     /// Why some groups are missing, one phrase each.
     pub(crate) unknown: Vec<String>,
+    /// Phrases about share groups. They commit no offsets, so they change no verdict.
+    pub(crate) share_groups: Vec<String>,
     pub(crate) is_from_disk: bool,
 }
 
@@ -153,7 +155,7 @@ impl GroupReport {
     pub(crate) fn check_named(&self, named: &[String]) -> Result<(), String> {
         let is_missing = |name: &&String| self.rows.iter().all(|it| it.group != **name);
         match named.iter().find(is_missing) {
-            Some(name) if self.unknown.is_empty() => Err(format!(
+            Some(name) if self.unknown.is_empty() && self.share_groups.is_empty() => Err(format!(
                 "group {name} has no commits. List the groups with krescue groups"
             )),
             _ => Ok(()),

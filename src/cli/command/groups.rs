@@ -43,8 +43,15 @@ pub(in crate::cli) fn groups(
     } else {
         Exit::Ok
     };
-    let unknown = report.unknown.iter();
-    let unknown = unknown.map(|why| sentence(&format!("not checked: {why}")));
+    let unknown = report.unknown.iter().map(|why| (Severity::Warning, why));
+    let unknown = unknown.chain(
+        report
+            .share_groups
+            .iter()
+            .map(|why| (Severity::Routine, why)),
+    );
+    let unknown =
+        unknown.map(|(severity, why)| (severity, sentence(&format!("not checked: {why}"))));
     if args.json {
         let mut json = JsonReport::new(out);
         for row in &report.rows {
@@ -53,8 +60,8 @@ pub(in crate::cli) fn groups(
                 report.is_from_disk,
             ))))?;
         }
-        for text in unknown {
-            let finding = Finding::new(FindingCode::ClusterNotAsked, Severity::Warning, text);
+        for (severity, text) in unknown {
+            let finding = Finding::new(FindingCode::ClusterNotAsked, severity, text);
             json.finding(None, None, &finding)?;
         }
         json.end(&Summary {
@@ -64,8 +71,12 @@ pub(in crate::cli) fn groups(
         })?;
     } else {
         write_table(&report, out)?;
-        for text in unknown {
-            output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+        for (severity, text) in unknown {
+            if severity == Severity::Routine {
+                output::paragraph(out, 0, text)?;
+            } else {
+                output::hanging(out, format!("{} ", output::warning("Warning:")), text)?;
+            }
         }
         write_next_step(out, &next)?;
     }

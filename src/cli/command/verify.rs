@@ -62,12 +62,7 @@ pub(in crate::cli) fn verify(
     let report = if is_partial || wants_plan && !result.wrong_indexes().is_empty() {
         None
     } else {
-        inspection.take_snapshot();
-        if inspection.presence.is_down() {
-            inspection.ask_cluster(context);
-        }
-        let facts = HostFacts::read(context, &inspection, Ports::Try);
-        Some(check(&facts, Depth::Batches, &mut Verified(&result))?.report)
+        Some(check_broker(context, &mut inspection, &result)?)
     };
     if args.json {
         write_json(run.out, &result)?;
@@ -108,6 +103,29 @@ pub(in crate::cli) fn verify(
         write_next_step(run.out, &next)?;
     }
     Ok(exit)
+}
+
+fn check_broker(
+    context: &Context,
+    inspection: &mut Inspection,
+    result: &VerifyResult,
+) -> Result<HostReport, OpError> {
+    // A running broker has created and deleted partitions since its metadata was read.
+    let again = || {
+        Inspection::of_any_state(
+            context,
+            inspection.candidate.clone(),
+            ReadWhileRunning::StructureOnly,
+        )
+    };
+    let mut newer = inspection.presence.is_running().then(again).transpose()?;
+    let inspection = newer.as_mut().unwrap_or(inspection);
+    inspection.take_snapshot();
+    if inspection.presence.is_down() {
+        inspection.ask_cluster(context);
+    }
+    let facts = HostFacts::read(context, inspection, Ports::Try);
+    Ok(check(&facts, Depth::Batches, &mut Verified(result))?.report)
 }
 
 /// Gives the check what a verification has found.

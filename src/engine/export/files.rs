@@ -1,14 +1,15 @@
 //! Lists the segments to export: those of a partition dir, or the backups in its folder of the quarantine.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::disk::{DiskAction, DiskError, EntryKind, FileStat, Storage};
+use crate::disk::{DiskAction, DiskError, EntryKind, FileStat, LogDirListing, Storage};
 use crate::engine::read::dir_facts::read_whole;
-use crate::engine::read::evidence::leftovers;
+use crate::engine::read::evidence::{leftovers, superseded_watermarks};
 use crate::format::file_name::{
     CLEANER_CHECKPOINT, DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, LOG_START_CHECKPOINT,
-    PartitionFile, RECOVERY_POINT_CHECKPOINT,
+    PartitionFile, RECOVERY_POINT_CHECKPOINT, leading_offset,
 };
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::UsageKind;
@@ -49,6 +50,8 @@ pub(crate) struct ExportCheckpoints {
     high_watermark: OffsetCheckpoint,
     recovery_point: OffsetCheckpoint,
     cleaner: OffsetCheckpoint,
+    /// The partitions whose high watermark belongs to a deleted directory.
+    superseded: BTreeSet<TopicPartition>,
 }
 
 impl ExportCheckpoints {
@@ -71,6 +74,9 @@ impl ExportCheckpoints {
             high_watermark: read(HIGH_WATERMARK_CHECKPOINT),
             recovery_point: read(RECOVERY_POINT_CHECKPOINT),
             cleaner: read(CLEANER_CHECKPOINT),
+            superseded: LogDirListing::read(storage, log_dir)
+                .map(|it| superseded_watermarks(storage, &it))
+                .unwrap_or_default(),
         }
     }
 }
@@ -89,6 +95,8 @@ pub(crate) struct ExportSource {
     /// The cleaner's checkpoint; `None` if nothing shows that the log is compacted.
     pub(super) dirty_from: Option<Offset>,
     pub(super) leftovers: Arc<[Offset]>,
+    /// The inode and the length of each file that is named after an offset.
+    pub(super) files: BTreeMap<PathBuf, (u64, u64)>,
 }
 
 /// The name of a directory entry, and its metadata or why that cannot be read.
@@ -177,12 +185,20 @@ impl ExportSource {
         pieces.sort();
         let is_internal =
             UsageKind::of_dir(&DirName::Normal(partition.clone())) != UsageKind::Topics;
+        let files = listed.iter().filter_map(|(file, stat)| {
+            let stat = leading_offset(file).and(stat.as_ref().ok())?;
+            Some((dir.join(file), (stat.inode, stat.len)))
+        });
         Ok(Self {
+            files: files.collect(),
             dir: dir.to_owned(),
             pieces,
             keeps_ambiguous: false,
             log_start: checkpoints.log_start.get(&partition),
-            high_watermark: checkpoints.high_watermark.get(&partition),
+            high_watermark: checkpoints
+                .high_watermark
+                .get(&partition)
+                .filter(|_| !checkpoints.superseded.contains(&partition)),
             recovery_point: checkpoints.recovery_point.get(&partition),
             dirty_from: checkpoints
                 .cleaner

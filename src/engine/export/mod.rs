@@ -1,5 +1,6 @@
 //! Streams the records of a partition from its files, past any damage.
 
+mod as_listed;
 mod browse;
 mod files;
 mod lines;
@@ -187,6 +188,10 @@ impl ExportSource {
         filter: &ExportFilter,
         sink: &mut dyn ExportSink,
     ) -> io::Result<ExportCounts> {
+        let storage = &as_listed::AsListed {
+            storage,
+            files: &self.files,
+        };
         let first = self.wanted_pieces(filter).start;
         let mut reader = Reader::new(storage, limiter, self, first);
         let log_start = self.log_start.filter(|_| !filter.below_log_start);

@@ -8,7 +8,7 @@ use super::browse::entry_before;
 use super::files::{ExportSource, Piece, PieceKind};
 use super::{ExportFilter, Isolation, SkipReason, Skipped};
 use crate::disk::{DiskAction, DiskError, ReadRateLimiter, Storage};
-use crate::engine::read::evidence::{missing_start, was_compacted};
+use crate::engine::read::evidence::{is_deleting_before, missing_start, was_compacted};
 use crate::engine::read::segment_file::{SegmentFile, read_epochs, segment_context};
 use crate::format::legacy_message::LegacyHeader;
 use crate::format::record_batch::{BatchHeader, HEADER_LEN};
@@ -355,7 +355,12 @@ impl<'a> Reader<'a> {
             return None;
         }
         let log_start = source.log_start.unwrap_or_default();
-        let gap = missing_start(&self.log, piece.base_offset, log_start, false)?;
+        let names = source
+            .files
+            .keys()
+            .filter_map(|it| it.file_name()?.to_str());
+        let epochs_may_lag = is_deleting_before(names, piece.base_offset);
+        let gap = missing_start(&self.log, piece.base_offset, log_start, epochs_may_lag)?;
         // Kafka checkpoints the log start offset of every tiered partition.
         let cause = source
             .log_start

@@ -1,5 +1,6 @@
 //! Adds the findings and steps that do not come from the recovery state machine to a partition's plan.
 
+use super::log_routine::{leave_tidying_to_kafka, settle_warnings};
 use super::log_target::{LogTarget, remove_temp_step};
 use super::plan_spec::{BrokerActivity, PlanSpec};
 use crate::disk::Storage;
@@ -35,6 +36,7 @@ pub(in crate::engine) fn finish(
         plan.findings
             .retain(|finding| finding.code != FindingCode::PartitionMetadata);
     }
+    settle_warnings(target, plan);
     note_accepted_end(target, plan);
     note_irregular_files(target, plan);
     note_gaps(storage, spec, target, plan);
@@ -42,6 +44,7 @@ pub(in crate::engine) fn finish(
         leave_to_the_broker(target, plan);
         return;
     }
+    leave_tidying_to_kafka(target, plan);
     note_non_utf8_names(target, plan);
     remove_temp_files(target, plan);
     plan.stamps.order_by(|a, b| a.name.cmp(&b.name));

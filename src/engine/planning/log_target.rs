@@ -49,6 +49,8 @@ pub(in crate::engine) struct LogTarget {
     pub(in crate::engine) parsed: DirName,
     /// The settings and checkpoint entries that affect its recovery.
     pub(in crate::engine) inputs: RecoveryInputs,
+    /// Whether a running broker has renamed the directory since its log dir was listed.
+    pub(in crate::engine) has_left: bool,
     /// Its entries, without krescue's temporary files.
     pub(in crate::engine) entries: Vec<DirEntry>,
     /// Files whose names are not UTF-8, in lossy form. Java's `File` cannot find them, so Kafka skips them.
@@ -95,6 +97,15 @@ impl LogTarget {
     /// Checks whether it has the file of this kind at an offset.
     pub(super) fn has(&self, offset: Offset, kind: FileKind) -> bool {
         self.entry(&segment_file_name(offset, kind)).is_some()
+    }
+
+    /// Checks whether a swap is unfinished. The segments can then overlap or have gaps.
+    pub(super) fn has_swap(&self) -> bool {
+        let mut files = self
+            .entries
+            .iter()
+            .map(|it| PartitionFile::parse(&it.stamp.name));
+        files.any(|it| matches!(it, PartitionFile::Swap { .. }))
     }
 
     /// Reads the producer snapshot at an offset; `None` if it is missing, unreadable or corrupt.
@@ -164,7 +175,9 @@ impl LogTarget {
     pub(in crate::engine) fn take_listing(&mut self, dir: Option<&FileStat>, listed: Vec<Listed>) {
         let user = self.broker_user.as_ref();
         self.refused = user.and_then(|user| first_refused(user, dir, &listed));
-        self.entries.reserve_exact(listed.len());
+        self.entries = Vec::with_capacity(listed.len());
+        self.not_utf8.clear();
+        self.temp_files.clear();
         for entry in listed {
             let is_own = is_temp_file(&entry);
             let stamp = stamp(entry.name, &entry.stat);

@@ -6,11 +6,12 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use super::plan_spec::{BrokerActivity, PlanSpec};
+use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
 use super::reuse::EarlierScan;
 use super::scan_cache::{ScanCache, lock};
 use super::scan_job;
 use crate::disk::{DiskAction, DiskError, RealStorage, Storage};
+
 use crate::engine::job::context::JobContext;
 use crate::engine::store::plan_store::DraftPlan;
 use crate::engine::store::scans::ScanStore;
@@ -108,6 +109,10 @@ pub(crate) fn start_plan_from(
             .as_deref()
             .filter(|_| spec.records_damage);
         sources.stored = state_dir.map(ScanStore::bypassed).map(Arc::new);
+    }
+    // A running broker replaces files during a long read, so remembered bytes would not match later listings.
+    if spec.beside != BrokerActivity::Nobody && spec.reading != Reading::Structure {
+        sources.storage = Arc::new(RealStorage);
     }
     let (sender, events) = mpsc::channel();
     let buffered = Arc::new(Mutex::new(Vec::new()));

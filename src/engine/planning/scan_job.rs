@@ -5,24 +5,21 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use super::bad_sectors::{check_indexes, salvage_with_gaps};
 use super::dir_plan::{
     dir_plan, distrusted_marker, failed_dir_plan, same_dir_finding, stop_finding,
 };
 use super::discover::{DirReading, Discovered, discover_partitions, same_dirs};
-use super::log_damage::{DamageReport, ScannedDamage, not_recorded_finding};
-use super::log_driver::LogDriver;
-use super::log_finish::finish;
+use super::log_changes::has_left;
+use super::log_planner::LogPlanner;
 use super::log_scans::PlanPool;
-use super::log_structure::plan_structure;
 use super::log_target::LogTarget;
 use super::plan_job::{PlanSources, PlanUse, panic_text};
 use super::plan_spec::{BrokerActivity, PlanSpec, Reading};
-use super::reuse::{Reusable, may_be_planned_again};
-use super::salvage::{expected_bytes, keep_acknowledged};
+use super::reuse::Reusable;
+use super::salvage::expected_bytes;
 use super::scan_cache::lock;
 use crate::disk::{ReadRateLimiter, Storage, WindowBuffer, become_idle_reader};
-use crate::engine::diagnostics::{log_partition_plan, log_planning_end, log_planning_start};
+use crate::engine::diagnostics::{log_planning_end, log_planning_start};
 use crate::engine::job::context::JobContext;
 use crate::engine::job::volumes::{Volumes, threads_or_default};
 use crate::engine::job::worker_pool::Work;
@@ -32,12 +29,10 @@ use crate::engine::read::startup_risk::startup_risks;
 use crate::engine::store::contents::Contents;
 use crate::engine::store::damage_store::DamageStore;
 use crate::engine::store::plan_store::{DraftPlan, PlanStore};
-use crate::engine::{EngineError, JobEvent, LogState, Phase};
+use crate::engine::{EngineError, JobEvent, Phase};
 use crate::format::quantity::counted;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::plan::{
-    LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StopState, Verdict, verify_segments,
-};
+use crate::plan::{LogDirPlan, OnLoss, PartitionPlan, PlanKind, RecoveryPlan, StopState};
 
 /// Builds the plan for `spec`.
 pub(in crate::engine) fn run(
@@ -205,6 +200,9 @@ impl ScanJob<'_> {
                             let dir = user.and_then(|_| self.storage.stat(&path).ok());
                             slot.0.take_listing(dir.as_ref(), listed);
                         }
+                        Err(error) if self.is_live() && has_left(slot.0, &error) => {
+                            slot.0.has_left = true
+                        }
                         Err(error) => slot.1 = Some(error.message()),
                     }
                 }
@@ -295,23 +293,17 @@ impl ScanJob<'_> {
                             contents.keep(&mut plan);
                             Some(plan)
                         } else {
-                            let cache = self.sources.cache.of(&target);
-let driver = LogDriver {
+                            let planner = LogPlanner {
+                                spec: self.spec,
                                 reader: &reader,
-                                target: &target,
                                 pool: &pool,
                                 volume: permit.volume(),
                                 ahead: self.ahead(volumes, permit.volume()),
-                                reading: self.spec.reading,
-                                cache: &cache,
-                                salvaged: None,
+                                cache: &self.sources.cache,
+                                store: store.as_ref(),
                             };
                             let failure = failures.get(number).and_then(Option::as_ref);
-                            let plan = self.plan_log(&driver, failure, store.as_ref(), buffer).ok();
-                            if !self.is_live() && plan.as_ref().is_some_and(may_be_planned_again) {
-                                self.sources.cache.keep(&target, cache);
-                            }
-                            plan
+                            planner.plan(&mut target, failure, buffer).ok()
                         };
                         if let Some(mut plan) = planned_log {
                             target.give_listing_to(&mut plan);
@@ -325,90 +317,6 @@ let driver = LogDriver {
         })?;
         self.context.check()?;
         Ok(planned.into_inner().unwrap_or_else(PoisonError::into_inner))
-    }
-
-    fn plan_log(
-        &self,
-        driver: &LogDriver<'_>,
-        failure: Option<&String>,
-        store: Option<&DamageStore>,
-        buffer: &mut WindowBuffer,
-    ) -> Result<PartitionPlan, EngineError> {
-        let target = driver.target;
-        let _span =
-            tracing::trace_span!(target: "engine", "partition", dir = ?target.path()).entered();
-        self.emit_state(target, LogState::Scanning, None);
-        let mut damage = ScannedDamage::after(store, target);
-        let mut plan = if let Some(cause) = failure {
-            let cause = cause.clone();
-            target.untouched(Verdict::Unreadable { cause })
-        } else if self.spec.reading == Reading::Structure {
-            plan_structure(target)
-        } else if target.inputs.on_loss == OnLoss::Salvage {
-            salvage_with_gaps(driver, &self.spec.salvage, &mut damage, buffer)?
-        } else {
-            let mut plan = driver.plan(&mut damage, buffer)?;
-            damage.assess(driver, &mut plan)?;
-            keep_acknowledged(driver, &self.spec.salvage, &damage, plan, buffer)?
-        };
-        finish(self.storage, self.spec, target, &mut plan);
-        let is_unreadable = matches!(plan.verdict, Verdict::Unreadable { .. });
-        if is_unreadable || self.spec.reading == Reading::Everything && !self.is_live() {
-            check_indexes(self.storage, target, &mut plan);
-        }
-        // A salvage reports the damage itself.
-        let is_salvage = self.spec.salvage.is_standalone || plan.verdict.salvage().is_some();
-        if failure.is_none() && !is_salvage {
-            let report = DamageReport {
-                storage: self.storage,
-                target,
-                store,
-                is_live: self.is_live(),
-            };
-            if let Err(error) = report.add_to(&mut plan, &damage) {
-                plan.findings.push(not_recorded_finding(&error));
-            }
-        }
-        if self.spec.verify {
-            let mut odd = verify_segments(&plan, self.spec.now);
-            odd.retain(|it| {
-                let gap = it.offset.filter(|_| it.code == FindingCode::SegmentDropped);
-                !gap.is_some_and(|from| target.may_have_compacted(self.storage, from))
-            });
-            plan.findings.extend(odd);
-        }
-        let partition = &target.inputs.topic_partition;
-        for finding in &mut plan.findings {
-            finding.advise_other_replicas(|| self.spec.salvage.others_of(partition));
-        }
-        driver.reader.contents.keep(&mut plan);
-        log_partition_plan(&plan);
-        if let Some(counters) = self.context.dir(target.dir_index) {
-            counters.logs_done.fetch_add(1, Ordering::Relaxed);
-        }
-        for finding in &plan.findings {
-            self.context.emit(JobEvent::Finding {
-                log_dir: target.log_dir.clone(),
-                dir_name: Some(target.dir_name.clone()),
-                finding: finding.clone(),
-            });
-        }
-        let state = if plan.verdict.reaches_end() {
-            LogState::Planned
-        } else {
-            LogState::Left
-        };
-        self.emit_state(target, state, Some(plan.verdict.clone()));
-        Ok(plan)
-    }
-
-    fn emit_state(&self, target: &LogTarget, state: LogState, verdict: Option<Verdict>) {
-        self.context.emit(JobEvent::Log {
-            log_dir: target.log_dir.clone(),
-            dir_name: target.dir_name.clone(),
-            state,
-            verdict,
-        });
     }
 
     fn assemble(
@@ -502,6 +410,7 @@ mod tests {
 
     use super::*;
     use crate::disk::{DiskError, DiskView, ReadAt, RealStorage};
+    use crate::plan::Verdict;
     use crate::terms::{KafkaVersion, Timestamp};
 
     /// The fault that a segment read encounters.

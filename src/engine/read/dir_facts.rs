@@ -1,5 +1,7 @@
 //! Reads a log dir's top-level files: the clean shutdown marker, the checkpoints, and names that prevent startup.
 
+use super::evidence::superseded_watermarks;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::disk::{DiskError, LogDirListing, Storage, Volume};
@@ -13,7 +15,7 @@ use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::plan::loss::{ACCEPTED_LOSSES, AcceptedLosses};
 use crate::plan::{FileStamp, StopState};
-use crate::terms::{Offset, limits};
+use crate::terms::{Offset, TopicPartition, limits};
 
 /// The top-level files whose stamps a plan records.
 pub(in crate::engine) const STAMPED: [&str; 7] = [
@@ -45,6 +47,8 @@ pub(in crate::engine) struct DirFacts {
     /// The cleaner's first dirty offsets; empty if the checkpoint is unusable.
     pub(in crate::engine) cleaner_offsets: OffsetCheckpoint,
     accepted: AcceptedLosses,
+    /// The partitions whose high watermark belongs to a deleted directory.
+    superseded: BTreeSet<TopicPartition>,
     /// Whether a malformed checkpoint takes the dir offline after its logs are loaded.
     pub(in crate::engine) checkpoint_io_error: bool,
     /// The read error of a checkpoint that recovery depends on. If it is set, no partition here can be planned.
@@ -62,6 +66,13 @@ pub(crate) fn read_accepted_losses(storage: &dyn Storage, log_dir: &Path) -> Acc
 }
 
 impl DirFacts {
+    /// Returns the checkpointed high watermark, unless it describes another directory of the same partition.
+    pub(in crate::engine) fn high_watermark_of(&self, dir: &DirName) -> Option<Offset> {
+        let partition = dir.partition()?;
+        let is_own = !matches!(dir, DirName::Stray(_)) && !self.superseded.contains(partition);
+        self.high_watermarks.get(partition).filter(|_| is_own)
+    }
+
     /// Returns the log end offset that was accepted for a partition since the broker last ran.
     pub(in crate::engine) fn accepted_end(&self, dir_name: &str) -> Option<Offset> {
         let mut stamps = self.stamps.iter();
@@ -76,6 +87,7 @@ impl DirFacts {
             facts.accepted = read_accepted_losses(storage, path);
         }
         facts.read_checkpoints(storage);
+        facts.superseded = superseded_watermarks(storage, &facts.listing);
         facts.check_entry_names(storage);
         Ok(facts)
     }
@@ -101,6 +113,7 @@ impl DirFacts {
             high_watermarks: OffsetCheckpoint::default(),
             cleaner_offsets: OffsetCheckpoint::default(),
             accepted: AcceptedLosses::default(),
+            superseded: BTreeSet::new(),
             checkpoint_io_error: false,
             unreadable: None,
             findings: Vec::new(),

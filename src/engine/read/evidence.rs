@@ -8,13 +8,16 @@ use std::sync::Arc;
 
 use super::dir_facts::read_whole;
 use super::segment_file::{SegmentFile, segment_context};
-use crate::disk::Storage;
-use crate::format::file_name::{FileKind, PartitionFile, leading_offset, segment_file_name};
+use crate::disk::{LogDirListing, Storage};
+use crate::format::file_name::{
+    DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PARTITION_METADATA, PartitionFile,
+    leading_offset, segment_file_name,
+};
 use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::{producer_snapshot, time_index, txn_index};
 use crate::log::{BatchWalk, OffsetGap, SegmentContext, Witnesses, shows_compaction, valid_at};
-use crate::terms::{Offset, Order, limits};
+use crate::terms::{Offset, Order, TopicPartition, limits};
 
 /// How much of a segment is read to see whether it was compacted, in bytes.
 const DENSITY_SAMPLE: u64 = 256 << 10;
@@ -78,6 +81,44 @@ pub(in crate::engine) fn leftovers<'a>(
     indexed.difference(&explained).copied().collect()
 }
 
+/// Returns the partitions that were deleted and created again after the high watermarks were checkpointed.
+///
+/// File times alone do not show that, because a copy changes them. The `-delete` dir outlasts the checkpoint interval.
+pub(in crate::engine) fn superseded_watermarks(
+    storage: &dyn Storage,
+    log_dir: &LogDirListing,
+) -> BTreeSet<TopicPartition> {
+    let written = log_dir
+        .file(HIGH_WATERMARK_CHECKPOINT)
+        .map(|it| it.mtime_ns);
+    let deleted = log_dir.sub_dirs().filter_map(|it| match it.parsed {
+        DirName::Delete(partition) => Some(partition),
+        _ => None,
+    });
+    let deleted: BTreeSet<_> = deleted.collect();
+    let newer = log_dir.sub_dirs().filter_map(|it| match it.parsed {
+        DirName::Normal(partition) | DirName::Future(partition) if deleted.contains(&partition) => {
+            let dir = log_dir.path.join(it.name);
+            let created = storage
+                .stat(&dir.join(PARTITION_METADATA))
+                .or_else(|_| storage.stat(&dir));
+            (created.ok()?.mtime_ns > written?).then_some(partition)
+        }
+        _ => None,
+    });
+    newer.collect()
+}
+
+/// Checks whether Kafka has just deleted segments before `first`. It trims the leader epochs only afterward.
+pub(in crate::engine) fn is_deleting_before<'a>(
+    mut names: impl Iterator<Item = &'a str>,
+    first: Offset,
+) -> bool {
+    names.any(|it| {
+        it.ends_with(".log.deleted") && leading_offset(it).is_some_and(|base| base < first)
+    })
+}
+
 /// Returns the offsets that are missing before the `first` segment.
 ///
 /// Kafka trims `leader-epoch-checkpoint` when it deletes segments, unless they stay in tiered storage.
@@ -85,9 +126,9 @@ pub(in crate::engine) fn missing_start(
     log: &SegmentContext,
     first: Offset,
     log_start: Offset,
-    is_tiered: bool,
+    epochs_may_lag: bool,
 ) -> Option<OffsetGap> {
-    let listed = log.epochs.first().filter(|_| !is_tiered);
+    let listed = log.epochs.first().filter(|_| !epochs_may_lag);
     let known = log.leftovers.first().copied().into_iter();
     let from = known.chain(listed.map(|it| it.start_offset)).min()?;
     let from = from.max(log_start);

@@ -9,6 +9,7 @@ use crate::cluster::inspection::{
     BOOTSTRAP_FILE, LogInspection, ReadFailure, ReadableRecords, inspect,
 };
 use crate::cluster::{FoldedDir, FollowedDir, MetadataImage, fold_dir};
+use crate::disk::RealStorage;
 use crate::disk::{DiskAction, DiskError, EntryKind, ReadAt, Storage};
 use crate::plan::preflight::SmallFile;
 use crate::terms::{Offset, limits};
@@ -26,7 +27,10 @@ pub fn read_metadata_dir(
     dir: &Path,
     high_watermark: Option<Offset>,
 ) -> Result<Option<FoldedDir>, DiskError> {
-    fold_dir(&names(storage, dir)?, high_watermark, reader(storage, dir))
+    with_files(storage, dir, |files| {
+        let names: Vec<_> = files.iter().map(|(name, _)| name.clone()).collect();
+        fold_dir(&names, high_watermark, reader(storage, dir))
+    })
 }
 
 /// Replays the records appended to `dir` since the last call; see [`FollowedDir::advance`].
@@ -59,7 +63,7 @@ pub(crate) fn inspect_metadata_dir(
     storage: &dyn Storage,
     dir: &Path,
 ) -> (InspectedDir, Result<Option<FoldedDir>, DiskError>) {
-    let inspected = files(storage, dir).and_then(|files| inspect(&files, reader(storage, dir)));
+    let inspected = with_files(storage, dir, |files| inspect(files, reader(storage, dir)));
     let (result, folded) = match inspected {
         Ok((inspection, folded)) => (Ok(Arc::new(inspection)), folded),
         Err(error) => {
@@ -128,6 +132,18 @@ pub(crate) fn read_bootstrap_file(storage: &dyn Storage, dir: &Path) -> SmallFil
     small(storage, &dir.join(BOOTSTRAP_FILE), limit)
 }
 
+/// Reads the listed files. If a running node deletes one meanwhile, it starts over with a listing from the real disk.
+fn with_files<T>(
+    storage: &dyn Storage,
+    dir: &Path,
+    read: impl Fn(&[(String, u64)]) -> Result<T, DiskError>,
+) -> Result<T, DiskError> {
+    match read(&files(storage, dir)?) {
+        Err(error) if error.is_not_found() => read(&files(&RealStorage, dir)?),
+        result => result,
+    }
+}
+
 /// Returns the name and the size of each regular file in `dir`.
 fn files(storage: &dyn Storage, dir: &Path) -> Result<Vec<(String, u64)>, DiskError> {
     let listed = storage.list(dir)?.into_iter();
@@ -172,7 +188,6 @@ fn read_window(file: &dyn ReadAt, position: u64, count: usize) -> std::io::Resul
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::disk::RealStorage;
     use crate::format::record_batch::tests::case_batch;
 
     #[test]

@@ -78,6 +78,7 @@ pub fn read_startup_facts(
         storage,
         reading: Reading::AsBoot,
         progress: read,
+        is_compacted: &|_| false,
     };
     reader.read(log_dirs, metadata_dir)
 }
@@ -89,6 +90,8 @@ pub(crate) struct StartupReader<'a> {
     pub(crate) storage: &'a dyn Storage,
     pub(crate) reading: Reading,
     pub(crate) progress: &'a StartupReadProgress,
+    /// Checks a topic's policy. The cleaner's checkpoint lacks a partition until its first pass has ended.
+    pub(crate) is_compacted: &'a (dyn Fn(&str) -> bool + Sync),
 }
 
 impl StartupReader<'_> {
@@ -208,10 +211,15 @@ fn read_dir(reader: StartupReader<'_>, path: &Path, has_logs: bool) -> LogDirFac
         }
         let point = parsed.partition().and_then(|it| points.get(it));
         let point = point.unwrap_or(Offset::ZERO);
-        let gaps = Gaps::of(parsed, cleaned.as_ref());
+        let gaps = Gaps::of(reader, parsed, cleaned.as_ref());
         let log = read_partition(reader, path, entry, parsed.clone(), point, gaps);
         read.logs_done.fetch_add(1, Ordering::Relaxed);
-        Some(log)
+        // A running broker renames the directory of a partition that it moves or deletes.
+        let has_left = || match storage.stat(&path.join(&entry.name)) {
+            Ok(now) => now.inode != entry.stat.inode,
+            Err(error) => error.is_not_found(),
+        };
+        (is_still || log.metadata != SmallFile::Missing || !has_left()).then_some(log)
     };
     facts.partitions = if Volume::of(path).is_ok_and(|it| it.rotational == Some(true)) {
         logs.iter().filter_map(read_log).collect()
@@ -253,12 +261,13 @@ enum Gaps {
 
 impl Gaps {
     /// `cleaned` is the cleaner's checkpoint, or `None` if no segment may be read.
-    fn of(parsed: &DirName, cleaned: Option<&OffsetCheckpoint>) -> Self {
+    fn of(reader: StartupReader<'_>, parsed: &DirName, cleaned: Option<&OffsetCheckpoint>) -> Self {
         match (parsed, cleaned) {
             (DirName::Normal(partition), Some(cleaned)) if !parsed.is_cluster_metadata() => {
-                let is_internal = partition.topic.starts_with("__");
+                let is_compacted =
+                    partition.topic.starts_with("__") || (reader.is_compacted)(&partition.topic);
                 let dirty_from = cleaned.get(partition);
-                let dirty_from = dirty_from.or(is_internal.then_some(Offset::ZERO));
+                let dirty_from = dirty_from.or(is_compacted.then_some(Offset::ZERO));
                 dirty_from.map_or(Self::Any, Self::NotByCleaner)
             }
             _ => Self::None,

@@ -69,7 +69,8 @@ pub(crate) async fn group_commits(
     client: &Client,
     partitions: &[TopicPartition],
 ) -> Result<GroupCommits, ClientError> {
-    let listed = all_commits(client, Some(partitions), &[]).await?;
+    let mut listed = all_commits(client, Some(partitions), &[]).await?;
+    listed.unread.append(&mut listed.share_groups);
     let mut found = GroupCommits::default();
     for (group, commits) in listed.groups {
         for commit in commits {
@@ -91,6 +92,8 @@ pub(crate) struct ListedCommits {
     pub(crate) groups: Vec<(ListedGroup, Vec<Committed>)>,
     /// Why some groups are missing, one phrase each.
     pub(crate) unread: Vec<String>,
+    /// A phrase for each share group, whose position is unknown.
+    pub(crate) share_groups: Vec<String>,
     offsets_partitions: Vec<i32>,
 }
 
@@ -137,7 +140,7 @@ pub(crate) async fn all_commits(
                     "the position of share group {} is unknown (kafka-share-groups.sh shows and resets it)",
                     group.id
                 );
-                found.unread.push(text);
+                found.share_groups.push(text);
                 continue;
             }
             match client.commits(broker, &group.id, partitions).await {

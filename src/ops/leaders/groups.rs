@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::cuts::{SavedCut, SavedCuts};
 use super::logs::{offsets_on, with_epochs};
 use crate::client::{Client, ClusterMetadata, EpochRequest, OffsetSpec};
+use crate::engine::CommitReach;
 use crate::engine::read_follower_logs;
 use crate::ops::admin::groups_below::all_commits;
 use crate::ops::broker::Inspection;
-use crate::ops::offline::account::{CommitSource, known_commits};
+use crate::ops::offline::account::{CommitSource, consumer_commits, unknown_share_groups};
 use crate::ops::{Context, OpError};
 use crate::plan::{FollowerLog, SavedCommit};
 use crate::present::groups::{Cut, CutSource, GroupReport, GroupRow};
@@ -55,6 +56,7 @@ pub(crate) async fn on_cluster(
     Ok(GroupReport {
         rows,
         unknown: listed.unread,
+        share_groups: listed.share_groups,
         is_from_disk: false,
     })
 }
@@ -175,7 +177,7 @@ pub(crate) fn on_disk(
     inspection: &Inspection,
     named: &[String],
 ) -> Result<GroupReport, OpError> {
-    let (commits, source) = known_commits(context, inspection, &[]);
+    let (commits, source) = consumer_commits(context, inspection, &[], CommitReach::All);
     let saved = SavedCuts::read(context, inspection.identity.cluster_id.as_deref())?;
     let logs = read_follower_logs(inspection.disk(), &inspection.log_dirs);
     let holders = inspection.holders();
@@ -206,6 +208,7 @@ pub(crate) fn on_disk(
     Ok(GroupReport {
         rows,
         unknown,
+        share_groups: unknown_share_groups(inspection).into_iter().collect(),
         is_from_disk: true,
     })
 }

@@ -53,7 +53,7 @@ pub(super) async fn plan(route: Route<'_>, named: &[String]) -> Result<Planned, 
     if let Some(text) = busy.as_ref().filter(|_| changes.is_empty()) {
         return Err(OpError::refused("Kafka resets only a group without members").hint(text));
     }
-    let unknown = report.unknown.iter();
+    let unknown = report.unknown.iter().chain(&report.share_groups);
     let unknown = unknown.map(|why| sentence(&format!("not checked: {why}")));
     Ok(Planned {
         action: ClusterAction::ResetGroups { changes },

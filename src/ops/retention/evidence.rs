@@ -8,6 +8,7 @@
 //! | `server.properties` or Kafka's default | the topic's overrides are known, and this broker's `server.properties` was read |
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use super::EffectiveConfig;
 use super::tiering::{Tiering, TieringSigns};
@@ -79,13 +80,33 @@ pub(crate) fn assess(
             missing.policy |= is_unknown;
         }
     }
-    if !assessment.unsure.is_empty() {
-        let names = topic_list(assessment.unsure.keys().map(String::as_str));
+    // A deleted topic has no settings, and retention no longer applies to it.
+    let log = topics.inspected.iter().flat_map(|it| &it.result);
+    let deleted: BTreeSet<_> = log
+        .flat_map(|it| it.replayed.deleted_topics.values())
+        .collect();
+    let exists = |name: &&String| {
+        !deleted.contains(name) || topics.image.iter().any(|it| it.topic(name).is_some())
+    };
+    let unsure: Vec<_> = assessment
+        .unsure
+        .keys()
+        .filter(exists)
+        .map(String::as_str)
+        .collect();
+    if !unsure.is_empty() {
+        let names = topic_list(unsure.iter().copied());
         let text = format!(
             "The retention of {names} is unknown, so krescue cannot say which segments Kafka would delete."
         );
         let finding = Finding::new(FindingCode::RetentionUnknown, Severity::Warning, text);
-        assessment.findings.push(finding.next(missing.remedy()));
+        let next = if config.has_unknown_edits {
+            "server.properties was edited after the broker started. Let krescue ask the broker: pass --bootstrap \
+             HOST:PORT, and --command-config FILE if it needs a login.".to_owned()
+        } else {
+            missing.remedy()
+        };
+        assessment.findings.push(finding.next(next));
     }
     assessment.findings.extend(signs.finding(&suspected));
     assessment

@@ -228,7 +228,8 @@ pub(crate) fn read_logs(
     let broker_id = inspection.node_id();
     let version = inspection.version.version;
     let config = EffectiveConfig::new(&inspection.candidate, &topics, broker_id, version)
-        .for_log_dirs_of(inspection.identity.node_id);
+        .for_log_dirs_of(inspection.identity.node_id)
+        .without(inspection.config_edits(context));
     let config = Arc::new(match live {
         Some(live) if live.answered_by.is_some() => config.with_other_brokers(&live.settings),
         Some(live) => config.with_reported(live.settings.clone()),
@@ -271,7 +272,10 @@ pub(crate) fn read_logs(
         .findings
         .into_iter()
         .filter(|finding| !has_no_overrides || finding.code == FindingCode::ConfigInvalid)
-        .chain(has_no_overrides.then(|| unknown_overrides(topics.zookeeper.as_ref())))
+        .chain(
+            (has_no_overrides && !logs.is_empty())
+                .then(|| unknown_overrides(topics.zookeeper.as_ref())),
+        )
         .chain(settings_refused)
         .chain(overruled)
         .chain(assessment.findings)

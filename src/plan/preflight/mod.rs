@@ -13,6 +13,7 @@ mod evacuation;
 mod facts;
 mod failed_disk;
 mod fixes;
+mod history;
 mod identity;
 mod leader_epochs;
 mod limits;
@@ -46,6 +47,7 @@ pub(crate) use failed_disk::check_failed_in;
 pub use failed_disk::{check_failed, failed_verdict};
 pub use fixes::{FixInputs, plan_fixes};
 pub(crate) use fixes::{dir_plan, stamp};
+pub(crate) use history::History;
 pub(crate) use identity::agreed;
 pub use leader_epochs::needs_log_epochs;
 pub(crate) use metadata_log::{
@@ -59,7 +61,9 @@ pub(crate) use space::{BLOCKS, SpaceNeed, log_need, missing_inodes};
 pub use startup_time::{
     ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time,
 };
+pub(crate) use stop::min_isr_of;
 pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verdict};
+pub(crate) use stray::MISSING_ID_IS_STRAY;
 
 #[doc(hidden)]
 pub use crate::plan::compat::preflight::*;

@@ -3,7 +3,7 @@
 use super::facts::{LogDirFacts, PartitionFacts, SmallFile, StartupFacts};
 use super::problem::{Fix, Problem, StartupEffect, effect_text, offline};
 use crate::format::file_name::{
-    DirName, FileKind, PARTITION_METADATA, PartitionFile, segment_file_name,
+    DirName, FileKind, PARTITION_METADATA, PartitionFile, SWAP_SUFFIX, segment_file_name,
 };
 use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::{PartitionMetadata, PartitionMetadataError};
@@ -198,9 +198,18 @@ pub(super) fn indexes(facts: &StartupFacts) -> Vec<Problem> {
                 .iter()
                 .filter(|segment| segment.index.is_none() && segment.bytes > 0);
             for segment in missing {
+                let file = segment_file_name(segment.base_offset, FileKind::Index);
+                // The cleaner renames the `.log` before its index.
+                let swap = format!("{file}{SWAP_SUFFIX}");
+                if log
+                    .entries
+                    .binary_search_by(|it| it.name.cmp(&swap))
+                    .is_ok()
+                {
+                    continue;
+                }
                 count += 1;
                 bytes += segment.bytes;
-                let file = segment_file_name(segment.base_offset, FileKind::Index);
                 first.get_or_insert_with(|| format!("{}/{file}", log.dir_name));
             }
         }

@@ -1,22 +1,26 @@
 //! Finds partition directories that the cluster metadata does not assign to this broker.
 
-use super::facts::{PartitionFacts, SmallFile, StartupFacts};
+use std::cell::LazyCell;
+
+use super::facts::{LockFacts, PartitionFacts, SmallFile, StartupFacts};
+use super::history::History;
 use super::partitions::{expected_topic_id, write_metadata};
 use super::problem::{Problem, StartupEffect};
 use crate::cluster::MetadataImage;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
+use crate::format::leader_epoch_checkpoint;
 use crate::format::partition_metadata::PartitionMetadata;
 use crate::format::quantity::size_text;
 use crate::log::FindingCode;
 use crate::terms::{KafkaVersion, TopicPartition, Uuid};
 
 /// From this release, a log without a topic id is marked as stray and no longer fails the startup.
-const MISSING_ID_IS_STRAY: KafkaVersion = KafkaVersion::new(3, 7, 1);
+pub(crate) const MISSING_ID_IS_STRAY: KafkaVersion = KafkaVersion::new(3, 7, 1);
 
 /// Reports each directory that Kafka will rename to `-stray`, according to this host's metadata log. A log without a
 /// topic id is stray regardless of the metadata.
 pub(super) fn stray(facts: &StartupFacts) -> Vec<Problem> {
-    stray_except(facts, facts.image.as_deref(), &|_| false)
+    stray_except(facts, facts.image.as_deref(), &|_| false, &|_| false)
 }
 
 /// Returns the topic id of a partition dir whose topic or partition `image` does not have.
@@ -37,6 +41,7 @@ pub(super) fn stray_except(
     facts: &StartupFacts,
     image: Option<&MetadataImage>,
     skip: &dyn Fn(&PartitionFacts) -> bool,
+    is_deleted: &dyn Fn(Uuid) -> bool,
 ) -> Vec<Problem> {
     if !facts.config.is_kraft() {
         return Vec::new();
@@ -49,6 +54,7 @@ pub(super) fn stray_except(
         ),
         None => "no metadata log was found on this host".to_owned(),
     };
+    let history = LazyCell::new(|| History::of(facts));
     let mut problems = Vec::new();
     for dir in &facts.dirs {
         for log in dir.logs() {
@@ -64,6 +70,29 @@ pub(super) fn stray_except(
             } else {
                 StartupEffect::MarksStray
             };
+            let is_empty = || {
+                log.segments()
+                    .iter()
+                    .all(|it| it.bytes == 0 && it.base_offset.0 == 0)
+            };
+            let routine = if log.topic_id().is_some_and(is_deleted) {
+                Some("its topic was deleted")
+            } else if is_missing && is_empty() && !history.had_records(partition) {
+                Some("Kafka had not finished creating it")
+            } else {
+                image
+                    .filter(|it| is_reassigned(it, log, partition))
+                    .map(|_| "it was reassigned to other brokers")
+            };
+            if let Some(cause) = routine.filter(|_| at_boot == StartupEffect::MarksStray) {
+                let text = format!("Kafka will rename the directory to -stray, because {cause}.");
+                let note = Problem::new(FindingCode::StrayPartition, StartupEffect::Nothing, text);
+                problems.push(note.dir(&dir.path).partition(&log.dir_name));
+                continue;
+            }
+            if matches!(dir.lock, LockFacts::Held(_)) && is_created_since(facts, log) {
+                continue;
+            }
             let fix = is_missing.then(|| write_metadata(facts, log)).flatten();
             let effect = match at_boot {
                 StartupEffect::Exits => "Kafka will exit at startup".to_owned(),
@@ -104,6 +133,24 @@ pub(super) fn stray_except(
         }
     }
     problems
+}
+
+/// Checks whether `image` is newer than a replica that it does not assign here. Removing a replica raises the leader epoch.
+fn is_reassigned(image: &MetadataImage, log: &PartitionFacts, partition: &TopicPartition) -> bool {
+    let Some(Ok(epochs)) = log.epochs.bytes().map(leader_epoch_checkpoint::parse) else {
+        return false;
+    };
+    log.topic_id().and_then(|id| image.topic_name(id)) == Some(partition.topic.as_str())
+        && image.partition(partition).is_some_and(|it| {
+            !it.isr.is_empty() && epochs.last().map_or(0, |last| last.epoch.0) < it.leader_epoch.0
+        })
+}
+
+/// Checks whether the partition was created during this check, and so after the metadata was read.
+fn is_created_since(facts: &StartupFacts, log: &PartitionFacts) -> bool {
+    let file = log.entries.iter().find(|it| it.name == PARTITION_METADATA);
+    file.zip(facts.host.clock)
+        .is_some_and(|(it, began)| it.mtime_ns / 1_000_000 > began.0)
 }
 
 fn why(

@@ -218,7 +218,7 @@ fn replace_originals(state: &mut State, range: (Offset, Offset)) {
     }
     let text = "A compaction or split was interrupted in its last step. Kafka will complete it at \
          startup and delete the original segments in its offset range.";
-    let finding = Finding::new(FindingCode::Leftover, Severity::Warning, text);
+    let finding = Finding::new(FindingCode::Leftover, Severity::Routine, text);
     let finding = if range.0 < range.1 {
         finding.offset(range.0)
     } else {

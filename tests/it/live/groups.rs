@@ -147,7 +147,8 @@ fn a_group_with_members_or_with_a_newer_commit_is_not_reset() {
 fn a_share_group_makes_the_affected_groups_unknown() {
     let cluster = with_groups(400);
     cluster.script().group_kind = ("share", "Empty");
-    remote(&cluster, "groups").exits(3);
+    let listed = remote(&cluster, "groups --json").exits(0);
+    assert_eq!(listed.finding("cluster_not_asked")["severity"], "routine");
     let plan = remote(&cluster, "delete-records t-0 --to-offset 10 --json").summary();
     assert_eq!(plan["loss_account"]["entries"][0]["groups_complete"], false);
 }

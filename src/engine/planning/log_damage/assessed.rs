@@ -5,11 +5,11 @@
 
 use super::{ScannedDamage, is_sign, log_name};
 use crate::engine::EngineError;
+use crate::engine::planning::log_changes::changed_segments;
 use crate::engine::planning::log_driver::LogDriver;
 use crate::engine::planning::plan_spec::Reading;
 use crate::engine::planning::salvage::{AssessedRange, assess, missing_start_finding};
-use crate::engine::read::file_stamp::stamp;
-use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
+use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::log::{
     Damage, DamageCause, DamagedPlace, Defect, Finding, FindingCode, OffsetGap, Severity,
 };
@@ -24,11 +24,9 @@ impl ScannedDamage {
         plan: &mut PartitionPlan,
     ) -> Result<(), EngineError> {
         let (reader, target) = (driver.reader, driver.target);
-        let is_replaced =
-            |name: &str| matches!(PartitionFile::parse(name), PartitionFile::Swap { .. });
         if !matches!(target.parsed, DirName::Normal(_) | DirName::Future(_))
             || target.parsed.is_cluster_metadata()
-            || target.entries.iter().any(|it| is_replaced(&it.stamp.name))
+            || target.has_swap()
         {
             return Ok(());
         }
@@ -57,7 +55,7 @@ impl ScannedDamage {
             }
         }
         if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {
-            if has_changed(driver) {
+            if !changed_segments(target).is_empty() {
                 return Ok(());
             }
             let active = target.segments.last().map(|(base, _)| *base);
@@ -155,17 +153,6 @@ fn has_signs(plan: &PartitionPlan) -> bool {
     let mut pairs = plan.segments.iter().zip(plan.segments.iter().skip(1));
     plan.findings.iter().any(is_sign)
         || pairs.any(|(it, next)| it.next_offset != Some(next.base_offset))
-}
-
-/// Checks whether a running broker has deleted or replaced one of the closed segments since they were listed.
-fn has_changed(driver: &LogDriver<'_>) -> bool {
-    let (target, storage) = (driver.target, driver.reader.storage);
-    let closed = target.segments.iter().rev().skip(1);
-    closed.map(|(base, _)| log_name(*base)).any(|name| {
-        let now = storage.stat(&target.path().join(&name)).ok();
-        let then = target.entry(&name).map(|it| &it.stamp);
-        now.map(|it| stamp(name, &it)).as_ref() != then
-    })
 }
 
 fn lost_segment_finding(found: &AssessedRange) -> Finding {

@@ -75,6 +75,13 @@ impl ScannedDamage {
         }
     }
 
+    /// Forgets the damaged places of these segments. Returns whether there were any.
+    pub(super) fn forget(&mut self, segments: &BTreeSet<Offset>) -> bool {
+        let count = self.places.len();
+        self.places.retain(|(base, _)| !segments.contains(base));
+        self.places.len() < count
+    }
+
     /// Notes a sign of damage in the segment with this base offset.
     pub(super) fn suspect(&mut self, base: Option<Offset>) {
         self.suspect = self.suspect.into_iter().chain(base).min();

@@ -23,7 +23,7 @@ use super::log_driver::LogDriver;
 use super::log_target::LogTarget;
 use crate::disk::{DiskError, Storage, WindowBuffer};
 use crate::engine::EngineError;
-use crate::engine::read::evidence::missing_start;
+use crate::engine::read::evidence::{is_deleting_before, missing_start};
 use crate::engine::read::log_reader::{LogReader, ReadFailure, Source};
 use crate::format::file_name::{DirName, FileKind, PartitionFile, segment_file_name};
 use crate::log::Finding;
@@ -149,7 +149,9 @@ pub(in crate::engine) fn missing_start_finding(
         target.log_context(storage),
         target.inputs.log_start_or_zero(),
     );
-    let gap = missing_start(&log, first, log_start, target.is_tiered)?;
+    let names = target.entries.iter().map(|it| it.stamp.name.as_str());
+    let epochs_may_lag = target.is_tiered || is_deleting_before(names, first);
+    let gap = missing_start(&log, first, log_start, epochs_may_lag)?;
     let text = format!(
         "Offsets {} to {} are in no segment. An index or leader-epoch-checkpoint still has them, so Kafka did not \
          delete them. Consumers start after the gap.",

@@ -1,11 +1,13 @@
 //! Finds partitions that this broker should hold but that are not on disk. Kafka creates them again, empty, without an error.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use crate::format::meta_properties::MetaProperties;
-use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::log::{FindingCode, Severity};
-use crate::plan::preflight::{DirState, LogDirFacts, Problem, StartupEffect, StartupFacts};
+use crate::plan::preflight::{
+    DirState, History, LogDirFacts, Problem, StartupEffect, StartupFacts,
+};
 use crate::terms::{TopicPartition, Uuid};
 
 /// How many partitions a message names.
@@ -43,13 +45,19 @@ fn find_missing(facts: &StartupFacts) -> Missing {
     let is_dropped = |dir: &Uuid| {
         !dir.is_reserved() && configured.as_ref().is_some_and(|ids| !ids.contains(dir))
     };
-    let written = partitions_with_records(facts);
+    let history = LazyCell::new(|| History::of(facts));
+    let is_being_created = |partition: &TopicPartition| {
+        let known = facts.image.as_ref().and_then(|it| it.partition(partition));
+        known.is_some_and(|it| it.leader_epoch.0 == 0) && history.is_new(partition)
+    };
     let (mut dropped, mut removed, mut unproven) = (Vec::new(), Vec::new(), Vec::new());
     for (partition, dir) in missing_sole_replicas(facts) {
         let list = if dir.as_ref().is_some_and(is_dropped) {
             &mut dropped
-        } else if written.contains(&partition) {
+        } else if history.had_records(&partition) {
             &mut removed
+        } else if is_being_created(&partition) {
+            continue;
         } else {
             &mut unproven
         };
@@ -121,16 +129,6 @@ fn missing_sole_replicas(facts: &StartupFacts) -> Vec<(TopicPartition, Option<Uu
         }
     }
     missing
-}
-
-/// Returns the partitions for which a checkpoint of a log dir has an offset above 0.
-fn partitions_with_records(facts: &StartupFacts) -> BTreeSet<TopicPartition> {
-    let files = facts.dirs.iter().flat_map(|dir| &dir.checkpoints);
-    files
-        .filter_map(|checkpoint| OffsetCheckpoint::parse(checkpoint.file.bytes()?).ok())
-        .flat_map(OffsetCheckpoint::into_entries)
-        .filter_map(|(partition, offset)| (offset.0 > 0).then_some(partition))
-        .collect()
 }
 
 fn problem(partitions: &[TopicPartition], severity: Severity, cause: &str) -> Option<Problem> {

@@ -57,7 +57,9 @@ fn read_dirs(inspection: &Inspection, progress: &StartupReadProgress) -> Vec<Log
     } else {
         Reading::AsBoot
     };
+    let config_of = inspection.topics.lookup();
     let reader = StartupReader {
+        is_compacted: &|topic| config_of(topic).compact,
         storage: inspection.disk(),
         reading,
         progress,

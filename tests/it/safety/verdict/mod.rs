@@ -4,6 +4,7 @@ mod base_offset;
 #[cfg(feature = "tui")]
 mod dashboard;
 mod fail_on;
+mod housekeeping;
 mod lasting;
 mod lost_writes;
 mod offsets;

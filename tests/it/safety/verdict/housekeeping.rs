@@ -1,0 +1,196 @@
+//! Kafka's own work raises no alarm, but the same files without the sign of that work do.
+
+use std::fs::{self, File};
+use std::io::{BufRead as _, BufReader};
+use std::process::Stdio;
+use std::time::{Duration, UNIX_EPOCH};
+
+use krescue::engine::{BrokerActivity, JobEvent, PlanSpec, Reading, start_plan};
+use krescue::log::{FindingCode, Severity};
+use krescue::terms::{KafkaVersion, Offset, Timestamp};
+
+use super::{corrupt, run_on};
+use crate::support::fixture::{BatchSpec, Tree};
+use crate::support::program::program;
+
+/// Returns the codes of the findings that are more than notes.
+fn alarms(tree: &Tree) -> Vec<String> {
+    let commands = ["preflight", "preflight --structure", "verify", "scan"];
+    let findings = commands.iter().flat_map(|command| {
+        let words: Vec<_> = command.split(' ').chain(["--json"]).collect();
+        run_on(tree, &words).kind("finding")
+    });
+    let serious = findings.filter(|it| it["severity"] != "routine" && !it["partition"].is_null());
+    let mut codes: Vec<_> = serious
+        .map(|it| it["code"].as_str().unwrap().to_owned())
+        .collect();
+    codes.sort();
+    codes.dedup();
+    codes
+}
+
+fn rename(tree: &Tree, base: i64, kinds: &[&str], suffix: &str) {
+    for kind in kinds {
+        fs::rename(
+            tree.t0(base, kind),
+            tree.t0(base, &format!("{kind}.{suffix}")),
+        )
+        .unwrap();
+    }
+}
+
+#[test]
+fn a_new_segment_needs_no_indexes() {
+    let tree = Tree::t4();
+    fs::write(tree.t0(4000, "log"), "").unwrap();
+    assert_eq!(alarms(&tree), [""; 0]);
+    tree.write("d1/.kafka_cleanshutdown", "");
+    assert_eq!(alarms(&tree), [""; 0]);
+    fs::remove_file(tree.t0(3000, "index")).unwrap();
+    assert_eq!(alarms(&tree), ["index_missing"]);
+}
+
+#[test]
+fn a_half_deleted_segment_is_not_missing() {
+    let tree = Tree::t4();
+    rename(&tree, 0, &["log"], "deleted");
+    assert_eq!(alarms(&tree), [""; 0]);
+    fs::remove_file(tree.t0(0, "log.deleted")).unwrap();
+    assert_eq!(alarms(&tree), ["index_orphaned", "segment_missing"]);
+}
+
+#[test]
+fn each_step_of_a_swap_is_harmless() {
+    let (tree, kinds) = (Tree::t4_unflushed(), ["log", "index", "timeindex"]);
+    let swap = |kind: &str| tree.t0(0, &format!("{kind}.swap"));
+    for kind in kinds {
+        fs::copy(tree.t0(0, kind), swap(kind)).unwrap();
+    }
+    tree.edit(&swap("log"), |it| {
+        it.extend(fs::read(tree.t0(1000, "log")).unwrap())
+    });
+    for base in [0, 1000] {
+        for kinds in kinds.chunks(2) {
+            assert_eq!(alarms(&tree), [""; 0], "{base} {kinds:?}");
+            rename(&tree, base, kinds, "deleted");
+        }
+    }
+    for kind in kinds {
+        assert_eq!(alarms(&tree), [""; 0], "{kind}");
+        fs::rename(swap(kind), tree.t0(0, kind)).unwrap();
+    }
+}
+
+#[test]
+fn an_empty_dir_is_new_unless_a_checkpoint_shows_records() {
+    let tree = Tree::t4();
+    fs::create_dir(tree.path("d1/u-0")).unwrap();
+    assert_eq!(alarms(&tree), [""; 0]);
+    tree.write(
+        "d1/replication-offset-checkpoint",
+        "0\n2\nt 0 4000\nu 0 7\n",
+    );
+    assert_eq!(
+        alarms(&tree),
+        [
+            "end_below_high_watermark",
+            "partition_metadata",
+            "stray_partition"
+        ]
+    );
+}
+
+#[test]
+fn a_recreated_topic_does_not_inherit_the_high_watermark() {
+    let tree = Tree::t4();
+    let deleted = tree.path(&format!("d1/t-0.{:032x}-delete", 7));
+    fs::rename(tree.path("d1/t-0"), &deleted).unwrap();
+    tree.add_partition("d1", "t-0", 1);
+    tree.write("d1/recovery-point-offset-checkpoint", "0\n0\n");
+    let written_at = |file: &str, seconds: u64| {
+        let time = UNIX_EPOCH + Duration::from_secs(1_700_000_000 + seconds);
+        File::open(tree.path(file))
+            .unwrap()
+            .set_modified(time)
+            .unwrap();
+    };
+    written_at("d1/replication-offset-checkpoint", 2);
+    written_at("d1/t-0/partition.metadata", 1);
+    assert_eq!(alarms(&tree), ["end_below_high_watermark"]);
+    written_at("d1/t-0/partition.metadata", 3);
+    assert_eq!(alarms(&tree), [""; 0]);
+    fs::remove_dir_all(deleted).unwrap();
+    assert_eq!(alarms(&tree), ["end_below_high_watermark"]);
+}
+
+#[test]
+fn a_clean_stop_needs_no_recovery() {
+    let tree = Tree::t4();
+    tree.write("d1/.kafka_cleanshutdown", "");
+    rename(&tree, 0, &["log", "index", "timeindex"], "deleted");
+    assert_eq!(
+        run_on(&tree, &["recover", "--json"]).exits(0).summary()["steps"],
+        0
+    );
+    assert_ne!(
+        run_on(&tree, &["recover", "--json", "--like-kafka"]).summary()["steps"],
+        0
+    );
+}
+
+#[test]
+fn files_that_change_under_a_live_scan_neither_fake_nor_hide_damage() {
+    let tree = Tree::t4();
+    tree.add_partition("d1", "u-0", 1);
+    corrupt(&tree, 2500);
+    let mut spec = PlanSpec::new(
+        vec![tree.path("d1")],
+        KafkaVersion::NEWEST_KNOWN,
+        Timestamp(1_700_000_400_000),
+    );
+    (spec.reading, spec.verify, spec.threads) = (Reading::Everything, true, 1.try_into().ok());
+    spec.beside = BrokerActivity::LiveBroker {
+        bytes_per_second: Some(150_000),
+    };
+    let scan = start_plan(spec).unwrap();
+    assert!(
+        scan.events()
+            .iter()
+            .any(|it| matches!(it, JobEvent::Segment { .. }))
+    );
+    for base in [0, 1000] {
+        rename(&tree, base, &["log", "index", "timeindex"], "deleted");
+    }
+    fs::rename(
+        tree.path("d1/u-0"),
+        tree.path(&format!("d1/u-0.{:032x}-delete", 7)),
+    )
+    .unwrap();
+    let plan = scan.join().unwrap().plan;
+    let serious = plan
+        .partitions()
+        .flat_map(|it| &it.findings)
+        .filter(|it| it.severity > Severity::Routine);
+    let found: Vec<_> = serious.map(|it| (it.code, it.offset)).collect();
+    assert_eq!(found, [(FindingCode::CrcMismatch, Some(Offset(2500)))]);
+}
+
+#[test]
+fn an_export_follows_the_segments_that_kafka_renames() {
+    let tree = Tree::t4();
+    let mut command = program(&tree.path("."));
+    let mut export = command
+        .args(["--log-dirs", "d1", "export", "t-0"])
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    // The full pipe holds the export back.
+    let mut lines = BufReader::new(export.stdout.take().unwrap()).lines();
+    lines.next().unwrap().unwrap();
+    for base in [2000, 3000] {
+        rename(&tree, base, &["log", "index", "timeindex"], "deleted");
+    }
+    fs::write(tree.t0(2000, "log"), BatchSpec::new(3990).encode()).unwrap();
+    assert_eq!(lines.count(), 3999);
+    assert!(export.wait().unwrap().success());
+}
