@@ -26,16 +26,20 @@ pub fn max_map_count(root: &Path) -> Option<u64> {
 
 /// Returns how many files a process may have open: its hard limit, to which a JVM raises its soft one.
 pub fn open_files_of(root: &Path, pid: u32) -> Option<u64> {
+    open_file_limits(root, pid).map(|(_, hard)| hard)
+}
+
+/// Returns the soft and the hard limit on the open files of a process.
+pub(super) fn open_file_limits(root: &Path, pid: u32) -> Option<(u64, u64)> {
     let text = fs::read_to_string(root.join(format!("proc/{pid}/limits"))).ok()?;
     let line = text
         .lines()
         .find_map(|line| line.strip_prefix("Max open files"))?;
-    let hard = line.split_whitespace().nth(1)?;
-    if hard == "unlimited" {
-        Some(u64::MAX)
-    } else {
-        hard.parse().ok()
-    }
+    let mut limits = line.split_whitespace().map(|it| match it {
+        "unlimited" => Some(u64::MAX),
+        number => number.parse().ok(),
+    });
+    Some((limits.next()??, limits.next()??))
 }
 
 /// Returns the mounts that the host should have after booting. Unreadable files are skipped.

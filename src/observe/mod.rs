@@ -17,6 +17,7 @@ mod metrics;
 pub mod mirror;
 mod notice;
 mod process;
+pub(crate) mod process_usage;
 mod protected;
 mod script;
 pub mod server_log;

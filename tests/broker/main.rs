@@ -40,6 +40,7 @@ mod half_truncated;
 mod hand_over;
 mod imaging;
 mod kills;
+mod lagging_mirror;
 mod least_loss;
 mod live;
 mod loading;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use super::line::time;
+use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
     FailoverPosition, Flow, FlowStatus, PartitionLag, Translated, Translation, TranslationReason,
     VersionSource,
@@ -84,10 +85,21 @@ pub(crate) struct FlowLine {
     pub(crate) workers: Option<u64>,
     /// The number of hops from each cluster whose heartbeats reach the target.
     pub(crate) hops: BTreeMap<String, u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) lag_trend: Option<LagTrend>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) written_per_s: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) copied_per_s: Option<u64>,
 }
 
 impl FlowLine {
-    pub(crate) fn new(flow: &Flow, status: &FlowStatus, source: VersionSource) -> Self {
+    pub(crate) fn new(
+        flow: &Flow,
+        status: &FlowStatus,
+        rate: Option<FlowRate>,
+        source: VersionSource,
+    ) -> Self {
         let (behind, unknown) = status.behind();
         let is_known = status.partitions.len() > unknown;
         let rfc = |at: Option<Timestamp>| at.and_then(time);
@@ -113,6 +125,9 @@ impl FlowLine {
             task_state: status.task_state().map(|it| it.state.to_ascii_lowercase()),
             workers: status.workers.map(|it| it as u64),
             hops: status.hops.clone(),
+            lag_trend: rate.map(|it| it.trend()),
+            written_per_s: rate.map(|it| it.written_per_min.div_ceil(60)),
+            copied_per_s: rate.map(|it| it.copied_per_min.div_ceil(60)),
         }
     }
 }

@@ -9,6 +9,7 @@ mod groups;
 mod keys;
 mod live;
 mod names;
+pub(crate) mod rate;
 mod rule;
 mod tasks;
 

@@ -38,6 +38,9 @@ pub struct CleanerLog {
     pub died: Option<String>,
 }
 
+/// Checks whether a partition is still the one that was marked as uncleanable at a time in Unix ms.
+type MarkFilter<'a> = &'a dyn Fn(&TopicPartition, i64) -> bool;
+
 /// The cleaner events in one file.
 #[derive(Debug, Default)]
 struct OneFile {
@@ -71,13 +74,23 @@ impl CleanerLog {
     /// `began` is the start time of the broker's process in Unix ms, if known; older events are ignored. A start or a
     /// cleaning in either file supersedes the earlier events of both.
     pub fn read(server_log: &Path, began: Option<i64>) -> Self {
+        Self::read_last(server_log, began, limits::CLEANER_LOG.bytes(), &|_, _| true)
+    }
+
+    /// Works like [`Self::read`] on the last `bytes` of each file.
+    pub(crate) fn read_last(
+        server_log: &Path,
+        began: Option<i64>,
+        bytes: u64,
+        applies: MarkFilter<'_>,
+    ) -> Self {
         let paths = [
             server_log.to_owned(),
             server_log.with_file_name(CLEANER_LOG),
         ];
         let files: Vec<OneFile> = paths
             .iter()
-            .filter_map(|path| OneFile::open(path, began))
+            .filter_map(|path| OneFile::open(path, began, bytes, applies))
             .collect();
         let starts = files.iter().filter_map(|file| file.started).max();
         let of_process = files.iter().filter_map(|file| file.began).max();
@@ -108,13 +121,15 @@ impl CleanerLog {
 }
 
 impl OneFile {
-    fn open(path: &Path, began: Option<i64>) -> Option<Self> {
-        let (text, written_at) = end_of(path)?;
+    fn open(path: &Path, began: Option<i64>, bytes: u64, applies: MarkFilter<'_>) -> Option<Self> {
+        let (text, written_at) = end_of(path, bytes)?;
         let mut file = Self::read(&String::from_utf8_lossy(&text));
-        if let Some((began, last)) = began.zip(file.last) {
-            let zone = LineTime::zone_of(last, written_at);
-            file.began = file.began.max(Some(LineTime(began + zone - SLACK_MS)));
-        }
+        let zone = LineTime::zone_of(file.last?, written_at);
+        file.began = file
+            .began
+            .max(began.map(|it| LineTime(it + zone - SLACK_MS)));
+        file.given_up
+            .retain(|(at, of)| applies(&of.partition, at.0 - zone));
         Some(file)
     }
 
@@ -216,19 +231,14 @@ fn time_of(time: &str) -> String {
 }
 
 /// Returns the end of a file and its mtime in Unix ms.
-fn end_of(path: &Path) -> Option<(Vec<u8>, i64)> {
-    let mut file = File::open(path).ok()?;
+fn end_of(path: &Path, bytes: u64) -> Option<(Vec<u8>, i64)> {
+    let mut file = path.is_file().then(|| File::open(path))?.ok()?;
     let stat = file.metadata().ok()?;
     let len = stat.len();
     let written = stat.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
-    file.seek(SeekFrom::Start(
-        len.saturating_sub(limits::CLEANER_LOG.bytes()),
-    ))
-    .ok()?;
+    file.seek(SeekFrom::Start(len.saturating_sub(bytes))).ok()?;
     let mut text = Vec::new();
-    file.take(limits::CLEANER_LOG.bytes())
-        .read_to_end(&mut text)
-        .ok()?;
+    file.take(bytes).read_to_end(&mut text).ok()?;
     Some((text, i64::try_from(written.as_millis()).ok()?))
 }
 

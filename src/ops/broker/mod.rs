@@ -1,6 +1,7 @@
 //! Finds the broker and reads its configuration, log dirs, version, state and topic settings.
 
 pub(crate) mod candidate;
+pub(crate) mod config_edits;
 mod duplicate;
 pub(crate) mod encoding;
 pub(crate) mod facts;

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
+use super::config_edits::{self, ConfigEdits};
 use super::{Inspection, TopicSettings, cluster_topic_settings};
 use crate::disk::Snapshot;
 use crate::engine::{
@@ -36,6 +37,7 @@ struct Decoded {
     all_commits: OnceLock<GroupCommits>,
     recent_commits: OnceLock<GroupCommits>,
     pressures: OnceLock<Vec<Pressure>>,
+    config_edits: OnceLock<ConfigEdits>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -147,6 +149,13 @@ impl Inspection {
             cluster: self.cluster.clone(),
             ..self.sharing()
         })
+    }
+
+    /// Compares `server.properties` with the running broker, once for a snapshot.
+    pub(crate) fn config_edits(&self, context: &Context) -> ConfigEdits {
+        let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
+        let find = || config_edits::find(context, self).unwrap_or(ConfigEdits::Unchanged);
+        decoded.config_edits.get_or_init(find).clone()
     }
 
     /// Returns the state of the volumes, which `read` finds once for a snapshot.

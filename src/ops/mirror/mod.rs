@@ -8,6 +8,7 @@ pub(crate) mod failover;
 pub(crate) mod input_files;
 pub(crate) mod left_out;
 pub(crate) mod plan;
+mod rates;
 pub(crate) mod request;
 pub(crate) mod sources;
 pub(crate) mod translate;

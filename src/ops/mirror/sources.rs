@@ -15,7 +15,7 @@ use crate::mirror::{
     ClusterFacts, FACTS_SCHEMA, Facts, Flow, FlowName, Thinning, VersionSource,
     copy_inspection_requests, detail_requests, known_flows, version_of,
 };
-use crate::ops::cluster::connection::ExpectedCluster;
+use crate::ops::cluster::connection::{BlockingClient, ExpectedCluster};
 use crate::ops::context::demo_folder;
 use crate::ops::mirror::{ClusterLocation, ClusterSource, MirrorSources};
 use crate::ops::preflight::config::refuse_mount_points;
@@ -54,6 +54,8 @@ pub(crate) struct MirrorInspection {
     pub(crate) version: Option<KafkaVersion>,
     /// The MirrorMaker 2 configuration, including its secrets.
     pub(crate) settings: Option<Properties>,
+    /// The running clusters that answered, by alias.
+    pub(super) clients: BTreeMap<String, BlockingClient>,
 }
 
 impl MirrorInspection {
@@ -158,6 +160,7 @@ pub(crate) fn read(
         flows,
         version,
         settings,
+        clients,
     })
 }
 
@@ -257,11 +260,13 @@ pub fn read_mirror(context: &Context, log_dirs: &[PathBuf]) -> Result<MirrorStat
     let (sources, known) = read_for_dashboard(context, log_dirs)?;
     let places = sources.cluster.iter();
     let running = places.filter(|it| matches!(it.at, ClusterLocation::Live(_)));
+    let mut state = MirrorState::new(&known.facts, &known.flows, known.version);
+    known.add_trends(&mut state.lints);
     Ok(MirrorState {
         words: sources.words(),
         living: running.map(|it| it.alias.clone()).collect(),
         clock: context.now_given.then_some(context.now),
-        ..MirrorState::new(&known.facts, &known.flows, known.version)
+        ..state
     })
 }
 

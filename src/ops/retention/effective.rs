@@ -8,6 +8,7 @@ use crate::cluster::{
     MetadataImage, ReportedConfig, SettingsTable, misplaced_keys,
 };
 use crate::log::{Finding, FindingCode, Severity};
+use crate::ops::broker::config_edits::ConfigEdits;
 use crate::ops::broker::{Candidate, TopicSettings};
 use crate::plan::retention::{BrokerRules, cleaner_map_keys};
 use crate::settings::Overrides;
@@ -27,6 +28,8 @@ pub struct EffectiveConfig {
     /// Whether `reported` is derived from the answers of other brokers.
     from_other_brokers: bool,
     has_server_properties: bool,
+    /// Whether `server.properties` has changes that the running broker may not use.
+    pub(super) has_unknown_edits: bool,
 }
 
 /// The settings in effect according to a running broker, by topic and then by key.
@@ -49,6 +52,7 @@ impl EffectiveConfig {
             reported: ReportedSettings::new(),
             from_other_brokers: false,
             has_server_properties: candidate.broker.path.is_some(),
+            has_unknown_edits: false,
         }
     }
 
@@ -59,6 +63,19 @@ impl EffectiveConfig {
             reported: told,
             ..self
         }
+    }
+
+    /// Leaves out the edits of `server.properties` that the running broker has not read.
+    #[must_use]
+    pub(crate) fn without(mut self, edits: ConfigEdits) -> Self {
+        match edits {
+            ConfigEdits::Unchanged => {}
+            ConfigEdits::Unknown => {
+                (self.has_server_properties, self.has_unknown_edits) = (false, true)
+            }
+            ConfigEdits::Compared { in_effect, .. } => self.server_properties = in_effect,
+        }
+        self
     }
 
     /// Stops counting `server.properties` as evidence if the log dirs belong to a broker with a different id.

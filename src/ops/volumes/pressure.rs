@@ -63,7 +63,7 @@ pub(crate) fn read_pressures(
                 (!inspection.topics.is_zookeeper).then(|| inspection.cluster_topics(context));
             let read = read.and_then(Result::ok);
             let topics = read.as_ref().unwrap_or(&inspection.topics);
-            add_limits(&mut volumes, inspection, topics);
+            add_limits(&mut volumes, context, inspection, topics);
             if is_live(context)
                 && volumes.iter().any(|it| it.is_served && is_suspect(it))
                 && starting_process(inspection).is_err()
@@ -153,9 +153,15 @@ fn add_moves(volumes: &mut [VolumeLoad]) {
     }
 }
 
-fn add_limits(volumes: &mut [VolumeLoad], inspection: &Inspection, topics: &TopicSettings) {
+fn add_limits(
+    volumes: &mut [VolumeLoad],
+    context: &Context,
+    inspection: &Inspection,
+    topics: &TopicSettings,
+) {
     let version = inspection.version.version;
-    let config = EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), version);
+    let config = EffectiveConfig::new(&inspection.candidate, topics, inspection.node_id(), version)
+        .without(inspection.config_edits(context));
     let broker = BrokerRules {
         remote_storage: true,
         ..config.broker_rules()
@@ -217,6 +223,12 @@ fn add_catch_ups(
         let (known, id) = (image.partition(partition)?, inspection.node_id()?);
         known.leader.filter(|_| !known.isr.contains(&id))
     };
+    for volume in volumes
+        .iter_mut()
+        .filter(|it| !it.is_served && it.pressure().is_tight())
+    {
+        volume.date_catch_ups(inspection.disk(), |it| leader_ahead(it).is_some());
+    }
     let (mut behind, mut leaders) = (Vec::new(), BTreeSet::new());
     for volume in volumes.iter_mut().filter(|it| it.is_served) {
         let is_at_risk = volume.pressure().is_tight();
@@ -228,7 +240,8 @@ fn add_catch_ups(
             }
         }
     }
-    if leaders.is_empty() {
+    // A startup may have to be stopped at once, so its verdict waits for no leader.
+    if leaders.is_empty() || starting_process(inspection).is_ok() {
         return;
     }
     let (candidate, mut sizes) = (inspection.candidate.clone(), BTreeMap::new());

@@ -39,6 +39,7 @@ fn apply_limits(log: &LogFacts, limits: &RetentionLimits, now: Timestamp) -> Log
         victims,
         dirty,
         blocker: None,
+        last_to_expire: None,
         cumulated: 0,
         budget: 0,
     };
@@ -51,6 +52,8 @@ struct Evaluator<'a> {
     dirty: Option<DirtyPart>,
     /// The index of the first segment that is kept, and the reason. It blocks the deletion of later ones.
     blocker: Option<(usize, RetentionReason)>,
+    /// The largest timestamp among the kept segments so far, and the index of its segment.
+    last_to_expire: Option<(Timestamp, usize)>,
     /// The total bytes of the segments up to and including the current one.
     cumulated: i128,
     /// The log's size minus `retention.bytes`. It can be negative, and is meaningless without a limit.
@@ -78,7 +81,13 @@ impl Evaluator<'_> {
         let mut segments = Vec::with_capacity(log.segments.len());
         for (index, segment) in log.segments.iter().enumerate() {
             self.cumulated += i128::from(segment.bytes);
-            let judged = self.segment(index);
+            let mut judged = self.segment(index);
+            if index >= count {
+                self.last_to_expire = self
+                    .last_to_expire
+                    .max(Some((segment.largest_timestamp, index)));
+                self.wait_for_older(index, &mut judged);
+            }
             totals.add(judged.verdict, segment.freed);
             if index >= count && index < count_tomorrow {
                 totals.next_day.add(segment.freed);
@@ -104,6 +113,23 @@ impl Evaluator<'_> {
             dirty: self.dirty,
             totals,
         }
+    }
+
+    /// Names the older segment that will still be there when a kept one passes its limit.
+    fn wait_for_older(&self, index: usize, judged: &mut SegmentRetention) {
+        use RetentionReason::{HighWatermark, NotUploaded, Size, Time};
+        if judged.verdict != RetentionVerdict::Keep {
+            return;
+        }
+        let older = match (judged.reason, self.blocker, self.last_to_expire) {
+            (Time, _, Some((_, older))) if older < index => {
+                judged.changes_at = self.changes_at(older, judged.verdict);
+                older
+            }
+            (Time | Size, Some((older, HighWatermark | NotUploaded)), _) => older,
+            _ => return,
+        };
+        judged.held_by = self.passes.log.segments.get(older).map(|it| it.base_offset);
     }
 
     fn segment(&mut self, index: usize) -> SegmentRetention {

@@ -1,12 +1,15 @@
 //! Decides the verdict on a starting or running broker.
 
 use super::cluster::{ClusterHealth, Membership, partitions_are};
+use super::diagnosis::Harm;
 use super::startup::{is_overcome, may_recover, stop_now};
 use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label, Startup};
 use crate::observe::BootReport;
+use crate::observe::cluster::{Cause, InSyncIn};
 use crate::observe::server_log::BootPhase;
 use crate::plan::volumes::{DirState, Pressure};
 use crate::present::pressure::{filling_text, with_cause};
+use crate::present::replicas;
 use crate::present::startup::crash_loop::{
     forecast_report, is_kill_ahead, recovery_killer, without_label,
 };
@@ -35,18 +38,23 @@ const RULES: &[(Area, Rule)] = &[
     (Area::Process, doomed_recovery),
     (Area::Process, after_failures),
     (Area::Process, not_serving),
+    (Area::Records, |facts| diagnosed(facts, Harm::Loss)),
     (Area::Space, full_volume),
     (Area::Disk, failed_volume),
+    (Area::Cluster, |facts| {
+        diagnosed(facts, Harm::Outage).filter(|_| soon_full(facts).is_none())
+    }),
     (Area::Cluster, absent),
     (Area::Cluster, unavailable),
-    (Area::Space, |facts| {
-        filling(facts, |it| it.full_in.is_some_and(|left| left <= 3_600))
-    }),
+    (Area::Space, soon_full),
+    (Area::Cluster, |facts| diagnosed(facts, Harm::Risk)),
+    (Area::Cluster, stuck),
     (Area::Cluster, catching_up),
     (Area::Cluster, under_replicated),
     (Area::Space, |facts| filling(facts, Pressure::is_tight)),
     (Area::Settings, emergency_setting),
     (Area::Records, damaged),
+    (Area::Settings, |facts| diagnosed(facts, Harm::Upkeep)),
 ];
 
 const WAIT_FOR_SYNC: &str = "wait until the replicas are in sync.";
@@ -272,6 +280,61 @@ fn filling(facts: &HealthFacts<'_>, applies: fn(&Pressure) -> bool) -> Option<He
     ))
 }
 
+fn soon_full(facts: &HealthFacts<'_>) -> Option<Health> {
+    filling(facts, |it| it.full_in.is_some_and(|left| left <= 3_600))
+}
+
+/// Returns the verdict of the first diagnosis with this `harm`. An outage ranks as a risk beside a filling volume.
+fn diagnosed(facts: &HealthFacts<'_>, harm: Harm) -> Option<Health> {
+    let is_due = |it: Harm| it == harm || (it, harm) == (Harm::Outage, Harm::Risk);
+    let found = facts.diagnoses.iter().find(|it| is_due(it.harm))?;
+    let (reason, step) = (
+        found.reason.clone(),
+        HealthStep::Diagnosed(Box::new(found.clone())),
+    );
+    Some(match found.harm {
+        Harm::Loss | Harm::Outage => danger(Label::Degraded, reason, step),
+        Harm::Risk | Harm::Upkeep | Harm::Note => verdict(Label::Degraded, reason, step),
+    })
+}
+
+/// A follower does not catch up, so waiting is no step.
+fn stuck(facts: &HealthFacts<'_>) -> Option<Health> {
+    let health = answer(facts).filter(|it| it.under_replicated > 0)?;
+    let is_never = facts.in_sync_in == Some(InSyncIn::Never) && health.behind_here > 0;
+    let lasts = |cause: &&Cause| match cause {
+        Cause::LeaderCorrupt { .. } | Cause::NotTakenIn { .. } => true,
+        Cause::StandsStill { .. } => is_never || health.behind_here == 0,
+        Cause::Throttled { .. } | Cause::SlowerThanLeader { .. } => is_never,
+        _ => false,
+    };
+    let mut rows = facts
+        .replicas
+        .iter()
+        .filter(|it| it.in_sync_in == InSyncIn::Never);
+    let found = rows.find_map(|row| {
+        Some((
+            row.broker,
+            row.causes
+                .iter()
+                .find(|it| **it != Cause::UncleanElection)
+                .filter(lasts)?,
+        ))
+    });
+    let (reason, then) = match found {
+        Some((id, cause)) => (
+            format!("Broker {id} does not catch up: {}.", replicas::cause(cause)),
+            replicas::remedy(cause),
+        ),
+        None if is_never => (
+            "The replicas here do not catch up.".to_owned(),
+            "select a replica to see its cause.",
+        ),
+        None => return None,
+    };
+    Some(verdict(Label::Degraded, reason, see_replicas(then)))
+}
+
 /// The cluster does not use this broker.
 fn absent(facts: &HealthFacts<'_>) -> Option<Health> {
     let but = match answer(facts).filter(|_| !facts.is_remote)?.membership {
@@ -300,7 +363,10 @@ fn catching_up(facts: &HealthFacts<'_>) -> Option<Health> {
     let reason = if let Some(health) = answer(facts) {
         let is_catching_up = health.membership == Membership::Active && health.behind_here > 0;
         let behind = plural(health.behind_here, "replica here is", "replicas here are");
-        let left = progress(None, facts.in_sync_in);
+        let left = match facts.in_sync_in {
+            Some(InSyncIn::Seconds(seconds)) => progress(None, Some(seconds)),
+            _ => String::new(),
+        };
         let peer = health
             .dead_peer
             .map_or_else(String::new, |id| format!(", and broker {id} is down"));

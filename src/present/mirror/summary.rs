@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::loss::{Loss, purged};
+use crate::mirror::rate::{FlowRate, LagTrend};
 use crate::mirror::{
     FailoverPosition, Flow, FlowState, FlowStatus, PartitionLag, Translation, TranslationReason,
     VersionSource,
 };
-use crate::present::text::{age, count, offset, plural, span};
+use crate::present::text::{age, count, duration, offset, plural, span};
 use crate::terms::{Offset, Timestamp};
 
 /// The text for a number that could not be determined.
@@ -49,6 +50,26 @@ pub(crate) fn flow_headline(flow: &Flow, status: &FlowStatus) -> String {
         return format!("{name} has a FAILED task, and {lag}.");
     }
     format!("{name} is enabled, and {lag}.")
+}
+
+/// Describes the trend and the rates of a lagging flow.
+pub(crate) fn rate_text(rate: &FlowRate) -> String {
+    let gap = rate.written_per_min.abs_diff(rate.copied_per_min);
+    let trend = match rate.trend() {
+        LagTrend::Stalled => "Copying has stalled".to_owned(),
+        LagTrend::Growing => format!("The lag grows by {}/s", records(gap.div_ceil(60))),
+        LagTrend::Steady => "The lag does not shrink".to_owned(),
+        LagTrend::Shrinking => format!(
+            "The lag will be gone in about {}",
+            duration(rate.lag.saturating_mul(60).div_ceil(gap.max(1)))
+        ),
+    };
+    format!(
+        "{trend}. In {}, producers write {}/s and the mirror copies {}/s.",
+        plural(rate.partitions, "lagging partition", "lagging partitions"),
+        records(rate.written_per_min.div_ceil(60)),
+        count(rate.copied_per_min.div_ceil(60))
+    )
 }
 
 /// Returns one sentence with the records that a failover loses.

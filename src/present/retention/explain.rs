@@ -162,6 +162,10 @@ fn kept(
     now: Timestamp,
 ) -> String {
     match segment.reason {
+        _ if segment.held_by.is_some() => format!(
+            "This segment has not expired. It also waits for segment {}, because Kafka deletes the oldest segments first.",
+            optional_offset(segment.held_by)
+        ),
         RetentionReason::Active => {
             let roll = match judged.active_rolls_at {
                 Some(at) if at > now => format!(

@@ -106,6 +106,9 @@ pub(crate) fn cause(
             Some(_) => "rolls at the next append".to_owned(),
             None => "takes new records".to_owned(),
         },
+        (_, Reason::Time | Reason::Size) if segment.held_by.is_some() => {
+            format!("waits for segment {}", optional_offset(segment.held_by))
+        }
         (_, Reason::Time) => format!("expires in {time}"),
         (_, Reason::Size) => format!("expires after {size} more"),
         (_, Reason::Policy) => format!("cleanup.policy={}", policy(log.limits.policy)),

@@ -19,6 +19,8 @@ macro_rules! on_each_release {
 mod balance;
 mod groups;
 mod live_ways;
+mod replication;
+mod sick;
 mod stuck_follower;
 mod tiered;
 mod transactions;
@@ -46,7 +48,7 @@ fn in_folder(version: &str, name: &str, scenario: fn(&Arc<Kafka>, &Path)) {
 }
 
 /// Runs krescue as on the host of `broker`.
-fn krescue(kafka: &Kafka, broker: &Broker, line: &str) -> RunOutput {
+pub(crate) fn krescue(kafka: &Kafka, broker: &Broker, line: &str) -> RunOutput {
     let mut command = Command::new(env!("CARGO_BIN_EXE_krescue"));
     command
         .env("XDG_STATE_HOME", broker.folder().join("state"))
@@ -86,7 +88,7 @@ fn apply_on_screen(mut terminal: Terminal, result: &str) {
 }
 
 /// Returns the JSON lines of one kind.
-fn lines<'a>(ran: &'a RunOutput, kind: &str) -> Vec<&'a Value> {
+pub(crate) fn lines<'a>(ran: &'a RunOutput, kind: &str) -> Vec<&'a Value> {
     ran.lines
         .iter()
         .filter(|line| line["kind"] == kind)
@@ -95,7 +97,10 @@ fn lines<'a>(ran: &'a RunOutput, kind: &str) -> Vec<&'a Value> {
 
 /// Asks until the answer is the expected one, and returns it.
 #[track_caller]
-fn eventually<T: Debug>(mut ask: impl FnMut() -> T, is_expected: impl Fn(&T) -> bool) -> T {
+pub(crate) fn eventually<T: Debug>(
+    mut ask: impl FnMut() -> T,
+    is_expected: impl Fn(&T) -> bool,
+) -> T {
     let start = Instant::now();
     loop {
         let answer = ask();
@@ -111,13 +116,21 @@ fn eventually<T: Debug>(mut ask: impl FnMut() -> T, is_expected: impl Fn(&T) -> 
 fn kafka_tool(kafka: &Kafka, folder: &Path, line: &str) -> String {
     let (script, class) = if line.contains("kafka-transactions.sh") {
         ("kafka-transactions.sh", "TransactionsCommand")
+    } else if line.contains("kafka-configs.sh") {
+        ("kafka-configs.sh", "ConfigCommand")
     } else {
         (
             "kafka-reassign-partitions.sh",
             "reassign.ReassignPartitionsCommand",
         )
     };
-    let java = kafka.java("256m", &format!("org.apache.kafka.tools.{class}"));
+    let is_in_core = class == "ConfigCommand" && kafka.version.starts_with("3.");
+    let package = if is_in_core {
+        "kafka.admin"
+    } else {
+        "org.apache.kafka.tools"
+    };
+    let java = kafka.java("256m", &format!("{package}.{class}"));
     let mut shell = Command::new("bash");
     shell
         .current_dir(folder)

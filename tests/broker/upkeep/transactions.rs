@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+use super::sick::status;
 use super::{
     apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir,
     plan_on_screen,
@@ -65,6 +66,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     // The records look old, but their coordinator still has the transactions.
     let active = krescue(kafka, &broker, "transactions --json").exits(0);
     assert_eq!(states(&active), ["active"; 2]);
+    status(kafka, &broker, None);
     let bootstrap = broker.bootstrap();
     let ask_broker = format!("--bootstrap {bootstrap} segments --json");
     let live = krescue(kafka, &broker, &ask_broker).exits(0);
@@ -113,6 +115,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     assert_eq!(reported(&live), [6; 2]);
     assert_eq!(client(kafka, &broker, "count"), ["accounts 5", "ledger 5"]);
 
+    status(kafka, &broker, Some("hanging_transaction"));
     let commands = RUNBOOK
         .lines()
         .filter_map(|line| line.strip_prefix("krescue "));
@@ -128,6 +131,21 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     });
     assert_eq!(exits.collect::<Vec<_>>(), [3, 3, 0]);
     krescue(kafka, &broker, abort).exits(4);
+    let step = status(kafka, &broker, Some("hanging_transaction"));
+    let words = [
+        "transactions",
+        "--abort",
+        "accounts-0",
+        "--start-offset",
+        "6",
+    ];
+    assert!(
+        step["next_command"]
+            .as_array()
+            .unwrap()
+            .ends_with(&words.map(Into::into)),
+        "{step}"
+    );
     let plan = krescue(
         kafka,
         &broker,
@@ -144,6 +162,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
 
     assert_eq!(client(kafka, &broker, "count"), ["accounts 9", "ledger 9"]);
     assert!(states(&krescue(kafka, &broker, "transactions --json").exits(0)).is_empty());
+    status(kafka, &broker, None);
     // The newest snapshot still lists the transactions, and the markers follow it.
     assert!(reported(&krescue(kafka, &broker, "segments --json")).is_empty());
 }
@@ -189,7 +208,7 @@ mod lost_marker {
 
         let abort = "transactions --start-offset 0 --abort ledger-0";
         let mut terminal = dashboard(kafka, &broker);
-        plan_on_screen(&mut terminal, "HEALTHY", abort);
+        plan_on_screen(&mut terminal, "DEGRADED", abort);
         terminal.type_keys("V");
         // The two records after the transaction are in its range, but stay.
         terminal.wait_for("five marked records", |it| {

@@ -181,3 +181,23 @@ fn a_compacted_partition_with_only_an_active_segment_is_explained() {
         (Some("active_segment"), 0)
     );
 }
+
+#[test]
+fn a_segment_after_a_blocked_one_is_not_promised_to_expire() {
+    let tree = written_at(STAMPED_S, NOW_S);
+    let config = format!("t retention.ms={}000\n", 31 * DAY_S);
+    let promises = || {
+        segments(&tree, &config, &["t-0"])
+            .out
+            .matches("expires in")
+            .count()
+    };
+    assert_eq!(promises(), 3);
+    stamp_in_2100(&tree, 0);
+    assert_eq!(promises(), 0);
+    let lines = segments(&tree, &config, &["t-0", "--json"]).kind("segment");
+    for line in &lines[1..3] {
+        assert_eq!(line["held_by"], 0, "{line}");
+        assert_eq!(line["changes_at"], "2100-02-01T00:00:00.001Z");
+    }
+}

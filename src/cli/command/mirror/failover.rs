@@ -58,7 +58,12 @@ pub(super) fn failover(mut report: MirrorReport<'_>, args: &FailoverArgs) -> Res
 
 fn json_lines(report: &mut MirrorReport<'_>, failover: &Failover<'_>) -> Result<(), OpError> {
     let flow = failover.flow;
-    let line = FlowLine::new(flow, &failover.status, report.known.version_source(flow));
+    let line = FlowLine::new(
+        flow,
+        &failover.status,
+        None,
+        report.known.version_source(flow),
+    );
     report.line(&MirrorLine::Flow(Box::new(line)))?;
     for lag in &failover.status.partitions {
         let line = MirroredPartitionLine::new(flow.name.to_string(), lag);

@@ -5,6 +5,7 @@ use std::io;
 use super::report::MirrorReport;
 use crate::cli::output::{self, Align, Style, Table, name_some};
 use crate::cli::report::{FlowLine, MirrorLine, MirroredPartitionLine, MirroredTopicLine};
+use crate::mirror::rate::FlowRate;
 use crate::mirror::{
     ConfigOrigin, Flow, FlowState, FlowStatus, PartitionLag, VersionSource, flow_status,
 };
@@ -23,14 +24,24 @@ pub(super) fn flows(mut report: MirrorReport<'_>, all_partitions: bool) -> Resul
     let all: Vec<_> = flows
         .map(|flow| (flow, flow_status(&known.facts, flow)))
         .collect();
+    let rates = known.measure_rates();
+    let rate = |flow: &Flow| {
+        rates
+            .iter()
+            .find(|it| it.0.name == flow.name)
+            .map(|it| it.1)
+    };
     report.begin("mirror flows")?;
     if report.json {
         for (flow, status) in &all {
-            json_lines(&mut report, flow, status)?;
+            json_lines(&mut report, flow, status, rate(flow))?;
         }
     } else {
         for (flow, status) in &all {
             headline(&mut report, flow, status)?;
+            if let Some(trend) = rate(flow).map(|it| it.lint(flow, summary::rate_text(&it))) {
+                output::paragraph(report.out, 2, format!("{} {}", trend.text, trend.next))?;
+            }
         }
         if all.is_empty() {
             writeln!(report.out, "No MirrorMaker 2 flows were found.")?;
@@ -60,8 +71,9 @@ fn json_lines(
     report: &mut MirrorReport<'_>,
     flow: &Flow,
     status: &FlowStatus,
+    rate: Option<FlowRate>,
 ) -> Result<(), OpError> {
-    let line = FlowLine::new(flow, status, report.known.version_source(flow));
+    let line = FlowLine::new(flow, status, rate, report.known.version_source(flow));
     report.line(&MirrorLine::Flow(Box::new(line)))?;
     if flow.state != FlowState::Active {
         return Ok(());

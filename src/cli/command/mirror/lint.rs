@@ -13,7 +13,8 @@ use crate::present::text::plural;
 
 pub(super) fn lint(mut report: MirrorReport<'_>) -> Result<Exit, OpError> {
     let known = report.known;
-    let found = run_checks(&known.facts, &known.flows);
+    let mut found = run_checks(&known.facts, &known.flows);
+    known.add_trends(&mut found.lints);
     let mut findings: Vec<_> = found.lints.iter().map(MirrorFinding::of_lint).collect();
     report.begin("mirror lint")?;
     if report.json {

@@ -278,6 +278,7 @@ impl<'a> Host<'a> {
             candidate, topics, ..
         } = self.inspection;
         EffectiveConfig::new(candidate, topics, Some(self.id), self.facts.version)
+            .without(self.inspection.config_edits(self.context))
     }
 
     /// Returns the checkpoint file `name` of each log dir.

@@ -1,0 +1,150 @@
+//! Finds what was edited in `server.properties` since the running broker read it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use super::Inspection;
+use crate::client::{Client, ConfigEntry, ConfigOrigin, ConfigResource, Recipient};
+use crate::format::config_table::{Key, Release, Type};
+use crate::format::properties::Properties;
+use crate::observe::process_usage::jvm_began_ms;
+use crate::observe::{is_broker, read_text};
+use crate::ops::Context;
+use crate::ops::cluster::connection::{live_client, runtime};
+
+/// The start time of a process is rounded down by less than this, in ms.
+const SLACK_MS: i64 = 2_000;
+
+/// How the file compares with the running broker.
+#[derive(Debug, Clone)]
+pub(crate) enum ConfigEdits {
+    /// No broker runs, or the file is older than the broker.
+    Unchanged,
+    /// The file is newer than the broker, which did not report its settings.
+    Unknown,
+    Compared {
+        edits: Vec<ConfigEdit>,
+        /// The static settings that the broker runs with.
+        in_effect: BTreeMap<String, String>,
+    },
+}
+
+/// A setting that the next startup changes.
+#[derive(Debug, Clone)]
+pub(crate) struct ConfigEdit {
+    pub(crate) key: &'static str,
+    pub(crate) kind: Type,
+    pub(crate) in_file: Option<String>,
+    pub(crate) running: Option<String>,
+}
+
+/// Asks the broker only if its file has changed.
+pub(super) fn find(context: &Context, inspection: &Inspection) -> Option<ConfigEdits> {
+    let path = inspection.candidate.broker.path.as_ref()?;
+    let pid = inspection
+        .presence
+        .pid()
+        .filter(|pid| is_broker(Path::new("/proc"), *pid))?;
+    let stat = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
+    let began = jvm_began_ms(pid)?;
+    let is_later = |seconds: i64| seconds.saturating_mul(1000) >= began + SLACK_MS;
+    if !is_later(stat.ctime()) {
+        return None;
+    }
+    // A new owner or mode changes only the ctime, but so does a copy that keeps its time.
+    compare(context, inspection, path)
+        .or_else(|| is_later(stat.mtime()).then_some(ConfigEdits::Unknown))
+}
+
+fn compare(context: &Context, inspection: &Inspection, path: &Path) -> Option<ConfigEdits> {
+    let file = Properties::parse(read_text(path).ok()?.as_bytes()).ok()?;
+    let file = file
+        .entries
+        .into_iter()
+        .map(|it| (it.key, it.value.trim().to_owned()));
+    let mut in_effect: BTreeMap<_, _> = file
+        .chain(inspection.launch.overrides.iter().cloned())
+        .collect();
+    let live = live_client(context, Ok(inspection.candidate.clone())).ok()?;
+    let id = inspection.identity.node_id.or(live.node_id)?;
+    // The caller may be inside a runtime.
+    let ask = move || runtime().ok()?.block_on(broker_settings(&live.client, id));
+    let reported = std::thread::Builder::new().spawn(ask).ok()?.join().ok()??;
+    let mut edits = Vec::new();
+    for (&key, definition) in Release::nearest(inspection.version.version).keys() {
+        // A dynamic config hides the static value.
+        let is_static =
+            |it: &&ConfigEntry| matches!(it.origin, ConfigOrigin::File | ConfigOrigin::Default);
+        let Some(entry) = reported.get(key).filter(is_static) else {
+            continue;
+        };
+        let in_file = in_effect.get(key).cloned();
+        if !differs(key, definition, in_file.as_deref(), entry) {
+            continue;
+        }
+        let running = entry.value.clone();
+        match running
+            .clone()
+            .filter(|_| entry.origin == ConfigOrigin::File)
+        {
+            Some(value) => in_effect.insert(key.to_owned(), value),
+            None => in_effect.remove(key),
+        };
+        // Only a config provider knows what such a value stands for.
+        if !in_file.as_ref().is_some_and(|it| it.contains("${")) {
+            edits.push(ConfigEdit {
+                key,
+                kind: definition.kind,
+                in_file,
+                running,
+            });
+        }
+    }
+    Some(ConfigEdits::Compared { edits, in_effect })
+}
+
+/// Asks broker `id` for all its settings.
+pub(crate) async fn broker_settings(
+    client: &Client,
+    id: i32,
+) -> Option<BTreeMap<String, ConfigEntry>> {
+    client.metadata(Some(&[])).await.ok()?;
+    let resources = [ConfigResource::Broker(id)];
+    let mut answers = client
+        .configs(Recipient::Broker(id), &resources, &[])
+        .await
+        .ok()?;
+    answers
+        .pop_first()?
+        .1
+        .ok()
+        .filter(|_| client.unconfirmed().is_none())
+}
+
+fn differs(key: &str, definition: &Key, in_file: Option<&str>, entry: &ConfigEntry) -> bool {
+    let canonical = |text: &str| -> BTreeSet<String> {
+        let items = text.split(',').map(str::trim).filter(|it| !it.is_empty());
+        items
+            .map(|it| {
+                it.parse::<f64>()
+                    .map_or_else(|_| it.to_lowercase(), |number| number.to_string())
+            })
+            .collect()
+    };
+    let is_other = |value: Option<&str>| {
+        canonical(value.unwrap_or_default())
+            != canonical(entry.value.as_deref().unwrap_or_default())
+    };
+    match in_file {
+        _ if definition.kind == Type::Password => false,
+        Some(_) => is_other(in_file),
+        // Kafka reports a key as static if the file sets a synonym, and it copies one id to the other.
+        None => {
+            entry.origin == ConfigOrigin::File
+                && entry.value.is_some()
+                && !matches!(key, "broker.id" | "node.id")
+                && is_other(definition.default)
+        }
+    }
+}

@@ -1,0 +1,46 @@
+//! Diagnoses a `server.properties` that differs from what the broker runs with.
+
+use super::RunningFacts;
+use crate::format::config_table::Type;
+use crate::ops::broker::config_edits::{ConfigEdit, ConfigEdits};
+use crate::present::health::diagnosis::{Diagnosis, Harm};
+use crate::present::text::topic_list;
+
+const EDITED: &str = "The configuration was edited after the broker started";
+
+pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let edits = match facts.inspection.config_edits(facts.context) {
+        ConfigEdits::Unchanged => return None,
+        ConfigEdits::Compared { edits, .. } => edits,
+        ConfigEdits::Unknown => {
+            let reason = format!("{EDITED}, and the broker did not report what it runs with.");
+            let step = "Pass --bootstrap HOST:PORT, and --command-config FILE if the broker needs a login.";
+            return Some(Diagnosis::new("config_edited", Harm::Note, reason, step));
+        }
+    };
+    let reason = match edits.split_first()? {
+        (only, []) => format!("{EDITED}: {}.", describe(only)),
+        (first, others) => format!(
+            "{EDITED}: {}. Also edited: {}.",
+            describe(first),
+            topic_list(others.iter().map(|it| it.key))
+        ),
+    };
+    let path = facts.inspection.candidate.broker.path.as_ref()?.display();
+    let step =
+        format!("Restart the broker when preflight --stop allows it, or revert the edit in {path}");
+    Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step))
+}
+
+/// A value that is text may hold a secret, and is not shown.
+fn describe(edit: &ConfigEdit) -> String {
+    if matches!(edit.kind, Type::String | Type::List | Type::Class) {
+        return format!("{} differs", edit.key);
+    }
+    let [running, in_file] =
+        [&edit.running, &edit.in_file].map(|it| it.as_deref().unwrap_or("not set"));
+    format!(
+        "{} is {running} in the broker and {in_file} in the file",
+        edit.key
+    )
+}

@@ -1,0 +1,189 @@
+//! Diagnoses a running broker from its recent log, its metadata log and the cluster.
+//!
+//! A rule reports only a cause that still exists. It asks the cluster only after this host has shown a symptom.
+
+mod cleaner;
+mod edited_config;
+mod errors;
+mod followers;
+mod open_files;
+pub(crate) mod throttle;
+mod transactions;
+mod writes;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+pub(crate) use self::followers::flapping_before_stop;
+use crate::cluster::{MetadataImage, PartitionImage};
+use crate::observe::server_log::Symptoms;
+use crate::observe::{ProcessIdentity, server_log_of};
+use crate::ops::broker::Inspection;
+use crate::ops::cluster::connection::{BlockingClient, live_client_with};
+use crate::ops::deleted::diagnose_deleted;
+use crate::ops::{Context, clock};
+use crate::present::health::diagnosis::Diagnosis;
+use crate::terms::{Order, Timestamp, shell};
+
+/// How long one rule may wait for the cluster.
+const ASK_TIMEOUT: Duration = Duration::from_secs(10);
+
+type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
+
+/// Of two diagnoses with the same harm, the earlier one gives the verdict.
+const RULES: &[Rule] = &[
+    |facts| diagnose_deleted(facts.context, facts.inspection, facts.image.as_deref()),
+    |facts| Vec::from_iter(open_files::diagnose(facts)),
+    replication,
+    |facts| Vec::from_iter(transactions::diagnose(facts)),
+    |facts| Vec::from_iter(cleaner::diagnose(facts)),
+    |facts| Vec::from_iter(edited_config::diagnose(facts)),
+    errors::tls_on_plaintext,
+];
+
+/// What the rules know about a running broker.
+pub(crate) struct RunningFacts<'a> {
+    context: &'a Context,
+    inspection: &'a Inspection,
+    pid: Option<u32>,
+    started_at: Option<Timestamp>,
+    now: Timestamp,
+    log: Symptoms,
+    log_file: Option<PathBuf>,
+    /// In ZooKeeper mode this is `None`, unless the command has read ZooKeeper.
+    image: Option<Arc<MetadataImage>>,
+}
+
+impl<'a> RunningFacts<'a> {
+    fn read(context: &'a Context, inspection: &'a Inspection) -> Self {
+        let (proc, pid) = (Path::new("/proc"), inspection.presence.pid());
+        let log_file = pid.and_then(|pid| server_log_of(proc, pid).ok()?);
+        let log_file = log_file.or_else(|| {
+            inspection
+                .launch
+                .server_logs
+                .iter()
+                .find(|it| it.is_file())
+                .cloned()
+        });
+        let log = log_file.as_ref().and_then(|it| Symptoms::read(it).ok());
+        let log = log.or_else(|| Symptoms::of_journal(inspection.candidate.unit.as_ref()?));
+        Self {
+            context,
+            inspection,
+            pid,
+            started_at: pid
+                .and_then(|pid| ProcessIdentity::of(proc, pid)?.began_ms(proc))
+                .map(Timestamp),
+            now: clock::now(),
+            log: log.unwrap_or_default(),
+            log_file,
+            image: current_image(context, inspection),
+        }
+    }
+
+    fn client(&self) -> Option<BlockingClient> {
+        let live = live_client_with(
+            self.context,
+            Ok(self.inspection.candidate.clone()),
+            self.image.clone(),
+        );
+        BlockingClient::of_live(live.ok()?).ok()
+    }
+
+    /// Asks the cluster. Returns `None` if it does not answer in time.
+    fn ask<T>(&self, question: impl AsyncFnOnce(&BlockingClient) -> Option<T>) -> Option<T> {
+        let live = self.client()?;
+        live.run(async {
+            tokio::time::timeout(ASK_TIMEOUT, question(&live))
+                .await
+                .ok()?
+        })
+    }
+
+    /// Returns the topic, the number and the state of each partition with a replica on this broker.
+    fn own_partitions(&self) -> impl Iterator<Item = (&str, i32, &PartitionImage)> {
+        let node = self.inspection.node_id();
+        let topics = self.image.iter().flat_map(|it| it.topics());
+        let all = topics.flat_map(|(name, topic)| {
+            topic
+                .partitions
+                .numbered()
+                .iter()
+                .map(move |(number, it)| (name, *number, it))
+        });
+        all.filter(move |(_, _, it)| node.is_some_and(|id| it.replicas.contains(&id)))
+    }
+
+    /// Checks whether the metadata shows that the cluster does not use `broker`.
+    fn is_down(&self, broker: i32) -> bool {
+        self.image
+            .as_ref()
+            .is_some_and(|image| image.broker(broker).is_none_or(|it| it.fenced))
+    }
+}
+
+/// Returns the cluster metadata of a running broker. It does not connect to ZooKeeper.
+pub(crate) fn current_image(
+    context: &Context,
+    inspection: &Inspection,
+) -> Option<Arc<MetadataImage>> {
+    match &inspection.topics.image {
+        None if !inspection.topics.is_zookeeper => inspection.cluster_topics(context).ok()?.image,
+        known => known.clone(),
+    }
+}
+
+/// Returns what is wrong with a broker that serves clients, worst first.
+pub(crate) fn diagnose(context: &Context, inspection: &Inspection) -> Vec<Diagnosis> {
+    let facts = RunningFacts::read(context, inspection);
+    let mut found: Vec<_> = RULES.iter().flat_map(|rule| rule(&facts)).collect();
+    found.order_by_key(|it| it.harm);
+    found
+}
+
+/// Returns what a log shows by itself, worst first. It is unknown whether these causes still exist.
+pub(crate) fn diagnose_log(context: &Context, log: &Symptoms) -> Vec<Diagnosis> {
+    let mut found = errors::in_log(log);
+    found.extend(writes::in_log(context, log));
+    found.extend(followers::in_log(log));
+    found.order_by_key(|it| it.harm);
+    found
+}
+
+/// Names the cause of missing replicas rather than its symptoms.
+fn replication(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    let mut causes = followers::cannot_connect(facts);
+    if causes.is_empty() {
+        causes.extend(throttle::holding_back(facts));
+    }
+    causes.extend(followers::flapping(facts));
+    if causes.is_empty() {
+        causes = followers::behind(facts);
+    }
+    let refused = writes::refused(facts, &causes);
+    refused
+        .into_iter()
+        .chain(causes.into_iter().map(|it| it.diagnosis))
+        .collect()
+}
+
+/// Why one follower is not in sync.
+struct FollowerCause {
+    follower: Option<i32>,
+    diagnosis: Diagnosis,
+}
+
+/// Returns the options with which Kafka's tools reach the cluster at `bootstrap`.
+fn tool_connection(context: &Context, bootstrap: Option<&str>) -> String {
+    let config = context
+        .command_config
+        .as_ref()
+        .map(|it| format!(" --command-config {}", shell::quote(it)));
+    format!(
+        "--bootstrap-server {}{}",
+        shell::quote(bootstrap.unwrap_or("HOST:PORT")),
+        config.unwrap_or_default()
+    )
+}

@@ -1,0 +1,98 @@
+//! Diagnoses hanging transactions in the partitions that this broker leads.
+
+use super::RunningFacts;
+use crate::client::Client;
+use crate::observe::process_usage::OpenFiles;
+use crate::ops::admin::next_step::{step, trial};
+use crate::ops::cluster::transactions::{PARTITIONS_PER_REQUEST, STATE_TOPIC, transactions_of};
+use crate::ops::{Context, clock};
+use crate::plan::{AdminRequest, abort_arguments};
+use crate::present::health::diagnosis::{Diagnosis, Harm};
+use crate::present::text::{offset, plural};
+use crate::present::transactions::{TransactionRow, TransactionState};
+
+const CODE: &str = "hanging_transaction";
+/// The coordinators are not asked about a transaction that was written to within this many ms.
+const BUSY_MS: u64 = 10_000;
+
+/// The files do not show a transaction that began after the last roll, so the broker is asked if the cluster has any.
+pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    if !facts.inspection.topics.is_zookeeper {
+        facts.image.as_ref()?.topic(STATE_TOPIC)?;
+    }
+    // Such a broker accepts no connection, and its own diagnosis cannot wait for a timeout.
+    if facts
+        .pid
+        .and_then(OpenFiles::of)
+        .is_some_and(|it| it.open >= Some(it.soft_limit))
+    {
+        return None;
+    }
+    let id = facts.inspection.node_id()?;
+    facts.ask(async |live| {
+        describe(
+            facts.context,
+            &live.client,
+            &hanging(&live.client, id).await?,
+        )
+        .await
+    })
+}
+
+async fn hanging(client: &Client, id: i32) -> Option<Vec<TransactionRow>> {
+    let metadata = client.metadata(None).await.ok()?;
+    let (led, mut idle) = (metadata.by_leader().remove(&id)?, Vec::new());
+    for some in led.chunks(PARTITIONS_PER_REQUEST) {
+        let now = clock::now();
+        for (partition, open) in client.open_transactions(id, some).await.ok()? {
+            if open
+                .iter()
+                .flatten()
+                .any(|it| it.last_timestamp.0.abs_diff(now.0) > BUSY_MS)
+            {
+                idle.push(partition);
+            }
+        }
+    }
+    let mut rows = transactions_of(client, &metadata, &idle).await.rows;
+    rows.retain(|it| it.state == TransactionState::Hanging);
+    Some(rows)
+}
+
+async fn describe(
+    context: &Context,
+    client: &Client,
+    rows: &[TransactionRow],
+) -> Option<Diagnosis> {
+    let (first, others) = rows.split_first()?;
+    let (partition, start_offset) = (first.partition.clone(), first.start_offset);
+    let more = match others.len() as u64 {
+        0 => String::new(),
+        more => format!(" {} too.", plural(more, "other hangs", "others hang")),
+    };
+    let reason = format!(
+        "A transaction hangs in {partition}, so consumers with read_committed stop at offset {}.{more}",
+        offset(start_offset)
+    );
+    let typed = format!("type :{}", abort_arguments(&partition, start_offset));
+    let request = AdminRequest::AbortTransaction {
+        partition,
+        start_offset,
+    };
+    let abort = step(
+        context,
+        "abort the transaction, which discards its records",
+        &request.arguments(),
+        Some(CODE),
+    );
+    let found = Diagnosis::new(
+        CODE,
+        Harm::Outage,
+        reason,
+        format!("Plan its abort: {}", abort.command()?),
+    );
+    Some(match trial(context, client, &request).await {
+        Some(_) => found.with_step(abort).on_screen(None, typed),
+        None => found,
+    })
+}

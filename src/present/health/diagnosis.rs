@@ -1,0 +1,87 @@
+//! A cause of trouble on a running broker, with the step that ends it.
+
+use serde::Serialize;
+
+use crate::present::next_step::{NextFields, NextStep};
+
+/// What a cause does, worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Harm {
+    /// Records are about to be lost, so its step comes before any other.
+    Loss,
+    /// Clients fail now.
+    Outage,
+    Risk,
+    /// Its step is a restart, which must wait for the replicas.
+    Upkeep,
+    /// It is listed, and changes no verdict.
+    Note,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Diagnosis {
+    pub(crate) code: &'static str,
+    pub(crate) harm: Harm,
+    /// The cause in full sentences. A banner may have space only for the first.
+    pub(crate) reason: String,
+    pub(crate) step: NextStep,
+    /// The key and the words of the step in the dashboard, if they differ from its text.
+    pub(crate) on_screen: Option<(Option<char>, String)>,
+}
+
+/// A diagnosis in JSON.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub(crate) struct DiagnosisFields {
+    code: &'static str,
+    harm: Harm,
+    text: String,
+    #[serde(flatten)]
+    next: NextFields,
+}
+
+impl Diagnosis {
+    pub(crate) fn new(
+        code: &'static str,
+        harm: Harm,
+        reason: impl Into<String>,
+        step: impl Into<String>,
+    ) -> Self {
+        Self {
+            code,
+            harm,
+            reason: reason.into(),
+            step: NextStep::outside(Some(code), step),
+            on_screen: None,
+        }
+    }
+
+    pub(crate) fn with_step(self, step: NextStep) -> Self {
+        Self { step, ..self }
+    }
+
+    pub(crate) fn on_screen(self, key: Option<char>, words: impl Into<String>) -> Self {
+        Self {
+            on_screen: Some((key, words.into())),
+            ..self
+        }
+    }
+
+    /// Returns the step, followed by its command if it is a plan.
+    pub(crate) fn step_text(&self) -> String {
+        let text = self.step.text().unwrap_or_default();
+        match self.step.command() {
+            Some(command) => format!("{text} This shows the plan: {command}"),
+            None => text,
+        }
+    }
+
+    pub(crate) fn fields(&self) -> DiagnosisFields {
+        DiagnosisFields {
+            code: self.code,
+            harm: self.harm,
+            text: self.reason.clone(),
+            next: self.step.fields(),
+        }
+    }
+}
