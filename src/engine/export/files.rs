@@ -57,7 +57,7 @@ pub(crate) struct ExportCheckpoints {
 impl ExportCheckpoints {
     /// Reads the checkpoints. A file that exists but cannot be used has no entries, and adds a sentence to `warnings`.
     pub(crate) fn read(storage: &dyn Storage, log_dir: &Path, warnings: &mut Vec<String>) -> Self {
-        let mut read = |name: &str| {
+        let read = |name: &str| {
             let path = log_dir.join(name);
             let parsed = match read_whole(storage, &path, limits::OFFSET_CHECKPOINT.bytes()) {
                 Ok(bytes) => OffsetCheckpoint::parse(&bytes).map_err(|error| error.to_string()),
@@ -69,14 +69,22 @@ impl ExportCheckpoints {
                 OffsetCheckpoint::default()
             })
         };
+        let [log_start, high_watermark, recovery_point, cleaner] = [
+            LOG_START_CHECKPOINT,
+            HIGH_WATERMARK_CHECKPOINT,
+            RECOVERY_POINT_CHECKPOINT,
+            CLEANER_CHECKPOINT,
+        ]
+        .map(read);
+        let superseded = LogDirListing::read(storage, log_dir)
+            .map(|it| superseded_watermarks(storage, &it, &recovery_point))
+            .unwrap_or_default();
         Self {
-            log_start: read(LOG_START_CHECKPOINT),
-            high_watermark: read(HIGH_WATERMARK_CHECKPOINT),
-            recovery_point: read(RECOVERY_POINT_CHECKPOINT),
-            cleaner: read(CLEANER_CHECKPOINT),
-            superseded: LogDirListing::read(storage, log_dir)
-                .map(|it| superseded_watermarks(storage, &it))
-                .unwrap_or_default(),
+            log_start,
+            high_watermark,
+            recovery_point,
+            cleaner,
+            superseded,
         }
     }
 }

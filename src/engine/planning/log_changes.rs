@@ -69,16 +69,20 @@ pub(super) fn changed_segments(target: &LogTarget) -> BTreeSet<Offset> {
 }
 
 /// Drops the results that rest on segments which have changed. Returns whether one of them was a problem.
+///
+/// `earlier` carries the findings from one read to the next. What two reads find is not due to a change.
 pub(super) fn drop_outdated(
     target: &LogTarget,
     plan: &mut PartitionPlan,
     damage: &mut ScannedDamage,
+    earlier: &mut Vec<Finding>,
 ) -> bool {
     let changed = changed_segments(target);
     if changed.is_empty() {
         return false;
     }
     let count = plan.findings.len();
+    let earlier = std::mem::replace(earlier, plan.findings.clone());
     plan.findings.retain(|it| {
         let needs_others = matches!(
             it.code,
@@ -87,7 +91,11 @@ pub(super) fn drop_outdated(
                 | FindingCode::LeaderEpochsChanged
         );
         let base = it.file.as_deref().and_then(leading_offset);
-        !needs_others && base.is_some_and(|base| !changed.contains(&base))
+        match base {
+            Some(base) if changed.contains(&base) => false,
+            Some(_) if !needs_others => true,
+            _ => earlier.contains(it),
+        }
     });
     for segment in &mut plan.segments {
         if changed.contains(&segment.base_offset) {
@@ -100,8 +108,10 @@ pub(super) fn drop_outdated(
             .binary_search_by_key(base, |it| it.0)
             .is_err()
     };
-    let is_outdated =
-        damage.forget(&changed) || plan.findings.len() < count || changed.iter().any(is_unlisted);
+    let is_outdated = damage.forget(&changed)
+        || damage.is_outdated
+        || plan.findings.len() < count
+        || changed.iter().any(is_unlisted);
     if is_outdated {
         mark_unchecked(plan);
     }

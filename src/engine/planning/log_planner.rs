@@ -47,7 +47,7 @@ impl LogPlanner<'_> {
         self.emit_state(target, LogState::Scanning, None);
         let may_change = self.reader.is_live && failure.is_none();
         let reads_batches = self.spec.reading != Reading::Structure;
-        let mut reads = 0;
+        let (mut reads, mut earlier) = (0, Vec::new());
         loop {
             // Reading the partitions before this one can have taken hours.
             if may_change && (reads_batches || reads > 0) {
@@ -69,7 +69,7 @@ impl LogPlanner<'_> {
             finish(self.reader.storage, self.spec, target, &mut plan);
             let is_outdated = may_change
                 && (reads_batches || !plan.findings.is_empty())
-                && drop_outdated(target, &mut plan, &mut damage);
+                && drop_outdated(target, &mut plan, &mut damage, &mut earlier);
             if !is_outdated || reads == MAX_READS {
                 let plan = self.report(target, plan, &damage, failure.is_none());
                 if !self.reader.is_live && may_be_planned_again(&plan) {

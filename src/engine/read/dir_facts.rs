@@ -87,7 +87,11 @@ impl DirFacts {
             facts.accepted = read_accepted_losses(storage, path);
         }
         facts.read_checkpoints(storage);
-        facts.superseded = superseded_watermarks(storage, &facts.listing);
+        // A malformed checkpoint lacks every partition.
+        if facts.findings.is_empty() {
+            facts.superseded =
+                superseded_watermarks(storage, &facts.listing, &facts.recovery_points);
+        }
         facts.check_entry_names(storage);
         Ok(facts)
     }

@@ -11,8 +11,9 @@ use super::segment_file::{SegmentFile, segment_context};
 use crate::disk::{LogDirListing, Storage};
 use crate::format::file_name::{
     DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PARTITION_METADATA, PartitionFile,
-    leading_offset, segment_file_name,
+    RECOVERY_POINT_CHECKPOINT, leading_offset, segment_file_name,
 };
+use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::format::time_index::TimeEntry;
 use crate::format::txn_index::AbortedTxn;
 use crate::format::{producer_snapshot, time_index, txn_index};
@@ -83,28 +84,34 @@ pub(in crate::engine) fn leftovers<'a>(
 
 /// Returns the partitions that were deleted and created again after the high watermarks were checkpointed.
 ///
-/// File times alone do not show that, because a copy changes them. The `-delete` dir outlasts the checkpoint interval.
+/// File times alone do not show that, because a copy changes them. A deletion leaves a `-delete` dir for a while, and
+/// Kafka rewrites the `recovery_points` without the partition at once.
 pub(in crate::engine) fn superseded_watermarks(
     storage: &dyn Storage,
     log_dir: &LogDirListing,
+    recovery_points: &OffsetCheckpoint,
 ) -> BTreeSet<TopicPartition> {
-    let written = log_dir
-        .file(HIGH_WATERMARK_CHECKPOINT)
-        .map(|it| it.mtime_ns);
+    let [written, flushed] = [HIGH_WATERMARK_CHECKPOINT, RECOVERY_POINT_CHECKPOINT]
+        .map(|name| log_dir.file(name).map(|it| it.mtime_ns));
     let deleted = log_dir.sub_dirs().filter_map(|it| match it.parsed {
         DirName::Delete(partition) => Some(partition),
         _ => None,
     });
     let deleted: BTreeSet<_> = deleted.collect();
-    let newer = log_dir.sub_dirs().filter_map(|it| match it.parsed {
-        DirName::Normal(partition) | DirName::Future(partition) if deleted.contains(&partition) => {
-            let dir = log_dir.path.join(it.name);
-            let created = storage
-                .stat(&dir.join(PARTITION_METADATA))
-                .or_else(|_| storage.stat(&dir));
-            (created.ok()?.mtime_ns > written?).then_some(partition)
-        }
-        _ => None,
+    let newer = log_dir.sub_dirs().filter_map(|it| {
+        let (DirName::Normal(partition) | DirName::Future(partition)) = it.parsed else {
+            return None;
+        };
+        let since = if deleted.contains(&partition) {
+            written?
+        } else {
+            flushed.filter(|_| flushed > written && recovery_points.get(&partition).is_none())?
+        };
+        let dir = log_dir.path.join(it.name);
+        let created = storage
+            .stat(&dir.join(PARTITION_METADATA))
+            .or_else(|_| storage.stat(&dir));
+        (created.ok()?.mtime_ns > since).then_some(partition)
     });
     newer.collect()
 }

@@ -233,7 +233,14 @@ fn a_zero_tail_under_a_clean_marker_is_trimmed_in_one_step_and_can_be_undone() {
 #[test]
 fn an_untrusted_marker_is_kept_if_there_is_nothing_to_do() {
     let tree = clean();
-    let handed_over = ["recover", "--hand-over", "clean", "--apply", "--yes-to-all"];
+    let handed_over = [
+        "recover",
+        "--like-kafka",
+        "--hand-over",
+        "clean",
+        "--apply",
+        "--yes-to-all",
+    ];
     krescue(&tree, &handed_over);
     let before = contents(&tree.path("d1"));
     assert!(tree.path(MARKER).exists());

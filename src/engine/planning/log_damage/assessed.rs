@@ -56,7 +56,9 @@ impl ScannedDamage {
         }
         if reader.is_live && !(findings.is_empty() && ranges.is_empty()) {
             if !changed_segments(target).is_empty() {
-                return Ok(());
+                self.is_outdated = true;
+                ranges.retain(|it| it.range.len == 0);
+                findings.retain(|it| it.code == FindingCode::SegmentMissing);
             }
             let active = target.segments.last().map(|(base, _)| *base);
             ranges.retain(|it| Some(it.segment) != active || it.range.resume_offset.is_some());

@@ -56,6 +56,8 @@ pub(in crate::engine) struct ScannedDamage {
     pub(in crate::engine) has_signs: bool,
     /// Whether that is a header which consumers or followers reject.
     has_odd_headers: bool,
+    /// Whether the assessment found damage, but a running broker changed segments meanwhile.
+    pub(super) is_outdated: bool,
     /// The readings of each ambiguous place, by its segment and position.
     readings: BTreeMap<(Offset, u64), String>,
     /// The [`Finding::file`] of each finding that reports a bad sector.

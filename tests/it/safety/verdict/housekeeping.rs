@@ -121,6 +121,9 @@ fn a_recreated_topic_does_not_inherit_the_high_watermark() {
     assert_eq!(alarms(&tree), [""; 0]);
     fs::remove_dir_all(deleted).unwrap();
     assert_eq!(alarms(&tree), ["end_below_high_watermark"]);
+    written_at("d1/replication-offset-checkpoint", 1);
+    written_at("d1/recovery-point-offset-checkpoint", 2);
+    assert_eq!(alarms(&tree), [""; 0]);
 }
 
 #[test]
