@@ -19,6 +19,7 @@ use super::{Effect, Event};
 use crate::plan::ClusterRequest;
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
+use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::HostReport;
 use crate::present::mirror::failover::ChecklistRequest;
@@ -33,6 +34,7 @@ pub(crate) enum AppEvent {
     Report(Arc<HostReport>, Option<Arc<Advice>>),
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),
+    Diagnosed(Vec<Diagnosis>),
     /// What fills each volume, after a walk.
     Pressures(Vec<Pressure>),
     HostChanged,

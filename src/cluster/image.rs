@@ -10,7 +10,7 @@ use crate::format::metadata_record::{
     MetadataRecord, PartitionChangeRecord, PartitionRecord, QuotaEntity, RegisterBroker,
     ResourceType,
 };
-use crate::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition, Uuid};
+use crate::terms::{IsrExits, LeaderEpoch, Offset, Timestamp, TopicPartition, Uuid};
 
 /// The cluster at one offset of its metadata log.
 #[derive(Debug, Clone, PartialEq)]
@@ -23,6 +23,8 @@ pub struct MetadataImage {
     pub timestamp: Timestamp,
     /// The voter ids of a dynamic quorum (KIP-853). Empty for a static quorum.
     pub voters: Vec<i32>,
+    /// The followers that have left an ISR since the last snapshot.
+    pub(crate) isr_exits: IsrExits,
     /// Each topic with its name. A hash map by id, because every partition record looks up its topic.
     topics: HashMap<Uuid, (String, TopicImage)>,
     topic_ids: BTreeMap<String, Uuid>,
@@ -65,6 +67,7 @@ impl Default for MetadataImage {
             epoch: LeaderEpoch(-1),
             timestamp: Timestamp::NONE,
             voters: Vec::new(),
+            isr_exits: IsrExits::default(),
             topics: HashMap::default(),
             topic_ids: BTreeMap::new(),
             configs: BTreeMap::new(),
@@ -293,10 +296,15 @@ impl MetadataImage {
     }
 
     fn apply_change(&mut self, record: PartitionChangeRecord) -> Option<()> {
-        let topic = self.topic_by_id(record.topic_id)?;
+        let (name, topic) = self.topics.get_mut(&record.topic_id)?;
         let partition = topic.partitions.get_mut(record.partition)?;
         partition.partition_epoch = partition.partition_epoch.wrapping_add(1);
         if let Some(isr) = record.isr {
+            // The end of a reassignment removes healthy replicas.
+            if record.replicas.is_none() {
+                self.isr_exits
+                    .change(name, record.partition, &partition.isr, &isr, self.timestamp);
+            }
             partition.isr = isr;
         }
         if let Some(leader) = record.leader {
@@ -345,6 +353,7 @@ impl MetadataImage {
             log_dirs: record.log_dirs,
             endpoints: record.endpoints,
         };
+        self.isr_exits.forget(record.broker_id);
         self.brokers.insert(record.broker_id, broker);
     }
 

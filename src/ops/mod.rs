@@ -11,6 +11,8 @@ pub(crate) mod clock;
 pub mod cluster;
 mod compat;
 pub(crate) mod context;
+pub(crate) mod deleted;
+pub(crate) mod diagnosis;
 pub(crate) mod diagnostics;
 pub(crate) mod error;
 mod error_code;

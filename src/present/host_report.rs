@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::health::diagnosis::Diagnosis;
 use super::health::{Health, Label};
 use super::next_step::NextStep;
 use super::start_verdict::{Assessment, Impact, StartVerdict};
@@ -64,6 +65,8 @@ pub(crate) struct HostReport {
     pub(crate) assessment: Assessment,
     /// The verdict while the log dirs are in use.
     pub(crate) health: Option<Health>,
+    /// What is wrong with a broker that serves clients, worst first.
+    pub(crate) diagnoses: Vec<Diagnosis>,
     /// The state of each volume, worst first. It is empty before the scan has ended, and during a startup.
     pub(crate) pressure: Vec<Pressure>,
     /// What is lost if the broker starts now.
@@ -90,6 +93,16 @@ impl HostReport {
     /// Returns the health, if it says more than that the broker is running.
     pub(crate) fn notable_health(&self) -> Option<&Health> {
         self.health.as_ref().filter(|it| it.label != Label::Running)
+    }
+
+    /// Returns the diagnoses that the verdict and the next step do not show.
+    pub(crate) fn other_diagnoses(&self) -> impl Iterator<Item = &Diagnosis> {
+        let shown = self
+            .health
+            .as_ref()
+            .and_then(Health::diagnosis)
+            .filter(|it| it.step == *self.next_step());
+        self.diagnoses.iter().filter(move |it| Some(*it) != shown)
     }
 
     /// Returns a nearly full volume of a stopped broker. The health names that of a running one.

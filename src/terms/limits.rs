@@ -72,6 +72,7 @@ pub(crate) const AUDIT_FILE: Limit = Limit(8 * MIB);
 pub(crate) const SERVER_LOG_LINE: Limit = Limit(256 * KIB);
 pub(crate) const ROTATED_LOGS: Limit = Limit(64 * MIB);
 pub(crate) const LAST_RUN: Limit = Limit(8 * MIB);
+pub(crate) const RECENT_LOG: Limit = Limit(2 * MIB);
 pub(crate) const CLEANER_LOG: Limit = Limit(32 * MIB);
 pub(crate) const BATCH_AFTER_DAMAGE: Limit = Limit(32 * MIB);
 pub(crate) const COMPARED_RECORDS: Limit = Limit(64 * MIB);

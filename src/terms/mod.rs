@@ -19,6 +19,7 @@
 //! - The **journal** records a job's progress. The **quarantine** keeps the removed data, for undo.
 
 mod io_failure;
+mod isr_exits;
 mod kafka_version;
 pub(crate) mod limits;
 mod offset;
@@ -26,15 +27,18 @@ mod order;
 mod partition;
 pub(crate) mod printable;
 mod producer;
+mod recurrence;
 pub(crate) mod shell;
 mod timestamp;
 
 pub(crate) use io_failure::{
     DISK_HANGS, IoFailure, lead_in, permission_denied, reports_bad_sector, reports_disk_failure,
 };
+pub(crate) use isr_exits::IsrExits;
 pub use kafka_version::{KafkaVersion, ParseVersionError};
 pub use offset::{LeaderEpoch, Offset, Position};
 pub(crate) use order::Order;
 pub use partition::{TopicPartition, Uuid};
 pub use producer::{ProducerEpoch, ProducerId};
+pub(crate) use recurrence::Recurrence;
 pub use timestamp::Timestamp;

@@ -54,7 +54,10 @@ fn literal_codes() -> BTreeSet<String> {
     let src = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
     [
         ("mirror/lint", r#""([EWI]-[A-Z0-9-]+)""#),
-        ("", r#"\b(?:code: |MirrorFinding::\w+\(\s*)"([a-z_]+)""#),
+        (
+            "",
+            r#"\b(?:code: |Diagnosis::new\(\s*|MirrorFinding::\w+\(\s*)"([a-z_]+)""#,
+        ),
         ("cli/command/dump", r#"\.finding\(\s*"([a-z_]+)""#),
         ("present/startup/outcome.rs", r#"=> "([a-z_]+)","#),
         ("present/startup/status.rs", r#"\w\(\s*"([a-z_]+)","#),

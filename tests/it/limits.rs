@@ -21,7 +21,7 @@ use crate::support::program::run;
 use crate::support::volumes::fast_tempdir;
 
 /// The start of each row of the manual that has a size, and its limits. A limit that is missing here is dead code.
-const ROWS: [(&str, &[Limit]); 37] = [
+const ROWS: [(&str, &[Limit]); 38] = [
     ("A properties file", &[PROPERTIES_FILE]),
     ("`--topic-config`", &[TOPIC_CONFIG]),
     ("`status --merge`", &[MERGED_STATUS]),
@@ -45,6 +45,7 @@ const ROWS: [(&str, &[Limit]); 37] = [
     ("A stored plan for a running", &[ADMIN_PLAN]),
     ("The file of accepted", &[ACCEPTED_LOSSES]),
     ("The server log that", &[LAST_RUN]),
+    ("The log of a running", &[RECENT_LOG]),
     ("A log that is searched", &[CLEANER_LOG]),
     ("A batch that is searched", &[BATCH_AFTER_DAMAGE]),
     ("A systemd unit", &[UNIT_FILE]),

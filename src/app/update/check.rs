@@ -16,6 +16,7 @@ use crate::app::verdict::{ClusterHealth, gist, place, sentence};
 use crate::engine::JobOutcome;
 use crate::plan::{RecoveryPlan, Verdict};
 use crate::present::facts::{BrokerFacts, Presence};
+use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::host_report::{HostReport, Stage};
 use crate::present::replicas::facts::ClusterFacts;
 use crate::present::start_verdict::{Impact, StartVerdict};
@@ -57,6 +58,27 @@ pub(super) fn on_cluster_sample(state: &mut State, facts: &ClusterFacts, effects
         let text = format!("The cluster {verb}: {}.", world.health.summary());
         effects.push(log(Target::Krescue, Level::Note, text));
     }
+}
+
+/// Takes the diagnoses of the running broker, and logs each new one with its whole step.
+pub(super) fn on_diagnosed(state: &mut State, found: Vec<Diagnosis>, effects: &mut Effects) {
+    let known = state.world.logs.diagnoses();
+    for new in found
+        .iter()
+        .filter(|new| known.iter().all(|it| it.step != new.step))
+    {
+        let level = if new.harm == Harm::Note {
+            Level::Note
+        } else {
+            Level::Warn
+        };
+        effects.push(log(
+            Target::Krescue,
+            level,
+            format!("{} {}", new.reason, new.step_text()),
+        ));
+    }
+    state.world.logs.on_diagnosed(found);
 }
 
 /// Logs the first of the polls that get no answer.

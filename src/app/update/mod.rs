@@ -45,6 +45,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
     match event {
         AppEvent::Released(event) => on_released(state, *event, effects),
         AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
+        AppEvent::Diagnosed(found) => check::on_diagnosed(state, found, effects),
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
         AppEvent::Pressures(all) => state.view.volumes.loads.on_pressures(all),

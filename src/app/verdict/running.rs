@@ -10,7 +10,6 @@ use crate::app::state::replicas::local_broker;
 use crate::app::state::{Boot, State, Subject, World};
 use crate::app::volume_pane::pressure;
 use crate::observe::CatchUp;
-use crate::observe::cluster::InSyncIn;
 
 use crate::plan::volumes::{DirState, VolumeRow};
 use crate::present::facts::Presence;
@@ -130,10 +129,14 @@ fn facts(state: &State) -> HealthFacts<'_> {
         },
         is_remote: world.broker.is_none(),
         has_hidden_topics: !world.cluster.hidden.is_empty(),
-        in_sync_in: match local_broker(state).map(|broker| broker.eta) {
-            Some(InSyncIn::Seconds(seconds)) => Some(seconds),
-            _ => None,
-        },
+        in_sync_in: local_broker(state).map(|broker| broker.eta),
+        replicas: world
+            .cluster
+            .facts
+            .as_ref()
+            .map(|it| &*it.rows)
+            .unwrap_or_default(),
+        diagnoses: world.logs.diagnoses(),
         catch_up: catch_up(world).cloned(),
         emergency_settings: settings.collect(),
         damage: world.logs.damage().map(str::to_owned),
@@ -170,6 +173,15 @@ fn key_of(state: &State, step: HealthStep) -> Next {
         }
         HealthStep::RecoverOffline(_) if state.can_start_and_stop() => {
             press(STOP_KEY, "to stop the broker for an offline recovery.")
+        }
+        HealthStep::Diagnosed(found) => {
+            let (key, words) = found
+                .on_screen
+                .clone()
+                .unwrap_or_else(|| (None, found.step_text()));
+            let mut next = Next::from(words);
+            next.key = key;
+            next
         }
         HealthStep::Nothing => "".into(),
         HealthStep::Plain(text) | HealthStep::StopNow(text) => text.into(),

@@ -70,6 +70,19 @@ pub(super) fn write_filled_volume(out: &mut dyn Write, report: &HostReport) -> i
     })
 }
 
+/// Prints the diagnoses that the verdict does not show, each after an empty line.
+pub(super) fn write_diagnoses(out: &mut dyn Write, report: &HostReport) -> io::Result<()> {
+    for found in report.other_diagnoses() {
+        writeln!(out)?;
+        let code = output::dim(format!("[{}]", found.code));
+        output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
+        if found.step != *report.next_step() {
+            output::paragraph(out, 2, printable(&found.step_text()))?;
+        }
+    }
+    Ok(())
+}
+
 /// Prints a command's answer.
 pub(super) fn write_answer(out: &mut dyn Write, style: Style, text: &str) -> io::Result<()> {
     output::paragraph(out, 0, style.paint(printable(text)))

@@ -280,6 +280,7 @@ fn write_verdict(run: &mut PlanRun<'_>, checked: &Checked) -> Result<(), OpError
     }
     super::findings::write_filled_volume(run.out, report)?;
     write_last_stop(run.out, report.last_stop.as_ref())?;
+    super::findings::write_diagnoses(run.out, report)?;
     Ok(write_findings(
         run.out,
         &listed,

@@ -16,6 +16,7 @@ use crate::plan::loss::LossAccount;
 use crate::plan::preflight::StartupEffect;
 use crate::plan::{Class, GroupBelow, HandOver, OnLoss, StopState};
 use crate::present::health::Health;
+use crate::present::health::diagnosis::{Diagnosis, DiagnosisFields};
 use crate::present::host_report::HostReport;
 use crate::present::next_step::{NextFields, NextStep};
 use crate::present::start_verdict::{Assessment, StartVerdict};
@@ -374,6 +375,8 @@ pub(crate) struct Advice {
     health: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     health_text: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    diagnoses: Vec<DiagnosisFields>,
     #[serde(flatten)]
     next: NextFields,
 }
@@ -392,6 +395,7 @@ impl Advice {
             last_stop: report.last_stop.clone().map(Box::new),
             health: report.health.as_ref().map(|it| it.label.name()),
             health_text: report.health.as_ref().map(Health::headline),
+            diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
             ..Self::of(report.next_step(), Some(&report.loss))
         }
     }

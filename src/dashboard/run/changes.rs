@@ -23,6 +23,7 @@ const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     pub(super) modified: Option<Modified>,
+    pub(super) diagnosis: super::diagnosis::DiagnosisPoll,
     rules: Option<RuleDigest>,
     /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.
     rules_due: Option<Instant>,
@@ -110,6 +111,8 @@ impl Dashboard {
         if is_allowed && self.is_idle() {
             tracing::info!(target: "krescue", "The host has changed. Checking again.");
             self.changes.inspected_at = Some(Instant::now());
+            // A deleted topic can be saved only for a minute.
+            self.changes.diagnosis.due = None;
             self.start_inspection(Purpose::Again);
             self.update(AppEvent::HostChanged);
         }

@@ -2,6 +2,7 @@
 
 mod changes;
 mod check;
+mod diagnosis;
 mod messages;
 mod requests;
 mod signals;
@@ -433,6 +434,7 @@ impl Dashboard {
         }
         self.poll_presence();
         self.poll_rules();
+        self.poll_diagnosis();
         self.poll_scan();
         for event in self.job.as_mut().map(WatchedJob::poll).unwrap_or_default() {
             self.update(event);

@@ -69,7 +69,15 @@ fn best_file(proc: &Path, pid: u32) -> io::Result<Option<(Fit, PathBuf)>> {
         let fit = (is_broker || is_usual).then(|| fit(&descriptor, &link))??;
         Some((fit, path_here(&dir, descriptor, link)))
     });
-    Ok(files.max())
+    let mut best = None;
+    for file in files {
+        // Kafka opens its log early, and may have 100,000 files open after it.
+        if file.0 == Fit::Named {
+            return Ok(Some(file));
+        }
+        best = best.max(Some(file));
+    }
+    Ok(best)
 }
 
 fn fit(descriptor: &Path, link: &Path) -> Option<Fit> {

@@ -10,10 +10,10 @@ use crate::terms::Timestamp;
 
 const MIN_ISR: &str = "min.insync.replicas";
 const UNCLEAN: &str = "unclean.leader.election.enable";
-const THROTTLED_LEADERS: &str = "leader.replication.throttled.replicas";
-const THROTTLED_FOLLOWERS: &str = "follower.replication.throttled.replicas";
-const LEADER_RATE: &str = "leader.replication.throttled.rate";
-const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
+pub(crate) const THROTTLED_LEADERS: &str = "leader.replication.throttled.replicas";
+pub(crate) const THROTTLED_FOLLOWERS: &str = "follower.replication.throttled.replicas";
+pub(crate) const LEADER_RATE: &str = "leader.replication.throttled.rate";
+pub(crate) const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
 
 /// Reads the settings of the topics and brokers of `metadata`. Settings that ACLs hide stay unknown.
 ///
@@ -90,4 +90,12 @@ fn note_topic(configs: &mut Configs, topic: String, found: &ResourceConfigs) {
     if !(leaders.is_empty() && followers.is_empty()) {
         configs.throttled.insert(topic, (leaders, followers));
     }
+}
+
+/// Checks whether a topic's list of throttled replicas has the replica of `partition` on `broker`.
+pub(crate) fn lists_replica(list: &str, partition: i32, broker: i32) -> bool {
+    let entry = format!("{partition}:{broker}");
+    list.split(',')
+        .map(str::trim)
+        .any(|item| item == "*" || item == entry)
 }

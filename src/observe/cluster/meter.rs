@@ -426,12 +426,8 @@ fn ahead(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
 /// Returns the throttle of a replica, if one is set for it on either side.
 fn throttle(row: &ReplicaRow, sample: &ClusterSample) -> Option<u64> {
     let (leaders, followers) = sample.configs.throttled.get(&row.partition.topic)?;
-    let named = |list: &str, broker: i32| {
-        let entry = format!("{}:{broker}", row.partition.partition);
-        list.split(',')
-            .map(str::trim)
-            .any(|item| item == "*" || item == entry)
-    };
+    let named =
+        |list: &str, broker| super::configs::lists_replica(list, row.partition.partition, broker);
     let of = |broker: i32| {
         sample
             .configs

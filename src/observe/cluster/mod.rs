@@ -2,7 +2,7 @@
 
 mod bursts;
 mod changes;
-mod configs;
+pub(crate) mod configs;
 mod hidden;
 mod lag_time;
 mod meter;

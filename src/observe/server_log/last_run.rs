@@ -50,36 +50,13 @@ pub(crate) struct LastRun {
 impl LastRun {
     /// Reads the end of the log at `path` and of its rotated files. Returns `None` if that has no line of a broker.
     pub(crate) fn read(path: &Path) -> io::Result<Option<Self>> {
-        let mut files = rotated::rotated_files(path);
-        files.push(path.to_owned());
-        let (mut left, mut written_at, mut texts) = (limits::LAST_RUN.bytes(), None, Vec::new());
-        for file in files.iter().rev() {
-            let (text, modified) = match end_of(file, left) {
-                Ok(read) => read,
-                Err(error) if written_at.is_none() => return Err(error),
-                Err(_) => break,
-            };
-            left = left.saturating_sub(text.len() as u64);
-            written_at = written_at.or((!text.is_empty()).then_some(modified));
-            texts.push(text);
-            if left == 0 {
-                break;
-            }
-        }
-        texts.reverse();
+        let (texts, written_at) = log_end(path, limits::LAST_RUN.bytes())?;
         Ok(written_at.and_then(|at| Self::parse(&texts, Some(at))))
     }
 
     /// Reads the end of the journal of `unit`. Returns `None` if it has no line of a broker, or cannot be read.
     pub(crate) fn of_journal(unit: &str) -> Option<Self> {
-        let output = Command::new(protected_program("journalctl")?)
-            .args(["--no-pager", "--quiet", "--all", "--output=short-iso"])
-            .args([JOURNAL_LINES, &format!("--unit={unit}")])
-            .stdin(Stdio::null())
-            .stderr(Stdio::null())
-            .output()
-            .ok()?;
-        Self::parse(&[output.stdout], None)
+        Self::parse(&[journal_end(unit)?], None)
     }
 
     fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Option<Self> {
@@ -115,6 +92,38 @@ impl LastRun {
     }
 }
 
+/// Returns the last `limit` bytes of a log and its rotated files, oldest file first, and the time of the last write.
+pub(super) fn log_end(path: &Path, limit: u64) -> io::Result<(Vec<Vec<u8>>, Option<Timestamp>)> {
+    let mut files = rotated::rotated_files(path);
+    files.push(path.to_owned());
+    let (mut left, mut written_at, mut texts) = (limit, None, Vec::new());
+    for file in files.iter().rev() {
+        let (text, modified) = match end_of(file, left) {
+            Ok(read) => read,
+            Err(error) if written_at.is_none() => return Err(error),
+            Err(_) => break,
+        };
+        left = left.saturating_sub(text.len() as u64);
+        written_at = written_at.or((!text.is_empty()).then_some(modified));
+        texts.push(text);
+        if left == 0 {
+            break;
+        }
+    }
+    texts.reverse();
+    Ok((texts, written_at))
+}
+
+pub(super) fn journal_end(unit: &str) -> Option<Vec<u8>> {
+    let output = Command::new(protected_program("journalctl")?)
+        .args(["--no-pager", "--quiet", "--all", "--output=short-iso"])
+        .args([JOURNAL_LINES, &format!("--unit={unit}")])
+        .stdin(Stdio::null())
+        .stderr(Stdio::null())
+        .output();
+    Some(output.ok()?.stdout)
+}
+
 /// Returns at most `limit` bytes from the end of a file, and its mtime. A compressed file is read only if all of it fits.
 fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
     let mut file = File::open(path)?;
@@ -134,7 +143,7 @@ fn end_of(path: &Path, limit: u64) -> io::Result<(Vec<u8>, Timestamp)> {
 }
 
 /// Returns the offset of a log's clock from UTC. The mtime of a copied file shows nothing, so this host's zone is used then.
-fn zone_ms(last: LineTime, written_at: Option<Timestamp>) -> Option<i64> {
+pub(super) fn zone_ms(last: LineTime, written_at: Option<Timestamp>) -> Option<i64> {
     let by_file = written_at.and_then(|at| {
         let zone = LineTime::zone_of(last, at.0);
         let fits = (last.0 - zone).abs_diff(at.0) <= MAX_WRITE_DELAY_MS;

@@ -11,6 +11,7 @@ use super::boot::Boots;
 use super::line::LineTime;
 use super::reader::LogReader;
 use super::rotated;
+use super::symptoms::Symptoms;
 use super::tail::Tail;
 use super::wait::FileWait;
 
@@ -204,6 +205,10 @@ impl LogSource {
             || self
                 .quiet_ms(now_ms)
                 .is_some_and(|quiet| quiet > ABANDONED_MS)
+    }
+
+    pub(crate) fn symptoms(&mut self) -> &Symptoms {
+        self.reader.symptoms()
     }
 
     /// Returns the path of the log, unless it is a stream.

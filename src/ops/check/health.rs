@@ -1,14 +1,14 @@
-//! Gathers what this host shows about the health of its broker. It uses no network.
+//! Gathers what this host shows about the health of its broker.
 
 use std::path::Path;
 
 use super::HostFacts;
 use crate::engine::LiveStore;
 use crate::observe::{CatchUp, History, ProcessIdentity};
-use crate::ops::broker::Inspection;
 use crate::ops::cleanup::OFFLINE_RULE;
 use crate::ops::clock;
-use crate::ops::startup::catch_up::{CatchUpWatch, of_image};
+use crate::ops::diagnosis::{current_image, diagnose};
+use crate::ops::startup::catch_up::of_image;
 use crate::ops::startup::lifecycle::{ShutdownWatch, locking_krescue};
 use crate::ops::startup::probe::StartupProbe;
 use crate::plan::preflight::LogDirFacts;
@@ -20,12 +20,13 @@ use crate::present::start_verdict::known_damage;
 use crate::present::text::age;
 use crate::terms::Timestamp;
 
-pub(super) fn health(
+/// Adds the diagnoses and the verdict to `report`.
+pub(super) fn judge(
     host: &HostFacts<'_>,
-    report: &HostReport,
+    report: &mut HostReport,
     probe: &StartupProbe,
     check: Option<&StartupCheck>,
-) -> Health {
+) {
     let (inspection, presence) = (host.inspection, &host.inspection.presence);
     let state_dir = host.context.settings.state_dir.iter();
     let cluster_id = inspection.identity.cluster_id.as_deref();
@@ -66,16 +67,18 @@ pub(super) fn health(
         facts.activity = Activity::Launching;
     } else if probe.is_starting() == Some(false) && report.full_dir().is_none() {
         // A node that is only a controller never registers.
-        facts.catch_up = catch_up(inspection).filter(|it| it.fenced.is_some());
+        facts.catch_up = catch_up(host).filter(|it| it.fenced.is_some());
     }
-    Health::of(&facts)
+    if matches!(facts.activity, Activity::Serving) {
+        report.diagnoses = diagnose(host.context, inspection);
+    }
+    facts.diagnoses = &report.diagnoses;
+    report.health = Some(Health::of(&facts));
 }
 
-fn catch_up(inspection: &Inspection) -> Option<CatchUp> {
-    match &inspection.topics.image {
-        Some(image) => Some(of_image(image, inspection.node_id()?, None)),
-        None => CatchUpWatch::find(inspection)?.poll(None),
-    }
+fn catch_up(host: &HostFacts<'_>) -> Option<CatchUp> {
+    let image = current_image(host.context, host.inspection)?;
+    Some(of_image(&image, host.inspection.node_id()?, None))
 }
 
 fn dir(dir: &LogDirFacts, report: &HostReport) -> DirHealth {

@@ -24,8 +24,12 @@ pub(crate) use self::startup::StartupChecker;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::log::Severity;
 use crate::ops::cleanup::refill_problems;
+use crate::ops::deleted::diagnose_deleted;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::preflight::verdict::StartVerdict;
+use crate::plan::volumes::Pressure;
+use crate::present::health::Health;
+use crate::present::health::diagnosis::Harm;
 
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
 use crate::ops::cluster::missing::MissingRecords;
@@ -174,6 +178,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
         last_stop,
         recovered_dirs: recovered.map(|it| it.path.clone()).collect(),
         health: None,
+        diagnoses: Vec::new(),
         pressure: Vec::new(),
         next: None,
     }
@@ -193,6 +198,9 @@ pub(crate) fn check(
     let reading = depth.reading(inspection);
     let is_scan = reading != Reading::Structure;
     let mut report = check_rules(facts);
+    if !inspection.presence.is_running() {
+        report.diagnoses = diagnose_deleted(context, inspection, facts.startup.image.as_deref());
+    }
     if is_scan && observer.wants_step() {
         report.start_risk = start_risk::start_risk(facts, &report);
     }
@@ -253,12 +261,7 @@ pub(crate) fn check(
     }
     checked.add_verified(observer.verified());
     if inspection.presence.is_running() {
-        checked.report.health = Some(health::health(
-            facts,
-            &checked.report,
-            &checked.probe,
-            startup.as_ref(),
-        ));
+        health::judge(facts, &mut checked.report, &checked.probe, startup.as_ref());
     } else if is_scan {
         checked.bans = Bans::record(facts, &checked.report);
     }
@@ -305,7 +308,15 @@ impl Checked {
             self.repairs = advisor.repairs;
             self.set_step(way_out.flatten().unwrap_or(proposal));
         }
-        if *self.report.next_step() == NextStep::NOTHING
+        // Freeing a tight volume goes before any diagnosis but that of a loss.
+        let is_tight = self.report.pressure.iter().any(Pressure::is_tight);
+        if let Some(found) = self.report.health.as_ref().and_then(Health::diagnosis)
+            && (found.harm == Harm::Loss
+                || !is_tight
+                || self.report.next_step().arguments().is_none())
+        {
+            self.set_step(found.step.clone().into());
+        } else if *self.report.next_step() == NextStep::NOTHING
             && let Some(health) = &self.report.health
             && let Some(text) = health
                 .step

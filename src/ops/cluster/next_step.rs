@@ -7,6 +7,8 @@ use crate::ops::admin::facts::topic_values;
 use crate::ops::admin::freed::FreedWatch;
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::admin::workflow::krescue_command;
+use crate::ops::cluster::connection::bootstrap_list;
+use crate::ops::diagnosis::throttle;
 use crate::ops::leaders::route::Route;
 use crate::ops::{Context, leaders};
 use crate::plan::AdminRequest;
@@ -41,7 +43,9 @@ pub(crate) async fn after_sample(
         return step;
     }
     if report.has_findings() {
-        return for_problems(context, report);
+        let step = for_problems(context, report);
+        let removal = throttle::removal(context, report, &bootstrap_list(route.client));
+        return removal.filter(|it| it.code == step.code).unwrap_or(step);
     }
     // A part of the cluster does not show that the emergency is over.
     if !is_whole {

@@ -7,11 +7,14 @@ use super::{Ports, startup_facts, startup_problems};
 use crate::log::Severity;
 use crate::ops::broker::Inspection;
 use crate::ops::broker::launch::BrokerService;
+use crate::ops::deleted::removed_before_stop;
+use crate::ops::diagnosis::flapping_before_stop;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{
     Grace, Problem, check_failed_in, check_stop, failed_verdict, stop_verdict,
 };
 use crate::present::start_verdict::is_unreadable;
+use crate::present::text::first_sentence;
 
 /// The result of a check.
 #[derive(Debug)]
@@ -41,6 +44,21 @@ pub(crate) fn check_shutdown(
     }
     let mut problems = check_stop(&facts, &stop);
     let mut headline = stop_verdict(&facts, &problems);
+    if let Some(flapping) = flapping_before_stop(context, inspection, stop.min_isr) {
+        let worse = problems.partition_point(|it| it.finding.severity > Severity::Warning);
+        if worse == 0 {
+            headline = format!(
+                "DO NOT STOP YET: {}",
+                first_sentence(&flapping.finding.text)
+            );
+        }
+        problems.insert(worse, flapping);
+    }
+    if let Some(removed) = removed_before_stop(context, inspection) {
+        "DO NOT STOP: a stop destroys segments that exist only as the broker's open files."
+            .clone_into(&mut headline);
+        problems.insert(0, removed);
+    }
     if !inspection.unreadable_dirs(&facts).is_empty() {
         // The notes hold times that were computed from the readable files only.
         problems.retain(|problem| problem.finding.severity > Severity::Routine);

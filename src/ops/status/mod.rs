@@ -1,6 +1,6 @@
 //! Reports the state of a broker from names, sizes, checkpoints and locks.
 //!
-//! The status binds no port, and asks other brokers only about a loss or a full disk. It reads batch headers only of a
+//! The status binds no port, and asks other brokers only about a problem that it sees here. It reads batch headers only of a
 //! stopped broker: before a suspected gap, and on request at each log end.
 
 mod log_ends;
@@ -28,6 +28,7 @@ use crate::plan::RecoveryPlan;
 use crate::plan::loss::LossAccount;
 use crate::plan::preflight::{Problem, StartupFacts, crash_cost};
 use crate::present::health::Label;
+use crate::present::health::diagnosis::Harm;
 use crate::present::host_report::HostReport;
 use crate::present::start_verdict::Assessment;
 use crate::present::startup::summary::status_boot;
@@ -83,7 +84,12 @@ pub(crate) fn inspect(
     let is_shown = |it: &&Problem| it.finding.severity > Severity::Routine && !host.is_own_lock(it);
     let shown = host.problems.iter().filter(is_shown).cloned();
     let problems: Vec<_> = shown.chain(version_check(inspection)).collect();
-    let exit = exit_of(&problems);
+    let is_sick = host.diagnoses.iter().any(|it| it.harm < Harm::Note);
+    let exit = if is_sick {
+        Exit::Findings
+    } else {
+        exit_of(&problems)
+    };
     let assessment = (!inspection.presence.is_running()).then_some(&host.assessment);
     let unreadable = inspection.unreadable_dirs(&facts);
 

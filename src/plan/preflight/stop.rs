@@ -235,12 +235,12 @@ fn controlled(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
 }
 
 /// Returns the effective `min.insync.replicas` of a topic.
-fn min_isr_of(image: &MetadataImage, topic: &str, stop: &StopFacts) -> i32 {
+pub(crate) fn min_isr_of(image: &MetadataImage, topic: &str, of_broker: Option<i32>) -> i32 {
     const KEY: &str = "min.insync.replicas";
     let dynamic = || image.broker_config(None, KEY);
     let text = image.topic_config(topic, KEY).or_else(dynamic);
     let set = text.and_then(|text| text.trim().parse().ok());
-    set.or(stop.min_isr).unwrap_or(1)
+    set.or(of_broker).unwrap_or(1)
 }
 
 fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
@@ -259,7 +259,7 @@ fn min_isr(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
     let mut problems = Vec::new();
     let age = metadata_age(image.timestamp, facts.now);
     for (topic, of_topic) in image.topics() {
-        let min = min_isr_of(image, topic, stop);
+        let min = min_isr_of(image, topic, stop.min_isr);
         let (mut gone, mut below) = (Vec::new(), Vec::new());
         for (number, partition) in of_topic.partitions.numbered() {
             if !partition.isr.contains(&node) {

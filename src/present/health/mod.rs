@@ -1,17 +1,21 @@
 //! The verdict on a broker whose log dirs are in use. The check and the dashboard gather the facts, and `rules` decides.
 
 pub(crate) mod cluster;
+pub(crate) mod diagnosis;
+pub(crate) mod replication;
 mod rules;
 pub(crate) mod startup;
 
 use jiff::tz::TimeZone;
 
 use self::cluster::ClusterHealth;
+use self::diagnosis::Diagnosis;
 use self::startup::StartupCheck;
 use super::start_verdict::StartVerdict;
 
 use super::text::capitalized;
 use super::urgency::Urgency;
+use crate::observe::cluster::{InSyncIn, ReplicaRow};
 use crate::observe::{BootReport, CatchUp, History};
 use crate::plan::volumes::{DirState, Pressure};
 
@@ -147,8 +151,11 @@ pub(crate) struct HealthFacts<'a> {
     /// Whether only a cluster is known, and no broker on this host.
     pub(crate) is_remote: bool,
     pub(crate) has_hidden_topics: bool,
-    /// The seconds until this broker's replicas are in sync.
-    pub(crate) in_sync_in: Option<u64>,
+    /// The time until this broker's replicas are in sync.
+    pub(crate) in_sync_in: Option<InSyncIn>,
+    /// The replicas in the cluster's answer.
+    pub(crate) replicas: &'a [ReplicaRow],
+    pub(crate) diagnoses: &'a [Diagnosis],
     /// What the local metadata log shows. It stands in for the cluster's answer.
     pub(crate) catch_up: Option<CatchUp>,
     /// The age and the description of each emergency setting that is in effect.
@@ -176,6 +183,8 @@ pub(crate) enum HealthStep {
     RestoreSetting,
     SeeLosses,
     SeeDamage,
+    /// The step of the diagnosis that gave the verdict.
+    Diagnosed(Box<Diagnosis>),
 }
 
 impl HealthStep {
@@ -192,6 +201,7 @@ impl HealthStep {
             Self::Plain(text) | Self::StopNow(text) | Self::Replicas(_, text) => {
                 return Some(capitalized(text));
             }
+            Self::Diagnosed(found) => return Some(found.step_text()),
             Self::FollowStartup => ("Wait, and follow the startup", "watch"),
             Self::SeeLosses => ("Follow the startup", "watch"),
             Self::RecoverOffline(stop) => {
@@ -221,6 +231,14 @@ pub(crate) struct Health {
 }
 
 impl Health {
+    /// Returns the diagnosis that gave the verdict.
+    pub(crate) fn diagnosis(&self) -> Option<&Diagnosis> {
+        match &self.step {
+            HealthStep::Diagnosed(found) => Some(found),
+            _ => None,
+        }
+    }
+
     pub(crate) fn headline(&self) -> String {
         format!("{}: {}", self.label.text(), self.reason)
     }

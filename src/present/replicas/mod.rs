@@ -293,7 +293,7 @@ pub(crate) fn remedy_of(row: &ReplicaRow, cause: &Cause) -> &'static str {
     clippy::cast_sign_loss,
     reason = "the cast saturates, and the rate is only displayed"
 )]
-fn rounded(per_second: f64) -> u64 {
+pub(crate) fn rounded(per_second: f64) -> u64 {
     per_second.round() as u64
 }
 

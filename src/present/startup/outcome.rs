@@ -4,6 +4,7 @@ use super::status::ended_by;
 use crate::observe::KernelKill;
 use crate::observe::server_log::{BootEnd, BootEvent, BootProblem, LineTime, is_hang};
 use crate::plan::preflight::Problem;
+use crate::present::health::diagnosis::Diagnosis;
 use crate::present::text::plural;
 
 /// What happened to a broker after it started.
@@ -21,6 +22,8 @@ pub(crate) enum AfterStart {
     Exited,
     /// The metadata log does not show whether the partitions are in sync.
     SyncUnknown,
+    /// The log begins after the startup, and shows no end of the broker.
+    Serving,
 }
 
 /// The evidence that an outcome is based on.
@@ -56,6 +59,8 @@ pub(crate) struct Outcome {
     /// The fatal problems that a preflight check finds now.
     pub(crate) problems: Vec<Problem>,
     pub(crate) remedy: Option<&'static str>,
+    /// What is wrong with the broker while it is up, worst first.
+    pub(crate) diagnoses: Vec<Diagnosis>,
 }
 
 /// Checks whether `problem` takes something out of service and leaves its data on disk.
@@ -73,6 +78,7 @@ impl Outcome {
     /// Returns the value of the JSON field `outcome`.
     pub(crate) fn code(&self) -> &'static str {
         match (&self.end, &self.after) {
+            (_, AfterStart::Serving) => "running",
             (BootEnd::Up, AfterStart::Died { .. }) => "died_after_start",
             (BootEnd::Up, AfterStart::Exited) => "exited_after_start",
             (BootEnd::Up, AfterStart::SyncUnknown) => "up_sync_unknown",
@@ -88,6 +94,10 @@ impl Outcome {
     /// Returns the result as a lower-case fragment.
     pub(crate) fn headline(&self) -> String {
         match &self.after {
+            AfterStart::Serving if self.diagnoses.is_empty() && self.losses == 0 => {
+                "this is the log of a running broker, and it shows no known problem".to_owned()
+            }
+            AfterStart::Serving => "this is the log of a running broker".to_owned(),
             AfterStart::Died { cause } => format!("the broker started and then died: {cause}"),
             AfterStart::Stopped { signal } => {
                 format!("the broker started, and {signal} stopped it later")
@@ -141,9 +151,16 @@ impl Outcome {
         losses.into_iter().chain(limits).collect()
     }
 
+    /// Returns the specific next step.
+    pub(crate) fn step(&self) -> Option<String> {
+        let diagnosed = || self.diagnoses.first().map(Diagnosis::step_text);
+        self.remedy.map(str::to_owned).or_else(diagnosed)
+    }
+
     /// Returns a general next step with its command, for an outcome without a specific remedy.
     pub(crate) fn general_advice(&self) -> Option<(&'static str, &'static str)> {
         match (&self.end, &self.after) {
+            (_, AfterStart::Serving) => Some(("Check the broker on its host:", "krescue status")),
             (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded) if self.losses == 0 => None,
             (BootEnd::Up, AfterStart::Nothing | AfterStart::LogEnded | AfterStart::SyncUnknown) => {
                 Some((

@@ -6,6 +6,7 @@ mod layouts;
 mod log_layouts;
 mod mm2;
 mod properties;
+mod running_log;
 mod topic_config;
 mod watch;
 

@@ -3,8 +3,8 @@
 use std::io::{self, Write};
 
 use crate::cli::command::findings::{
-    headline, layout, write_account, write_answer, write_filled_volume, write_findings,
-    write_last_stop, write_provenance,
+    headline, layout, write_account, write_answer, write_diagnoses, write_filled_volume,
+    write_findings, write_last_stop, write_provenance,
 };
 use crate::cli::output::{self, Align, Style, Table};
 use crate::cli::report::RunLine;
@@ -31,6 +31,7 @@ pub(super) fn write_status(
     write_filled_volume(out, &report.host)?;
     write_last_stop(out, report.host.last_stop.as_ref())?;
     write_log_dirs(out, &status.dirs, &inspection.presence)?;
+    write_diagnoses(out, &report.host)?;
     write_findings(out, &report.problems, Occasion::Startup, layout())?;
     if status.verdict.is_some() {
         write_account(out, &report.host.loss)?;

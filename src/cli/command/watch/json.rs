@@ -11,6 +11,7 @@ use crate::observe::server_log::{BootEvent, BootProblem};
 use crate::observe::{BootReport, BootSource, History, TimeEstimate};
 use crate::ops::startup::follow::Update;
 use crate::ops::{Exit, clock};
+use crate::present::health::diagnosis::Harm;
 use crate::present::startup::crash_loop::{Forecast, forecast_report};
 use crate::present::startup::kill_risks::kill_risks;
 use crate::present::startup::outcome::Outcome;
@@ -88,6 +89,23 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
     for problem in &outcome.problems {
         JsonReport::new(out).problem(problem)?;
     }
+    for found in &outcome.diagnoses {
+        JsonReport::new(out).line(&Line::BootFinding(BootFindingLine {
+            code: found.code,
+            severity: if found.harm == Harm::Note {
+                Severity::Routine
+            } else {
+                Severity::Warning
+            },
+            dir: None,
+            partition: None,
+            base_offset: None,
+            lost_bytes: None,
+            text: &found.reason,
+            next: &found.step_text(),
+        }))?;
+    }
+    let step = outcome.step();
     let mut parts = vec![outcome.headline()];
     parts.extend(outcome.caveats());
     JsonReport::new(out).line(&Line::BootEnd(BootEndLine {
@@ -95,7 +113,7 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
         outcome: outcome.code(),
         logged_at: outcome.logged_at.map(|at| at.to_string()),
         text: &parts.join("; "),
-        next: outcome.remedy,
+        next: step.as_deref(),
         losses: outcome.losses,
         exit: exit.code(),
     }))

@@ -297,7 +297,17 @@ pub(super) fn outcome(out: &mut dyn Write, outcome: &Outcome, exit: Exit) -> io:
         }
         writeln!(out)?;
     }
-    match (outcome.remedy, outcome.general_advice()) {
+    for found in &outcome.diagnoses {
+        let code = dim(format!("[{}]", found.code));
+        output::paragraph(out, 0, format!("{} {code}", printable(&found.reason)))?;
+        output::next(out, printable(&found.step_text()))?;
+    }
+    match (
+        outcome.remedy,
+        outcome
+            .general_advice()
+            .filter(|_| outcome.diagnoses.is_empty()),
+    ) {
         (Some(remedy), _) => output::next(out, sentence(remedy)),
         (None, Some((text, command))) => output::next_command(out, text, command),
         (None, None) => Ok(()),

@@ -7,12 +7,22 @@ use crate::observe::boot::event_source::EventSource;
 use crate::observe::boot::log_file::LogSearch;
 use crate::observe::boot::meter::BootMeter;
 use crate::observe::boot::open_files::is_listening;
-use crate::observe::server_log::{Boot, BootEvent, Boots, LineTime, LogSource, TimedEvent};
+use crate::observe::server_log::{
+    Boot, BootEvent, Boots, LineTime, LogSource, Symptoms, TimedEvent,
+};
 
 impl BootWatch {
     /// Makes the watch switch to a better log when the process opens one. The broker opens `ports` once it is up.
     pub(crate) fn follow_process_log(&mut self, ports: Vec<u16>) {
         self.search = Some(LogSearch::new(ports));
+    }
+
+    /// Returns what the log shows about a broker that was up.
+    pub(crate) fn symptoms(&mut self) -> Option<&Symptoms> {
+        match &mut self.events {
+            EventSource::Log(log) => Some(log.symptoms()).filter(|it| it.is_serving),
+            EventSource::Signs(_) => None,
+        }
     }
 
     /// Switches to a better log, and ends a startup that the log does not have because it was rotated away.

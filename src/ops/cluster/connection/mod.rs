@@ -171,12 +171,16 @@ impl BlockingClient {
     /// As for [`live_client`].
     pub(crate) fn new(context: &Context) -> Result<Self, OpError> {
         let candidate = find_candidates(context).and_then(only_candidate);
+        Self::of_live(live_client(context, candidate)?)
+    }
+
+    pub(crate) fn of_live(live: LiveClient) -> Result<Self, OpError> {
         let LiveClient {
             client,
             found_by,
             node_id,
             host,
-        } = live_client(context, candidate)?;
+        } = live;
         Ok(Self {
             client,
             found_by,

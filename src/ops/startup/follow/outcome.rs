@@ -1,26 +1,92 @@
 //! Draws up the outcome of a watch that has ended.
 
 use super::Follower;
+use crate::observe::BootReport;
 use crate::observe::KernelKill;
+use crate::observe::server_log::BootProblem;
 use crate::observe::server_log::{Boot, BootEnd, LineTime};
+use crate::ops::broker::{Inspection, ReadWhileRunning};
+use crate::ops::diagnosis::{diagnose, diagnose_log};
 use crate::ops::startup::causes::causes;
 use crate::ops::{ErrorCode, Exit, OpError};
+use crate::present::health::diagnosis::Diagnosis;
 use crate::present::startup::outcome::{AfterStart, Evidence, Outcome, is_outage};
 use crate::present::startup::remedy;
 
 impl Follower<'_, '_> {
+    /// Checks whether the log begins after the startup, and no startup is awaited.
+    pub(super) fn is_log_of_running_broker(&mut self) -> bool {
+        let is_startup = |it: &Boot| {
+            it.began.is_some()
+                || it.logs().1 > 0
+                || it.loaded_in_ms.is_some()
+                || it.end == Some(BootEnd::Up)
+                || it.fatal_error().is_some_and(|it| it.contains("startup"))
+        };
+        let has_ended =
+            self.watch.boot().is_some_and(|it| it.end.is_some()) || !self.watch.may_grow();
+        let is_file = self.watch.is_by_file_alone();
+        if self.watch.boot().is_some_and(is_startup)
+            || self.watch.is_ours() && self.watch.has_process() && !self.was_up
+        {
+            return false;
+        }
+        // An open pipe, or a file without a problem, may be watched for the next startup.
+        (has_ended || is_file || self.was_up)
+            && self.watch.symptoms().is_some_and(|log| {
+                has_ended || self.was_up || !diagnose_log(self.context, log).is_empty()
+            })
+    }
+
+    /// Ends the watch of a log without a startup. Only its losses are listed, because the diagnoses sum up its errors.
+    pub(super) fn finish_running(
+        &mut self,
+        report: Option<BootReport>,
+    ) -> Result<(Outcome, Exit), OpError> {
+        if let Some(mut report) = report {
+            report.troubles.retain(BootProblem::is_loss);
+            self.publish(&report)?;
+        }
+        if let Some(end) = self.watch.boot().and_then(|it| it.end.clone()) {
+            self.with_late_exception(end)?;
+        }
+        // No startup has succeeded, whatever the log shows.
+        let (outcome, _) = self.finish(BootEnd::Up, AfterStart::Serving, None)?;
+        Ok((outcome, Exit::Failed))
+    }
+
+    /// Diagnoses the broker if it runs on this host, and else its log.
+    fn diagnoses(&mut self) -> Vec<Diagnosis> {
+        let local = self
+            .candidate
+            .clone()
+            .filter(|_| self.watch.is_ours() && self.watch.is_running());
+        let local = local.and_then(|it| {
+            Inspection::of_any_state(self.context, it, ReadWhileRunning::StructureOnly).ok()
+        });
+        match local.inspect(Inspection::take_snapshot) {
+            Some(inspection) => diagnose(self.context, &inspection),
+            None => self
+                .watch
+                .symptoms()
+                .map(|it| diagnose_log(self.context, it))
+                .unwrap_or_default(),
+        }
+    }
+
     pub(super) fn finish(
-        &self,
+        &mut self,
         end: BootEnd,
         after: AfterStart,
         kernel_kill: Option<KernelKill>,
     ) -> Result<(Outcome, Exit), OpError> {
-        if self.watch.is_foreign() {
+        let is_serving = after == AfterStart::Serving;
+        if self.watch.is_foreign() && !is_serving {
             return Err(OpError::usage("the input is not a Kafka server log: no line has a timestamp and a log level, or an exception").code(ErrorCode::FileInvalid)
                 .hint("Pass the broker's server.log with --log FILE. krescue reads log4j patterns and JSON layouts, also from journalctl, kubectl and Docker."));
         }
         let boot = self.watch.boot();
-        if boot.is_none() && !self.watch.has_process() {
+        if boot.is_none() && !self.watch.has_process() && !is_serving {
             return Err(OpError::failed("the server log is empty or has no line of a startup")
                 .code(ErrorCode::FileInvalid)
                 .hint("Pass the log from the start of the broker's process. It may be in a rotated file."));
@@ -59,7 +125,10 @@ impl Follower<'_, '_> {
         let has_no_end = end == BootEnd::Up
             && matches!(
                 after,
-                AfterStart::Nothing | AfterStart::SyncUnknown | AfterStart::LogEnded
+                AfterStart::Nothing
+                    | AfterStart::SyncUnknown
+                    | AfterStart::LogEnded
+                    | AfterStart::Serving
             );
         let outcome = Outcome {
             logged_at: boot
@@ -73,6 +142,11 @@ impl Follower<'_, '_> {
             outages,
             problems,
             remedy,
+            diagnoses: if has_no_end {
+                self.diagnoses()
+            } else {
+                Vec::new()
+            },
         };
         Ok((outcome, exit))
     }

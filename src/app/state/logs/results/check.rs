@@ -17,6 +17,7 @@ use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::{HostReport, Stage};
 use crate::present::next_step::NextStep;
@@ -43,6 +44,7 @@ pub(super) struct Check {
     recovered_dirs: Vec<PathBuf>,
     lifecycle: Option<Lifecycle>,
     startup: Option<StartupCheck>,
+    diagnoses: Vec<Diagnosis>,
     /// When the last watched startup succeeded.
     up_at: Option<Timestamp>,
     /// When the last scan of the check ended.
@@ -279,6 +281,14 @@ impl Logs {
         self.results.check.startup = Some(check);
     }
 
+    pub(crate) fn diagnoses(&self) -> &[Diagnosis] {
+        &self.results.check.diagnoses
+    }
+
+    pub(crate) fn on_diagnosed(&mut self, found: Vec<Diagnosis>) {
+        self.results.check.diagnoses = found;
+    }
+
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {
         let known = &mut self.results.check.lifecycle;
         // A process that has closed its ports looks like a new one, but it launches only once.
@@ -344,6 +354,7 @@ impl Logs {
         self.results.check.on_disk_changed(scanned);
         self.results.check.last_stop = None;
         self.results.check.recovered_dirs.clear();
+        self.results.check.diagnoses.clear();
         self.results.summary = None;
     }
 

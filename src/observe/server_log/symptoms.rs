@@ -1,0 +1,364 @@
+//! Collects what the log of a running broker shows about its health.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+
+use super::cause::{cause, nested_cause};
+use super::cause_kind::CauseKind;
+use super::event::capped;
+use super::last_run::{journal_end, log_end, zone_ms};
+use super::layout::{Entry, FIRST_MESSAGE, Splitter, pattern};
+use super::line::{Level, LineTime, LogLine};
+use crate::terms::{IsrExits, Recurrence, Timestamp, TopicPartition, limits};
+
+/// The number of different errors and partitions that are kept.
+const MAX_KEPT: usize = 1000;
+/// Parts of messages and stack frames that only a broker with clients or replication logs.
+const SERVING: [&str; 15] = [
+    "[ReplicaFetcher ",
+    "[ReplicaFetcherThread",
+    "[Partition ",
+    "Shrinking ISR",
+    "Error processing ",
+    "[KafkaApi",
+    "kafka.server.KafkaApis.",
+    "kafka.network.Processor.",
+    "Error while accepting connection",
+    "Unexpected error from /",
+    "Failed authentication with /",
+    "Error while appending records",
+    "Rolled new log segment",
+    "to rebalance group",
+    "-log-cleaner-thread-",
+];
+
+/// Why a follower has no connection to a leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+pub(crate) enum ConnectFailure {
+    /// The connection was refused, timed out or was closed.
+    #[default]
+    Network,
+    HostName,
+    /// The TLS handshake or the SASL login failed.
+    Authentication,
+}
+
+/// The failed attempts to fetch from one leader.
+#[derive(Debug, Default)]
+pub(crate) struct FailedFetches {
+    pub(crate) address: Option<String>,
+    pub(crate) failure: ConnectFailure,
+    pub(crate) times: Recurrence,
+}
+
+impl FailedFetches {
+    /// A fetcher that cannot connect logs that at least this often, in ms: `replica.socket.timeout.ms` is 30 s.
+    pub(crate) const MAX_SILENCE_MS: i64 = 45_000;
+}
+
+/// The writes that one partition refused because its ISR was too small.
+#[derive(Debug, Default)]
+pub(crate) struct RefusedWrites {
+    pub(crate) min_isr: usize,
+    pub(crate) times: Recurrence,
+}
+
+/// The warnings or errors with the same cause.
+#[derive(Debug)]
+pub(crate) struct LoggedError {
+    pub(crate) kind: CauseKind,
+    pub(crate) level: Level,
+    /// The newest message, with its exception.
+    pub(crate) text: String,
+    pub(crate) times: Recurrence,
+    exception_class: String,
+}
+
+/// The line to which the following exceptions belong.
+#[derive(Debug)]
+struct OpenLine {
+    level: Level,
+    message: String,
+    exception: String,
+}
+
+/// The symptoms of the newest process in a log.
+#[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
+pub(crate) struct Symptoms {
+    pub(crate) isr_exits: IsrExits,
+    /// The failed fetches, by the id of the leader.
+    pub(crate) failed_fetches: BTreeMap<i32, FailedFetches>,
+    pub(crate) refused_writes: BTreeMap<TopicPartition, RefusedWrites>,
+    /// The other errors, with the newest last.
+    pub(crate) errors: Vec<LoggedError>,
+    /// Whether a line shows that the broker was up.
+    pub(crate) is_serving: bool,
+    is_starting: bool,
+    open: Option<OpenLine>,
+    last: Option<LineTime>,
+}
+
+impl Symptoms {
+    /// Reads the end of the log at `path`. The times are in UTC.
+    pub(crate) fn read(path: &Path) -> io::Result<Self> {
+        let (texts, written_at) = log_end(path, limits::RECENT_LOG.bytes())?;
+        Ok(Self::parse(&texts, written_at))
+    }
+
+    /// Reads the end of the journal of `unit`. The times are in UTC.
+    pub(crate) fn of_journal(unit: &str) -> Option<Self> {
+        Some(Self::parse(&[journal_end(unit)?], None))
+    }
+
+    fn parse(texts: &[Vec<u8>], written_at: Option<Timestamp>) -> Self {
+        let (mut splitter, mut found) = (Splitter::default(), Self::default());
+        splitter.written_around(
+            written_at.map_or_else(|| jiff::Timestamp::now().as_millisecond(), |at| at.0),
+        );
+        for text in texts {
+            splitter.feed(text, &mut |entry| found.take(entry));
+            splitter.finish(&mut |entry| found.take(entry));
+        }
+        found.close_line();
+        let zone = found
+            .last
+            .and_then(|last| zone_ms(last, written_at))
+            .unwrap_or(0);
+        let fetches = found.failed_fetches.values_mut().map(|it| &mut it.times);
+        let writes = found.refused_writes.values_mut().map(|it| &mut it.times);
+        let errors = found.errors.iter_mut().map(|it| &mut it.times);
+        for times in found
+            .isr_exits
+            .times_mut()
+            .chain(fetches)
+            .chain(writes)
+            .chain(errors)
+        {
+            times.remove_zone(zone);
+        }
+        found
+    }
+
+    /// Returns the newest error of a kind.
+    pub(crate) fn error(&self, kind: CauseKind) -> Option<&LoggedError> {
+        self.errors.iter().rfind(|it| it.kind == kind)
+    }
+
+    fn now(&self) -> Timestamp {
+        Timestamp(self.last.unwrap_or(LineTime::UNKNOWN).0)
+    }
+
+    pub(super) fn take(&mut self, entry: Entry<'_>) {
+        match entry {
+            Entry::Line(time, line) => self.line(Some(time), &line),
+            Entry::Text(_) if self.is_starting => {}
+            Entry::Text(text) => match self
+                .last
+                .is_none()
+                .then(|| pattern::without_time(text))
+                .flatten()
+            {
+                Some(line) => self.line(None, &line),
+                None => self.stack_line(text),
+            },
+        }
+    }
+
+    fn line(&mut self, time: Option<LineTime>, line: &LogLine<'_>) {
+        self.close_line();
+        let (level, message) = (line.level, line.message);
+        if message.contains(FIRST_MESSAGE) {
+            *self = Self {
+                is_starting: true,
+                ..Self::default()
+            };
+        } else if message.ends_with("Kafka Server started")
+            || message.ends_with("] started") && message.contains("[KafkaServer ")
+        {
+            *self = Self {
+                is_serving: true,
+                ..Self::default()
+            };
+        }
+        self.last = time;
+        if self.is_starting {
+            return;
+        }
+        self.note_serving(message);
+        if message.contains("ISR ") {
+            self.isr_change(message);
+        }
+        if level >= Level::Warn {
+            let (message, exception) = (capped(message).to_owned(), String::new());
+            self.open = Some(OpenLine {
+                level,
+                message,
+                exception,
+            });
+        }
+    }
+
+    fn note_serving(&mut self, text: &str) {
+        self.is_serving = self.is_serving || SERVING.iter().any(|it| text.contains(it));
+    }
+
+    fn stack_line(&mut self, text: &str) {
+        self.note_serving(text);
+        if self.open.is_none() && self.last.is_some() {
+            return;
+        }
+        if let Some(exception) = cause(text).or_else(|| nested_cause(text)) {
+            // A pasted stack trace has no line before it.
+            let bare = || OpenLine {
+                level: Level::Error,
+                message: String::new(),
+                exception: String::new(),
+            };
+            exception.clone_into(&mut self.open.get_or_insert_with(bare).exception);
+        }
+    }
+
+    fn isr_change(&mut self, message: &str) -> Option<()> {
+        let partition = partition_after(message, "[Partition ")?;
+        let (before, now) = match after(message, "ing ISR from ") {
+            Some(rest) => (ids(rest), ids(after(rest, " to ")?)),
+            None => (Vec::new(), ids(after(message, "ISR updated to ")?)),
+        };
+        let at = self.now();
+        self.isr_exits
+            .change(&partition.topic, partition.partition, &before, &now, at);
+        Some(())
+    }
+
+    /// Files the last warning or error, now that its root cause is known.
+    pub(super) fn close_line(&mut self) {
+        let Some(OpenLine {
+            level,
+            message,
+            exception,
+        }) = self.open.take()
+        else {
+            return;
+        };
+        let separator = if message.is_empty() || exception.is_empty() {
+            ""
+        } else {
+            ": "
+        };
+        let text = format!("{message}{separator}{exception}");
+        if self
+            .refused_write(&text)
+            .or_else(|| self.failed_fetch(&text))
+            .is_some()
+            || level == Level::Warn && exception.is_empty()
+        {
+            return;
+        }
+        let kind = CauseKind::of(&text);
+        let exception_class = exception.split(':').next().unwrap_or_default().to_owned();
+        let known = self.errors.iter().position(|it| {
+            (it.kind, it.level) == (kind, level) && it.exception_class == exception_class
+        });
+        let mut times = known
+            .map(|at| self.errors.remove(at).times)
+            .unwrap_or_default();
+        times.add(self.now());
+        if self.errors.len() < MAX_KEPT {
+            self.errors.push(LoggedError {
+                kind,
+                level,
+                text,
+                times,
+                exception_class,
+            });
+        }
+    }
+
+    fn refused_write(&mut self, text: &str) -> Option<()> {
+        let rest = after(text, "satisfy the min.isr requirement of ")?;
+        let min_isr = usize::try_from(*ids(rest).first()?).ok()?;
+        let (partition, at) = (partition_after(rest, "for partition ")?, self.now());
+        self.is_serving = true;
+        if self.refused_writes.len() < MAX_KEPT || self.refused_writes.contains_key(&partition) {
+            let refused = self.refused_writes.entry(partition).or_default();
+            refused.min_isr = min_isr;
+            refused.times.add(at);
+        }
+        Some(())
+    }
+
+    fn failed_fetch(&mut self, text: &str) -> Option<()> {
+        let leader = *ids(after(after(text, "[ReplicaFetcher ")?, "leaderId=")?).first()?;
+        let has = |parts: &[&str]| parts.iter().any(|it| text.contains(it));
+        let failure = if has(&["UnknownHostException"]) {
+            Some(ConnectFailure::HostName)
+        } else if has(&[
+            "failed authentication",
+            "during authentication",
+            "AuthenticationException",
+            "SSLHandshakeException",
+        ]) {
+            Some(ConnectFailure::Authentication)
+        } else if has(&[
+            "could not be established",
+            "Failed to connect within",
+            "was disconnected before",
+        ]) {
+            Some(ConnectFailure::Network)
+        } else if has(&["IOException: Connection to "]) {
+            // This follows each failure, whatever its cause.
+            None
+        } else {
+            return None;
+        };
+        let at = self.now();
+        let fetches = self.failed_fetches.entry(leader).or_default();
+        // An earlier restart of the leader must not add to the length of this outage.
+        if at.0.saturating_sub(fetches.times.last().0) > FailedFetches::MAX_SILENCE_MS {
+            fetches.times = Recurrence::default();
+        }
+        fetches.failure = failure.unwrap_or(fetches.failure);
+        fetches.address = address(text).or(fetches.address.take());
+        fetches.times.add(at);
+        Some(())
+    }
+}
+
+fn after<'a>(text: &'a str, part: &str) -> Option<&'a str> {
+    Some(text.split_once(part)?.1)
+}
+
+/// Parses the broker ids at the start of `text`: `2,1` or `[2, 1]`.
+fn ids(text: &str) -> Vec<i32> {
+    let list = text
+        .split(|it: char| !it.is_ascii_digit() && !"[, ".contains(it))
+        .next();
+    list.unwrap_or_default()
+        .split(['[', ',', ' '])
+        .filter_map(|it| it.parse().ok())
+        .collect()
+}
+
+fn partition_after(text: &str, part: &str) -> Option<TopicPartition> {
+    let (topic, number) = after(text, part)?
+        .split([' ', ','])
+        .next()?
+        .rsplit_once('-')?;
+    Some(TopicPartition::new(
+        topic,
+        number.trim_end_matches('.').parse().ok()?,
+    ))
+}
+
+/// Returns the leader's address from `HOST:PORT (id: 1 ...)` or `node 1 (HOST/IP:PORT)`.
+fn address(text: &str) -> Option<String> {
+    let word = match text.split_once(" (id: ") {
+        Some((before, _)) => before.rsplit(' ').next()?,
+        None => after(after(text, "Connection to node ")?, "(")?
+            .split(')')
+            .next()?,
+    };
+    Some(word.trim_start_matches('/').to_owned())
+}

@@ -1,0 +1,53 @@
+//! Reports the errors in the log of a running broker, with the steps of their signatures.
+
+use super::RunningFacts;
+use crate::observe::server_log::{CauseKind, Level, LoggedError, Symptoms};
+use crate::present::health::diagnosis::{Diagnosis, Harm};
+use crate::present::startup::remedy::remedy;
+use crate::present::text::{sentence, with_period};
+
+/// A client that has been silent for this many ms has given up or was corrected.
+const MAX_SILENCE_MS: i64 = 300_000;
+/// The number of different errors that are reported from one log.
+const MAX_ERRORS: usize = 3;
+
+pub(super) fn tls_on_plaintext(facts: &RunningFacts<'_>) -> Vec<Diagnosis> {
+    let error = facts.log.error(CauseKind::TlsOnPlaintext);
+    let ongoing = error.filter(|it| it.times.is_ongoing(facts.now, MAX_SILENCE_MS));
+    ongoing.and_then(known).into_iter().collect()
+}
+
+/// Returns the known errors, newest first. Without any, it quotes the newest unknown one.
+pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
+    let mut found: Vec<_> = log.errors.iter().rev().filter_map(known).collect();
+    found.dedup_by(|a, b| a.step == b.step);
+    found.truncate(MAX_ERRORS);
+    if found.is_empty() {
+        let unknown = log.errors.iter().rfind(|it| it.level > Level::Warn);
+        let step = "krescue does not know this error. On the broker's host, run: krescue status";
+        found.extend(unknown.map(|it| quoted(it, Harm::Note, step)));
+    }
+    found
+}
+
+fn known(error: &LoggedError) -> Option<Diagnosis> {
+    let harm = if error.level > Level::Warn {
+        Harm::Outage
+    } else {
+        Harm::Note
+    };
+    Some(quoted(error, harm, &sentence(remedy(&error.text)?)))
+}
+
+fn quoted(error: &LoggedError, harm: Harm, step: &str) -> Diagnosis {
+    let times = match error.times.count() {
+        1 => String::new(),
+        count => format!(" {count} times"),
+    };
+    Diagnosis::new(
+        "logged_error",
+        harm,
+        with_period(&format!("Kafka logged{times}: {}", error.text)),
+        step,
+    )
+}

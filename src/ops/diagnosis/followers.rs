@@ -1,0 +1,151 @@
+//! Finds followers that cannot reach their leader, keep leaving the ISR, or stay out of it.
+
+use std::collections::BTreeMap;
+
+use super::{FollowerCause, RunningFacts};
+use crate::log::{FindingCode, Severity};
+use crate::observe::server_log::{FailedFetches, Symptoms};
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
+use crate::present::health::diagnosis::Diagnosis;
+use crate::present::health::replication;
+use crate::present::text::plural;
+use crate::terms::Recurrence;
+
+/// A follower flaps from this many stalls on.
+const MIN_STALLS: u64 = 3;
+/// A follower that has not stalled for this many ms is steady again.
+const STEADY_MS: i64 = 1_800_000;
+/// The controller replaces a dead leader, and a stalled follower returns, within this many seconds.
+const FAILOVER_SECONDS: u64 = 20;
+
+pub(super) fn cannot_connect(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
+    let leads = |leader: i32| {
+        facts.image.is_none()
+            || facts
+                .own_partitions()
+                .any(|(_, _, it)| it.leader == Some(leader))
+    };
+    let failing = facts.log.failed_fetches.iter().filter(|(leader, it)| {
+        it.times.seconds() >= FAILOVER_SECONDS
+            && it
+                .times
+                .is_ongoing(facts.now, FailedFetches::MAX_SILENCE_MS)
+            && leads(**leader)
+    });
+    let follower = facts.inspection.node_id();
+    failing
+        .map(|(leader, it)| FollowerCause {
+            follower,
+            diagnosis: replication::cannot_connect(*leader, it),
+        })
+        .collect()
+}
+
+/// Returns the flapping brokers that share a partition with this one. The server log shows only the partitions that
+/// this broker leads, and the metadata log only the time since its last snapshot.
+fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
+    let shares = |id: i32| {
+        facts.image.is_none()
+            || facts
+                .own_partitions()
+                .any(|(_, _, it)| it.replicas.contains(&id))
+    };
+    let by_metadata = facts.image.iter().flat_map(|it| it.isr_exits.all());
+    let all = by_metadata.chain(facts.log.isr_exits.all());
+    all.filter(|(id, it)| {
+        it.count() >= MIN_STALLS
+            && it.is_ongoing(facts.now, STEADY_MS)
+            && !facts.is_down(*id)
+            && shares(*id)
+    })
+    .collect()
+}
+
+pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
+    let found = flappers(facts).into_iter();
+    found
+        .map(|(id, it)| FollowerCause {
+            follower: Some(id),
+            diagnosis: replication::flapping(id, it),
+        })
+        .collect()
+}
+
+/// Returns the running followers that this leader has removed from an ISR, and that have not restarted since.
+pub(super) fn behind(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
+    let node = facts.inspection.node_id();
+    let out = facts.image.iter().flat_map(|it| it.isr_exits.still_out());
+    let found = out.filter_map(|(id, at)| {
+        let seconds = u64::try_from(facts.now.0.saturating_sub(at.0) / 1000).ok()?;
+        let is_missed = facts.own_partitions().any(|(_, _, it)| {
+            it.leader == node && it.replicas.contains(&id) && !it.isr.contains(&id)
+        });
+        (seconds >= FAILOVER_SECONDS && is_missed && !facts.is_down(id)).then(|| FollowerCause {
+            follower: Some(id),
+            diagnosis: replication::follower_behind(id, Some(seconds)),
+        })
+    });
+    found.collect()
+}
+
+pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
+    let fetches = log
+        .failed_fetches
+        .iter()
+        .map(|(id, it)| replication::cannot_connect(*id, it));
+    let exits = log.isr_exits.all().filter_map(|(id, stalls)| {
+        if stalls.count() >= MIN_STALLS {
+            return Some(replication::flapping(id, stalls));
+        }
+        log.isr_exits
+            .still_out()
+            .any(|it| it.0 == id)
+            .then(|| replication::follower_behind(id, None))
+    });
+    fetches.chain(exits).collect()
+}
+
+/// Returns a problem if partitions would depend on a flapping follower once this broker is stopped. `min_isr` is the
+/// broker's static setting.
+pub(crate) fn flapping_before_stop(
+    context: &Context,
+    inspection: &Inspection,
+    min_isr: Option<i32>,
+) -> Option<Problem> {
+    let facts = inspection
+        .presence
+        .is_running()
+        .then(|| RunningFacts::read(context, inspection))?;
+    let (node, image) = (inspection.node_id()?, facts.image.as_ref()?);
+    let flappers = flappers(&facts);
+    flappers
+        .iter()
+        .filter(|(id, _)| **id != node)
+        .find_map(|(id, stalls)| {
+            let exposed = facts.own_partitions().filter(|(topic, _, it)| {
+                let steady = it
+                    .isr
+                    .iter()
+                    .filter(|other| **other != node && !flappers.contains_key(*other));
+                it.replicas.contains(id)
+                    && steady.count()
+                        < usize::try_from(min_isr_of(image, topic, min_isr)).unwrap_or(1)
+            });
+            let count = Some(exposed.count() as u64).filter(|it| *it > 0)?;
+            let (found, partitions) = (
+                replication::flapping(*id, stalls),
+                plural(count, "partition", "partitions"),
+            );
+            let text = format!(
+                "{} Without this broker, {partitions} would refuse writes each time.",
+                found.reason
+            );
+            let problem = Problem::new(FindingCode::BelowMinIsr, StartupEffect::Nothing, text);
+            Some(Problem {
+                rule: "stop",
+                ..problem.severity(Severity::Warning).next(found.step_text())
+            })
+        })
+}

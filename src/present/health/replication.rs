@@ -1,0 +1,167 @@
+//! Words the causes that keep replicas out of sync or make a partition refuse writes.
+
+use super::diagnosis::{Diagnosis, Harm};
+use crate::format::quantity::short_list;
+use crate::observe::server_log::{ConnectFailure, FailedFetches};
+use crate::present::text::{capitalized, duration, plural, rate, sentence};
+use crate::terms::{Recurrence, TopicPartition, shell};
+
+/// The dashboard's log has the whole step of each diagnosis.
+const SEE_LOG: &str = "Press 7 for details.";
+
+pub(crate) fn flapping(follower: i32, stalls: &Recurrence) -> Diagnosis {
+    let span = match stalls.seconds() {
+        0 => String::new(),
+        seconds => format!(" in {}", duration(seconds)),
+    };
+    let reason = format!(
+        "Broker {follower} keeps leaving the ISR: {} times{span}.",
+        stalls.count()
+    );
+    let step = format!(
+        "Find what stalls broker {follower}: pauses in its GC log, a busy disk (iostat -x 1), or its network. Stop no \
+         other broker until then. If the stalls cannot be avoided, raise replica.lag.time.max.ms and \
+         broker.session.timeout.ms above their length."
+    );
+    Diagnosis::new("isr_flapping", Harm::Risk, reason, step).on_screen(
+        None,
+        format!("check broker {follower} for GC pauses, a busy disk or a bad network."),
+    )
+}
+
+/// `seconds` is the time since the follower left. It is `None` for a log alone, where Kafka 4.4 shows no return.
+pub(crate) fn follower_behind(follower: i32, seconds: Option<u64>) -> Diagnosis {
+    let reason = match seconds.map(duration) {
+        Some(ago) => format!("Broker {follower} left the ISR {ago} ago and has not returned."),
+        None => format!("Broker {follower} fell behind and left the ISR."),
+    };
+    let step = format!("run krescue status on the host of broker {follower}.");
+    Diagnosis::new("follower_behind", Harm::Risk, reason, capitalized(&step)).on_screen(None, step)
+}
+
+pub(crate) fn cannot_connect(leader: i32, fetches: &FailedFetches) -> Diagnosis {
+    let address = fetches.address.as_deref().unwrap_or("its address");
+    let or_listener = format!(", or correct advertised.listeners of broker {leader}");
+    let (why, what, other) = match fetches.failure {
+        ConnectFailure::HostName => {
+            let host = address.rsplit_once(':').map_or(address, |it| it.0);
+            (
+                format!("The name {host} does not resolve"),
+                format!("make {host} resolve on this host"),
+                or_listener,
+            )
+        }
+        ConnectFailure::Network => (
+            format!("The connection to {address} fails"),
+            format!("check the firewall and the route to {address}"),
+            or_listener,
+        ),
+        ConnectFailure::Authentication => (
+            format!("The TLS handshake or the login at {address} fails"),
+            "correct the certificates or credentials of the inter-broker listener".to_owned(),
+            " on both brokers".to_owned(),
+        ),
+    };
+    let reason = format!("This broker cannot fetch from broker {leader}. {why}.");
+    let step = sentence(&format!("{what}{other}"));
+    Diagnosis::new("leader_unreachable", Harm::Risk, reason, step)
+        .on_screen(None, format!("{what}."))
+}
+
+/// What keeps the ISR of a partition too small.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Shortfall {
+    Down(i32),
+    Behind(i32),
+    /// The partition has only this many replicas.
+    Replicas(usize),
+    Unknown,
+}
+
+/// `lower` is the command that lowers `min.insync.replicas` of the first partition's topic.
+pub(crate) fn writes_refused(
+    partitions: &[&TopicPartition],
+    min_isr: usize,
+    shortfall: Shortfall,
+    lower: &str,
+) -> Diagnosis {
+    let (why, what) = match shortfall {
+        Shortfall::Down(id) => (
+            format!(", and broker {id} is down"),
+            format!("run krescue preflight on broker {id}, then start that broker."),
+        ),
+        Shortfall::Behind(id) => (
+            format!(", and broker {id} is behind"),
+            format!("run krescue status on the host of broker {id}."),
+        ),
+        Shortfall::Replicas(count) => (
+            format!(", but the replication factor is {count}"),
+            "add replicas, or lower min.insync.replicas.".to_owned(),
+        ),
+        Shortfall::Unknown => (
+            String::new(),
+            "bring back the replicas that `krescue replicas` lists.".to_owned(),
+        ),
+    };
+    let reason = format!(
+        "Writes are refused: min.insync.replicas is {min_isr}{why}. This affects {}.",
+        short_list(partitions, 3)
+    );
+    let step = format!(
+        "{} To accept writes now, with fewer copies: {lower}",
+        capitalized(&what)
+    );
+    Diagnosis::new("writes_refused", Harm::Outage, reason, step).on_screen(None, what)
+}
+
+/// `seconds` is the least time that the follower needs. It is `None` if the producers write faster than the limit.
+pub(crate) fn throttled(
+    follower: i32,
+    limit: u64,
+    seconds: Option<u64>,
+    is_reassigned: bool,
+    remove: &str,
+) -> Diagnosis {
+    let outlook = seconds.map_or_else(
+        || "The producers write faster, so it never catches up.".to_owned(),
+        |it| format!("It needs at least {} to catch up.", duration(it)),
+    );
+    let reason = format!(
+        "A replication throttle of {} holds broker {follower} back. {outlook}",
+        rate(limit)
+    );
+    let step = if is_reassigned {
+        format!("Raise the throttle of the reassignment, or remove it: {remove}")
+    } else {
+        format!("Remove the throttle, unless a reassignment needs it: {remove}")
+    };
+    Diagnosis::new("throttled", Harm::Risk, reason, step)
+        .on_screen(Some('7'), format!("remove the throttle. {SEE_LOG}"))
+}
+
+pub(crate) fn perhaps_throttled(replicas: u64, measure: &str) -> Diagnosis {
+    let replicas = plural(replicas, "replica that is", "replicas that are");
+    let reason = format!(
+        "A replication throttle applies to {replicas} not in sync. krescue cannot reach the cluster to measure its effect."
+    );
+    Diagnosis::new(
+        "throttled",
+        Harm::Note,
+        reason,
+        format!("See how to connect: {measure}"),
+    )
+}
+
+/// Returns the command that makes one `change` to the settings of each topic. `connection` has the tool's options.
+pub(crate) fn alter_topics(connection: &str, topics: &[&str], change: &str) -> String {
+    let command =
+        |topic: &str| format!("kafka-configs.sh {connection} --alter --topic={topic} {change}");
+    match topics {
+        [topic] => command(&shell::quote(topic)),
+        _ => format!(
+            "`for topic in {}; do {}; done`",
+            shell::join(topics),
+            command("\"$topic\"")
+        ),
+    }
+}

@@ -1,0 +1,75 @@
+//! Counts how often each follower has dropped out of an ISR.
+
+use std::collections::BTreeMap;
+
+use super::{Recurrence, Timestamp};
+
+/// One stall removes a follower from many ISRs within this many ms, and it may rejoin the first of them meanwhile.
+const ONE_STALL_MS: i64 = 2000;
+
+/// The stalls of each follower. A stall counts once, however many partitions it affects.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct IsrExits(BTreeMap<i32, Stalls>);
+
+#[derive(Debug, Clone, Default)]
+struct Stalls {
+    times: Recurrence,
+    /// The first partition of the newest stall.
+    partition: (String, i32),
+    has_rejoined: bool,
+}
+
+/// A snapshot of the metadata has no history, so the history is no part of an image's value.
+impl PartialEq for IsrExits {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl IsrExits {
+    /// Takes a change of the ISR of one partition.
+    pub(crate) fn change(
+        &mut self,
+        topic: &str,
+        number: i32,
+        before: &[i32],
+        after: &[i32],
+        at: Timestamp,
+    ) {
+        for follower in after.iter().filter(|it| !before.contains(it)) {
+            if let Some(stalls) = self.0.get_mut(follower) {
+                stalls.has_rejoined = true;
+            }
+        }
+        for follower in before.iter().filter(|it| !after.contains(it)) {
+            let stalls = self.0.entry(*follower).or_default();
+            let is_same_partition = stalls.partition.0 == topic && stalls.partition.1 == number;
+            let is_later = at.0.saturating_sub(stalls.times.last().0) >= ONE_STALL_MS;
+            if stalls.times.count() == 0 || is_same_partition || stalls.has_rejoined && is_later {
+                stalls.times.add(at);
+                stalls.partition = (topic.to_owned(), number);
+            }
+            stalls.has_rejoined = false;
+        }
+    }
+
+    /// Forgets the stalls of a broker that has restarted.
+    pub(crate) fn forget(&mut self, broker: i32) {
+        self.0.remove(&broker);
+    }
+
+    /// Returns each follower with the times of its stalls.
+    pub(crate) fn all(&self) -> impl Iterator<Item = (i32, &Recurrence)> {
+        self.0.iter().map(|(id, it)| (*id, &it.times))
+    }
+
+    /// Returns each follower that has rejoined no ISR since its last stall, with the time of that stall.
+    pub(crate) fn still_out(&self) -> impl Iterator<Item = (i32, Timestamp)> {
+        let out = self.0.iter().filter(|(_, it)| !it.has_rejoined);
+        out.map(|(id, it)| (*id, it.times.last()))
+    }
+
+    pub(crate) fn times_mut(&mut self) -> impl Iterator<Item = &mut Recurrence> {
+        self.0.values_mut().map(|it| &mut it.times)
+    }
+}
