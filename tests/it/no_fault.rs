@@ -5,7 +5,10 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 
 use crate::support::alarms::Moment;
+use crate::support::fixture::Tree;
+use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
+use crate::support::program::run;
 
 /// Unpacks the states of `version` into `home`, and returns the node of each.
 fn nodes(home: &Path, version: &str) -> Vec<PathBuf> {
@@ -86,4 +89,20 @@ fn a_flipped_bit_in_the_same_state_raises_one() {
         alarms.iter().any(|it| it.starts_with("verify: loss")),
         "{alarms:?}"
     );
+}
+
+#[test]
+fn two_copies_are_the_end_of_a_move_only_while_kafka_has_both_log_dirs() {
+    let tree = Tree::t4();
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "t-0", 4);
+    let is_reported = |command: &str| {
+        let answer = run(&tree.path(""), &["--log-dirs", "d1,d2", command, "--json"]);
+        answer.codes().iter().any(|it| it == "duplicate_partition")
+    };
+    assert!(is_reported("preflight") && is_reported("scan"));
+    let _first = hold_lock_as_broker(&tree.path("d1"));
+    assert!(is_reported("preflight"));
+    let _second = hold_lock_as_broker(&tree.path("d2"));
+    assert!(!is_reported("preflight") && !is_reported("scan"));
 }

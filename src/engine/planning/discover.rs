@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
 use super::log_target::LogTarget;
-use super::plan_spec::PlanSpec;
+use super::plan_spec::{BrokerActivity, PlanSpec};
 use crate::disk::SubDir;
 use crate::engine::AcknowledgedCut;
 use crate::engine::read::dir_facts::DirFacts;
@@ -152,7 +152,9 @@ fn settle(
     sub_dir: &SubDir,
     places: &Locations,
 ) -> Option<(Verdict, Option<Finding>)> {
-    if let Some(others) = unique_key(&target.parsed).and_then(|key| places.get(&key))
+    // A running broker may be ending a move. The startup rules tell that from a duplicate.
+    if spec.beside == BrokerActivity::Nobody
+        && let Some(others) = unique_key(&target.parsed).and_then(|key| places.get(&key))
         && others.len() > 1
     {
         return Some(duplicate(spec, target, others));

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::catch_up::CatchUpWatch;
+use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{RealStorage, Storage as _};
 use crate::engine::{read_valid_records, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::observe::server_log::StrayFilter;
 use crate::ops::broker::Inspection;
-use crate::plan::metadata::Assignment;
 use crate::terms::Offset;
 
 /// Returns a filter that reads the metadata log only when Kafka has logged a stray.
@@ -18,11 +18,9 @@ pub(super) fn filter(inspection: &Inspection) -> Option<StrayFilter> {
     let log_dirs = inspection.log_dirs.clone();
     Some(StrayFilter::new(Box::new(
         move |mut strays: Vec<String>| {
-            let known = match read_valid_records(&RealStorage, &metadata) {
-                Ok(records) if records.is_whole() => {
-                    Assignment::of(&records.image, records.deleted_topics)
-                }
-                _ => return BTreeSet::new(),
+            let records = read_valid_records(&RealStorage, &metadata).ok();
+            let Some(known) = records.filter(ReadableRecords::is_whole) else {
+                return BTreeSet::new();
             };
             strays.retain(|it| is_harmless(it, &log_dirs, &known, broker) == Some(true));
             strays.into_iter().collect()
@@ -30,11 +28,11 @@ pub(super) fn filter(inspection: &Inspection) -> Option<StrayFilter> {
     )))
 }
 
-/// Checks whether the topic was deleted, the partition was reassigned, or a kill interrupted the dir's creation.
+/// Checks whether the topic was deleted, other brokers serve the partition now, or a kill interrupted the dir's creation.
 fn is_harmless(
     logged: &str,
     log_dirs: &[PathBuf],
-    known: &Assignment,
+    known: &ReadableRecords,
     broker: i32,
 ) -> Option<bool> {
     // A broker in a container logs other paths. The name is unique.
@@ -54,6 +52,10 @@ fn is_harmless(
         });
         return Some(segments.all(|it| it.name == first && it.stat.len == 0));
     };
-    let replicas = known.replicas.get(&(id, partition.partition));
-    Some(known.deleted.contains(&id) || replicas.is_some_and(|it| !it.contains(&broker)))
+    let is_served = known.image.topic_name(id) == Some(partition.topic.as_str())
+        && known
+            .image
+            .partition(&partition)
+            .is_some_and(|it| it.leader.is_some() && !it.replicas.contains(&broker));
+    Some(is_served || known.deleted_topics.contains(&id))
 }

@@ -27,7 +27,12 @@ pub(super) fn duplicate_partitions(facts: &StartupFacts) -> Vec<Problem> {
             places.entry(key).or_default().push((dir, log));
         }
     }
-    let several = places.into_iter().filter(|(_, copies)| copies.len() > 1);
+    // A move ends with two renames, and both copies have the same name between them. A log dir that has failed is not
+    // locked, so the copies that Kafka makes for it are still reported.
+    let is_online = |copy: &Copy<'_>| matches!(copy.0.lock, super::LockFacts::Held(_));
+    let several = places
+        .into_iter()
+        .filter(|(_, copies)| copies.len() > 1 && !copies.iter().all(is_online));
     several
         .filter_map(|((_, partition), copies)| problem(facts, &partition, &copies))
         .collect()

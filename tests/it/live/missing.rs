@@ -425,8 +425,11 @@ fn a_sole_replica_and_a_running_follower_warn_unless_kafka_deleted_the_segment()
 
 #[test]
 fn a_follower_with_more_of_this_leaders_records_shows_lost_writes() {
-    for (epoch_end, is_short) in [(4000, false), (4500, true)] {
+    // A leader that has deleted the whole epoch answers with its log start offset.
+    for (log_start, epoch_end, is_short) in [(0, 4000, false), (0, 4500, true), (4500, 4500, false)]
+    {
         let cluster = follower();
+        cluster.script().log_start = log_start;
         cluster.script().epoch_end = Some(epoch_end);
         fs::create_dir(cluster.tree.path("d1/solo-0")).unwrap();
         let active = File::open(cluster.tree.t0(3000, "log")).unwrap();

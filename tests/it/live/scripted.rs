@@ -85,6 +85,8 @@ pub(crate) struct Script {
     pub(crate) epoch_requests: u32,
     /// The log end offsets of brokers 2 and 3.
     pub(crate) ends: [i64; 2],
+    /// What they have grown to when a commit is read.
+    pub(crate) later_ends: Option<[i64; 2]>,
     /// The broker that accepts connections and answers nothing.
     pub(crate) frozen: Option<i32>,
     /// The number of requests that the frozen broker received.
@@ -144,6 +146,7 @@ impl Scripted {
             epoch_end: Some(3900),
             epoch_requests: 0,
             ends: [5000; 2],
+            later_ends: None,
             frozen: None,
             unanswered: 0,
             on_change: Box::new(|| 0),
@@ -315,6 +318,7 @@ impl Script {
                 [short(0), list(groups)].concat()
             }
             OFFSET_FETCH => {
+                self.ends = self.later_ends.unwrap_or(self.ends);
                 let mut commits = self.commits.iter();
                 let commit = commits.find(|it| body(request).starts_with(&text(it.0)));
                 let offset = long(commit.unwrap().1);

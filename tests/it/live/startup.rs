@@ -121,3 +121,11 @@ fn the_brokers_of_another_cluster_are_not_asked() {
     assert_eq!(truncations(&cluster, "preflight"), (vec![], false));
     assert_eq!(cluster.script().reads, 0);
 }
+
+#[test]
+fn a_group_that_keeps_up_with_a_growing_leader_is_not_beyond_its_end() {
+    let cluster = Scripted::start();
+    cluster.script().commits = vec![("busy", 5050)];
+    cluster.script().later_ends = Some([5100; 2]);
+    assert_eq!(truncations(&cluster, "preflight").0[0]["groups"], json!([]));
+}

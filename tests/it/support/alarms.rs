@@ -132,8 +132,8 @@ impl Moment<'_> {
         {
             claims.push(format!("{} {}", field("severity"), field("code")));
         }
-        let cannot_start =
-            self.has_duplicate() || self.lacks_controller() && command == "preflight";
+        let cannot_start = self.has_duplicate()
+            || self.lacks_controller() && matches!(command, "preflight" | "verify");
         if !cannot_start
             && matches!(
                 field("verdict"),
