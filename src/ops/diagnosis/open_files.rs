@@ -38,7 +38,7 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
         )
     });
     let reason = format!(
-        "The broker {state}{}. At the limit, connections fail and log dirs go offline.",
+        "The broker {state}{}. At the limit, connections fail and Kafka can exit.",
         usage.unwrap_or_default()
     );
     let least = soft_limit.saturating_mul(3);

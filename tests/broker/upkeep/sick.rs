@@ -49,7 +49,8 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
         "log.initial.task.delay.ms=500",
         "log.cleaner.min.cleanable.ratio=.010",
         "log.cleaner.io.buffer.size=67108864",
-        // A checkpoint that cannot be opened would end the broker.
+        // A checkpoint or a metadata index that cannot be opened would end the broker.
+        "metadata.max.idle.interval.ms=0",
         "log.cleaner.backoff.ms=3600000",
         "replica.high.watermark.checkpoint.interval.ms=3600000",
         "log.flush.offset.checkpoint.interval.ms=3600000",
@@ -103,7 +104,7 @@ fn sick(kafka: &Arc<Kafka>, folder: &Path) {
         &broker,
         &format!("salvage {repair} --apply --yes-to-all"),
     )
-    .exits(0);
+    .exits(3);
     broker.start();
     broker.wait_for("cleaned log spoilt-0", STARTUP_TIMEOUT);
     admin.wait_for("offset aged 0 earliest", "25");
@@ -114,9 +115,13 @@ fn open_files(kafka: &Kafka, broker: &Broker, admin: &mut Admin) {
     let pid = broker.process_id().unwrap();
     let shell = |line: &str| run(Command::new("sh").args(["-c", line]), line);
     let open = || fs::read_dir(format!("/proc/{pid}/fd")).unwrap().count();
-    let limit = open() + 100;
+    let limit = open() * 15 / 14;
     shell(&format!("prlimit --pid {pid} --nofile={limit}:"));
-    let clients: Vec<_> = (0..120)
+    assert_eq!(
+        status(kafka, broker, Some("open_files_limit"))["diagnoses"][0]["harm"],
+        "risk"
+    );
+    let clients: Vec<_> = (0..40)
         .map(|_| TcpStream::connect(broker.bootstrap()).unwrap())
         .collect();
     eventually(|| broker.output().contains("Too many open files"), |it| *it);
