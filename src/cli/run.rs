@@ -5,7 +5,8 @@ use std::io::{self, Write};
 
 use super::args::command::Command;
 use super::args::{
-    GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineCommand, StatusArgs,
+    GlobalArgs, Invocation, MetadataArgs, MetadataCommand, QuarantineAction, QuarantineCommand,
+    StatusArgs,
 };
 use super::cluster_run::run_cluster_request;
 use super::command;
@@ -235,6 +236,30 @@ fn print_topic(name: &str, out: &mut dyn Write) -> Result<Exit, OpError> {
     Ok(Exit::Ok)
 }
 
+fn quarantine(
+    action: &QuarantineAction,
+    global: &GlobalArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    let plain = || Context::read(global, Flags::default());
+    match action {
+        QuarantineAction::Backups(QuarantineCommand::Ls(args)) => {
+            command::quarantine_ls(&plain()?, args, out)
+        }
+        QuarantineAction::Backups(QuarantineCommand::Purge(args)) => {
+            command::quarantine_purge(&plain()?, args, out)
+        }
+        QuarantineAction::Save(args) => {
+            let flags = Flags {
+                quarantine: args.quarantine.clone(),
+                rate: args.rate,
+                ..Flags::default()
+            };
+            command::quarantine_save(&Context::read(global, flags)?, args, out)
+        }
+    }
+}
+
 fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Result<Exit, OpError> {
     let with_rate = |rate, quarantine| {
         let flags = Flags {
@@ -298,10 +323,7 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         Command::Balance(args) => command::balance(&plain()?, args, out),
         Command::Transactions(args) => command::transactions(&plain()?, args, out),
         Command::Cordon(args) => command::cordon(&plain()?, args, out),
-        Command::Quarantine(args) => match &args.command {
-            QuarantineCommand::Ls(args) => command::quarantine_ls(&plain()?, args, out),
-            QuarantineCommand::Purge(args) => command::quarantine_purge(&plain()?, args, out),
-        },
+        Command::Quarantine(action) => quarantine(action, global, out),
         Command::Mirror(args) => command::mirror(&plain()?, args, out),
         Command::Audit(args) => command::audit(&plain()?, args, out),
         Command::Jobs(args) => command::jobs(&plain()?, args, out),

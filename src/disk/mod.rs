@@ -5,6 +5,7 @@
 pub(crate) mod activity;
 mod allocator;
 mod compat;
+mod deleted;
 mod direct;
 mod error;
 pub(crate) mod files;
@@ -42,6 +43,7 @@ mod watchdog;
 pub(crate) use allocator::release_free_memory;
 #[cfg(feature = "tui")]
 pub(crate) use allocator::share_malloc_arenas;
+pub(crate) use deleted::{DeletedSegment, HeldSegment, HeldSegments};
 pub(crate) use direct::PAGE_BYTES;
 pub use error::{DiskAction, DiskError};
 pub(crate) use hang::{

@@ -142,7 +142,7 @@ pub fn deleted_open_files(devices: &[u64]) -> Vec<DeletedOpenFile> {
 }
 
 /// Returns the former path of a file that `/proc` marks as deleted.
-fn deleted(link: &Path) -> Option<PathBuf> {
+pub(super) fn deleted(link: &Path) -> Option<PathBuf> {
     let name = link.to_str()?.strip_suffix(" (deleted)")?;
     name.starts_with('/').then(|| PathBuf::from(name))
 }

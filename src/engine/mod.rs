@@ -34,6 +34,7 @@ pub use audit::audit_file::{
 pub(crate) use audit::audit_file::{AuditRecord, read_audit_records};
 pub use audit::job_audit::audit_refusal;
 pub use backup::kept_plans::{PlanBackup, list_backups, purge_backup};
+pub(crate) use backup::saves::Save;
 pub use error::EngineError;
 pub use event::{DirProgress, JobEvent, JobOutcome, LogState, Phase, Progress};
 pub(crate) use export::{

@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 use super::broker::{Candidate, find_candidates, only_candidate, presence_of};
 use super::offline::backups;
 use super::{Context, ErrorCode, OpError};
-use crate::disk::{DiskError, EntryKind, LOCK_FILE, RealStorage};
+use crate::disk::{
+    DeletedSegment, DiskError, EntryKind, HeldSegments, LOCK_FILE, RealStorage, Storage as _,
+};
 use crate::engine::{ExportCheckpoints, ExportSource};
 use crate::format::argument::parse_partition;
 use crate::format::file_name::{DirName, PARTITION_METADATA};
 use crate::ops::broker::hung_dirs::check_answering;
-use crate::present::text::rate;
+use crate::present::text::{plural, rate};
 use crate::settings::{BrokerConfig, Source, Sourced};
 use crate::terms::{TopicPartition, shell};
 
@@ -38,6 +40,10 @@ pub(crate) struct ExportSelection {
     pub(crate) unlisted: Vec<(TopicPartition, DiskError)>,
     /// The read limit in bytes per second.
     pub(crate) rate: Option<u64>,
+    /// The disk to read the sources from. It keeps their deleted segments open.
+    pub(crate) disk: HeldSegments,
+    /// The segments that exist only as open files of the broker.
+    open: Vec<DeletedSegment>,
 }
 
 /// A directory that has, or had, the files of a partition.
@@ -60,6 +66,7 @@ impl ExportSelection {
         context: &Context,
         target: &str,
         from: ExportFrom<'_>,
+        below_log_start: bool,
     ) -> Result<Self, OpError> {
         // The slash that a shell completes after `orders-1` does not make it a path, unless that dir is here.
         let name = target.trim_end_matches('/');
@@ -83,6 +90,9 @@ impl ExportSelection {
                     .map(|error| format!("A log dir is left out: {error}."));
                 selection.warnings.extend(left_out);
                 selection.may_lack_partitions = !checked.broken.is_empty();
+                if let Some(pid) = presence_of(broker, &checked.usable).pid() {
+                    selection.open = DeletedSegment::open_in(pid, &checked.usable);
+                }
                 matching(
                     selection.search(checked.usable, target, false)?,
                     target,
@@ -112,7 +122,7 @@ impl ExportSelection {
         selection.may_lack_partitions &= replicas.iter().all(|(it, dirs)| {
             it.topic == target.trim_end_matches(':') || !dirs.iter().any(|it| it.is_current)
         });
-        let log_dirs = selection.list(replicas)?;
+        let log_dirs = selection.list(replicas, below_log_start)?;
         selection.limit_rate(context, candidate, log_dirs);
         Ok(selection)
     }
@@ -162,6 +172,19 @@ impl ExportSelection {
                 }
             }
         }
+        for segment in &self.open {
+            let name = segment.dir_name();
+            if let Some(partition) = name.partition().filter(|it| is_match(it, target)) {
+                let replicas = found.entry(partition.clone()).or_default();
+                if replicas.iter().all(|it| it.dir != segment.dir) {
+                    let is_current = matches!(name, DirName::Normal(_));
+                    replicas.push(Replica {
+                        dir: segment.dir.clone(),
+                        is_current,
+                    });
+                }
+            }
+        }
         match failure {
             Some(error) if found.is_empty() => Err(unreadable(error)),
             _ => Ok(found),
@@ -169,11 +192,22 @@ impl ExportSelection {
     }
 
     /// Lists the files of one replica of each partition. Returns the folders that the replicas are in.
-    fn list(&mut self, replicas: Replicas) -> Result<BTreeSet<PathBuf>, OpError> {
+    fn list(
+        &mut self,
+        replicas: Replicas,
+        below_log_start: bool,
+    ) -> Result<BTreeSet<PathBuf>, OpError> {
         let mut checkpoints: BTreeMap<PathBuf, ExportCheckpoints> = BTreeMap::new();
-        let none = ExportCheckpoints::default();
+        let (none, mut left_out) = (ExportCheckpoints::default(), 0);
         for (partition, replicas) in replicas {
             let replica = self.choose(&partition, replicas)?;
+            let entries = RealStorage.list(&replica.dir).unwrap_or_default();
+            let (wanted, renamed): (Vec<_>, Vec<_>) =
+                DeletedSegment::of_dir(&replica.dir, &entries, &self.open)
+                    .into_iter()
+                    .partition(|it| below_log_start || !it.is_renamed);
+            self.disk.hold(wanted);
+            left_out += renamed.len() as u64;
             let parent = replica.dir.parent().unwrap_or(&replica.dir).to_owned();
             let of_parent: &ExportCheckpoints =
                 checkpoints.entry(parent).or_insert_with_key(|dir| {
@@ -181,19 +215,23 @@ impl ExportSelection {
                 });
             // The checkpoints describe the current directory, which may belong to a new topic of the same name.
             let own = if replica.is_current { of_parent } else { &none };
-            let source =
-                match ExportSource::list(&RealStorage, &replica.dir, partition.clone(), own) {
-                    Ok(source) => source,
-                    Err(error) => {
-                        self.unlisted.push((partition, error));
-                        continue;
-                    }
-                };
+            let source = match ExportSource::list(&self.disk, &replica.dir, partition.clone(), own)
+            {
+                Ok(source) => source,
+                Err(error) => {
+                    self.unlisted.push((partition, error));
+                    continue;
+                }
+            };
             if !source.has_segments() {
                 self.warnings
                     .push(format!("{} has no segments.", replica.dir.display()));
             }
             self.sources.push(source);
+        }
+        if left_out > 0 {
+            let segments = plural(left_out, "segment", "segments");
+            self.warnings.push(format!("Left out {segments} that Kafka is deleting. To include them, pass --below-log-start."));
         }
         if self.sources.is_empty()
             && let Some((_, error)) = self.unlisted.pop()

@@ -10,6 +10,7 @@ pub mod cleanup;
 pub mod command_line;
 mod compat;
 pub mod confirm;
+pub(crate) mod deleted;
 pub(crate) mod dump;
 pub(crate) mod explain;
 pub mod facts;

@@ -195,7 +195,11 @@ const MORE_COMMANDS: [CommandHelp; 12] = [
         "Show who applied, undid or purged what",
     ),
     help("jobs", "", "List running and finished jobs"),
-    help("quarantine", "", "List the backups that undo uses"),
+    help(
+        "quarantine",
+        "[save [TOPIC]]",
+        "List the backups, or save deleted records",
+    ),
     help(
         "explain",
         "CODE",

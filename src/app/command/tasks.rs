@@ -18,6 +18,8 @@ pub(crate) enum Task {
     Records(PartitionDir, String),
     Export(PartitionDir, Offset),
     Report(Report),
+    /// Runs `quarantine save` with these arguments.
+    Save(Vec<String>),
     Rescue(Rescue),
     Cluster(ClusterRequest),
     Admin(AdminRequest),
@@ -27,7 +29,8 @@ pub(crate) enum Task {
 /// Returns the options of a command, as [`Arguments::parse`] takes them; `None` if the command is never a task.
 fn options_of(command: &str) -> Option<&'static str> {
     Some(match command {
-        "records" | "jobs" | "quarantine" | "explain" | "mouse" => "",
+        "records" | "jobs" | "explain" | "mouse" => "",
+        "quarantine" => "quarantine= rate=",
         "elect" => "broker=",
         "export" => "from-offset=",
         "audit" => "plan=",
@@ -88,6 +91,17 @@ fn task(command: &str, mut given: Arguments<'_>, state: &State) -> Result<Option
         ("audit", []) => report("Audit"),
         ("jobs", []) => report("Jobs"),
         ("quarantine", ["ls"]) => report("Quarantine"),
+        ("quarantine", ["save", topic @ ..]) => {
+            let options = given
+                .options
+                .iter()
+                .map(|(name, value)| format!("--{name}={}", value.unwrap_or_default()));
+            Task::Save(
+                options
+                    .chain(topic.iter().map(ToString::to_string))
+                    .collect(),
+            )
+        }
         ("preflight", _) if given.has("fix") => return Ok(None),
         ("preflight", []) if given.has("stop") => report("Is it safe to stop?"),
         ("preflight", []) if given.has("failed") => report("A failed log dir"),

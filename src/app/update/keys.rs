@@ -7,6 +7,7 @@ use crate::app::recording::known;
 use crate::app::state::forms::service::{START_KEY, STOP_KEY};
 use crate::app::state::{CommandLine, Detail, Filter, Frozen, Overlay, State, UsageKey};
 use crate::app::{Effects, command, lines, operation};
+use crate::present::deleted::SAVE_KEY;
 use crate::present::records::Grain;
 use crate::present::service::ServiceAction;
 
@@ -42,6 +43,7 @@ pub(super) fn dispatch(state: &mut State, action: Action, effects: &mut Effects)
         Action::Choose('V') => viewer::open_selected(state, effects),
         Action::Choose(START_KEY) => forms::open_service(state, ServiceAction::Start, effects),
         Action::Choose(STOP_KEY) => forms::open_service(state, ServiceAction::Stop, effects),
+        Action::Choose(SAVE_KEY) => tasks::save(state, Vec::new(), effects),
         Action::Choose('M') => tasks::run(state, command::Task::Mouse, effects),
         Action::Nothing | Action::Edit(_) | Action::Complete(_) | Action::Choose(_) => {}
         Action::ShowPane(pane) => show(state, pane, effects),

@@ -5,8 +5,8 @@ use crate::app::command::Task;
 use crate::app::event::Level;
 use crate::app::operation::Operation;
 use crate::app::state::forms::FormRequest;
-use crate::app::state::forms::query::{Answer, Question};
-use crate::app::state::{Overlay, State};
+use crate::app::state::forms::query::{Answer, Question, Report};
+use crate::app::state::{Overlay, State, Subject};
 use crate::app::{AppEffect, Effects};
 use crate::plan::ClusterRequest;
 
@@ -24,6 +24,7 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
             });
             ask(Question::Report(report), effects);
         }
+        Task::Save(arguments) => save(state, arguments, effects),
         Task::Rescue(rescue) => forms::plan(state, FormRequest::Rescue(rescue), effects),
         Task::Cluster(request) => {
             if matches!(request, ClusterRequest::ResetGroups(_)) {
@@ -43,6 +44,24 @@ pub(super) fn run(state: &mut State, task: Task, effects: &mut Effects) {
             state.view.tell(Level::Note, text, state.now);
         }
     }
+}
+
+/// Saves deleted segments. It asks nothing, because it only adds files to the quarantine and seconds count.
+pub(super) fn save(state: &mut State, mut arguments: Vec<String>, effects: &mut Effects) {
+    let is_recording = state.setup.subject == Subject::Recording;
+    let refusal = is_recording.then(|| "A recording has no files to save.".to_owned());
+    if let Some(text) = refusal.or_else(|| state.session.refusal()) {
+        return state.view.tell(Level::Warn, text, state.now);
+    }
+    arguments.splice(..0, ["quarantine", "save"].map(str::to_owned));
+    run(
+        state,
+        Task::Report(Report {
+            title: "Save deleted records",
+            arguments,
+        }),
+        effects,
+    );
 }
 
 pub(super) fn ask(question: Question, effects: &mut Effects) {

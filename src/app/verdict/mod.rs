@@ -19,6 +19,7 @@ use crate::plan::preflight::METADATA_LOG_DIR;
 use crate::present::facts::Presence;
 pub(crate) use crate::present::health::Label;
 pub(crate) use crate::present::health::cluster::ClusterHealth;
+use crate::present::health::diagnosis::Harm;
 use crate::present::start_verdict::StartVerdict;
 use crate::present::startup::last_stop::LastStop;
 use crate::present::text::{age, plural};
@@ -59,8 +60,8 @@ impl HostVerdict {
         let mut verdict = Self::of_facts(state);
         verdict.next.adapt_to(state.view.pane);
 
-        match old_facts(state) {
-            Some(age) => verdict.before(&age),
+        match note(state).or_else(|| old_facts(state)) {
+            Some(text) => verdict.before(&text),
             None => verdict,
         }
     }
@@ -113,6 +114,17 @@ impl HostVerdict {
         let reason = format!("{} {sentence}", self.reason);
         Self { reason, ..self }
     }
+}
+
+/// Returns the first note that has words for the screen.
+fn note(state: &State) -> Option<String> {
+    let world = state.shown();
+    let all = match world.presence()? {
+        Presence::Running { .. } => world.logs.diagnoses(),
+        _ => world.logs.report()?.diagnoses.as_slice(),
+    };
+    let mut notes = all.iter().filter(|it| it.harm == Harm::Note);
+    notes.find_map(|it| Some(format!("{} {}", it.reason, it.on_screen.as_ref()?.1)))
 }
 
 /// Gives the age of the facts that the verdict rests on, if they are old.

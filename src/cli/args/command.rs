@@ -8,7 +8,7 @@ use super::demo::DemoArgs;
 use super::{
     AcceptLossArgs, AuditArgs, BalanceArgs, CleanupArgs, CleanupChoiceArgs, CompletionsArgs,
     CordonArgs, DeleteRecordsArgs, DumpArgs, ElectArgs, EvacuateArgs, ExportArgs, GroupsArgs,
-    JobArgs, JobsArgs, MetadataArgs, MirrorArgs, MoveArgs, PreflightArgs, QuarantineArgs,
+    JobArgs, JobsArgs, MetadataArgs, MirrorArgs, MoveArgs, PreflightArgs, QuarantineAction,
     QuotaArgs, ReassignmentArgs, RecoverArgs, RecoverDonorArgs, ReplayArgs, ReplicasArgs,
     RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs, StopArgs,
     TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
@@ -97,8 +97,9 @@ pub(in crate::cli) enum Command {
     Replay(ReplayArgs),
     /// Undo an applied plan from its backup in the quarantine
     Undo(UndoArgs),
-    /// List or delete the backups that undo uses
-    Quarantine(QuarantineArgs),
+    /// List or delete backups, or save deleted records
+    #[command(subcommand)]
+    Quarantine(QuarantineAction),
     /// Inspect flows, translate offsets and fail over consumer groups
     Mirror(MirrorArgs),
     /// Show who applied, undid or purged what

@@ -67,6 +67,7 @@ pub use mirror::{
 pub(super) use output::OutputArgs;
 pub use preflight::{FailOn, PreflightArgs};
 pub use quarantine::{LsArgs, PurgeArgs, QuarantineArgs, QuarantineCommand};
+pub(super) use quarantine::{QuarantineAction, SaveArgs};
 pub use recover::RecoverArgs;
 pub(super) use recover::RecoverDonorArgs;
 pub use replay::ReplayArgs;

@@ -3,6 +3,7 @@
 use clap::{Args as ClapArgs, Subcommand};
 
 use crate::cli::value::{HashPrefix, parse_duration, parse_hash};
+use crate::settings::{Quarantine, parse_rate};
 
 /// Arguments of `quarantine`.
 #[derive(Debug, ClapArgs)]
@@ -19,6 +20,32 @@ pub enum QuarantineCommand {
     Ls(LsArgs),
     /// Delete backups. Their plans can no longer be undone
     Purge(PurgeArgs),
+}
+
+/// All subcommands of `quarantine`. [`QuarantineCommand`] is released and cannot grow.
+#[derive(Debug, Subcommand)]
+pub(in crate::cli) enum QuarantineAction {
+    #[command(flatten)]
+    Backups(QuarantineCommand),
+    /// Save deleted segments that still exist, for export
+    Save(SaveArgs),
+}
+
+/// Arguments of `quarantine save`.
+#[derive(Debug, ClapArgs)]
+pub(in crate::cli) struct SaveArgs {
+    /// Save only this topic
+    #[arg(value_name = "TOPIC")]
+    pub(crate) topic: Option<String>,
+    /// Save them here [default: quarantine in the state dir]
+    #[arg(long, value_name = "DIR")]
+    pub(crate) quarantine: Option<Quarantine>,
+    /// The read limit [default: 50MiB/s while the broker is running]
+    #[arg(long, value_name = "RATE", value_parser = parse_rate)]
+    pub(crate) rate: Option<u64>,
+    /// Print JSON lines
+    #[arg(long)]
+    pub(crate) json: bool,
 }
 
 /// Arguments of `quarantine ls`.

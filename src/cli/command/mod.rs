@@ -65,7 +65,7 @@ pub(super) use metadata::metadata;
 pub(super) use mirror::mirror;
 pub(super) use move_replica::move_replica;
 pub(super) use preflight::preflight;
-pub(super) use quarantine::{quarantine_ls, quarantine_purge};
+pub(super) use quarantine::{quarantine_ls, quarantine_purge, quarantine_save};
 pub(super) use quota::quota;
 pub(super) use recover::{accept_loss, recover, salvage, truncate, undo};
 pub(super) use replay::replay;

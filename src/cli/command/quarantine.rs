@@ -1,17 +1,24 @@
-//! `quarantine ls` and `quarantine purge`: lists and deletes the backups of applied plans.
+//! `quarantine`: lists and deletes the backups of applied plans, and saves deleted segments.
 
+use super::findings::write_next;
+use std::collections::BTreeSet;
 use std::io::{self, Write};
 
-use crate::cli::args::{LsArgs, PurgeArgs};
+use nix::sys::signal::{SigSet, Signal};
+
+use crate::cli::args::{LsArgs, PurgeArgs, SaveArgs};
 use crate::cli::confirm::{self, check_answer};
 use crate::cli::output::{self, Align, Table, name_some, paragraph};
 use crate::cli::report::{BackupLine, JsonReport, Line, MAX_NAMES};
-use crate::engine::{JobOutcome, PlanBackup, list_backups, purge_backup};
+use crate::disk::DeletedSegment;
+use crate::engine::{JobOutcome, PlanBackup, purge_backup};
+use crate::ops::deleted::save::save;
 use crate::ops::offline::gate::check_may_change;
 use crate::ops::offline::{backups, location_options, undo_command};
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::present::command_line::short_hash;
-use crate::present::text::{age, bytes, plural, with_period};
+use crate::present::text::{age, bytes, plural, topic_list, with_period};
+use crate::terms::shell;
 
 pub(in crate::cli) fn quarantine_ls(
     context: &Context,
@@ -19,7 +26,7 @@ pub(in crate::cli) fn quarantine_ls(
     out: &mut dyn Write,
 ) -> Result<Exit, OpError> {
     let state_dir = &context.state_dir()?.value;
-    let plans = list_backups(state_dir, context.now)?;
+    let plans = backups::select(context, None, None)?;
     if args.json {
         let mut report = JsonReport::new(out);
         for kept in &plans {
@@ -106,6 +113,72 @@ pub(in crate::cli) fn quarantine_purge(
         writeln!(out, "Deleted {total}.")?;
     }
     Ok(Exit::Ok)
+}
+
+pub(in crate::cli) fn quarantine_save(
+    context: &Context,
+    args: &SaveArgs,
+    out: &mut dyn Write,
+) -> Result<Exit, OpError> {
+    // This process soon has the last copy, so a lost terminal must not end it.
+    let _ = SigSet::from(Signal::SIGHUP).thread_block();
+    let saved = save(context, args.topic.as_deref(), |size| {
+        if !args.json {
+            let _ = writeln!(
+                out,
+                "The files are open. Copying {}: do not interrupt this.",
+                bytes(size)
+            );
+            let _ = out.flush();
+        }
+    })?;
+    let exit = if saved.failures.is_empty() {
+        Exit::Ok
+    } else {
+        Exit::Failed
+    };
+    let partitions = saved
+        .segments
+        .iter()
+        .filter_map(|it| it.dir_name().partition().cloned());
+    let topics: BTreeSet<_> = partitions.map(|it| it.topic).collect();
+    let size: u64 = saved.segments.iter().map(|it| it.stat.len).sum();
+    if args.json {
+        let line = serde_json::json!({
+            "kind": "saved", "plan": saved.id, "dir": saved.dir.to_string_lossy(), "topics": topics,
+            "files": saved.segments.len(), "bytes": size, "failures": saved.failures,
+        });
+        writeln!(out, "{line}")?;
+        return Ok(exit);
+    }
+    saved.failures.iter().for_each(output::warn);
+    let Some(first) = topics.first() else {
+        return Err(OpError::failed("no segment was saved"));
+    };
+    let count = plural(saved.segments.len() as u64, "segment", "segments");
+    let names = topic_list(topics.iter().map(String::as_str));
+    paragraph(
+        out,
+        0,
+        format!("Saved {count} ({}) of {names}.", bytes(size)),
+    )?;
+    if saved.segments.iter().all(DeletedSegment::is_served) {
+        write_next(
+            out,
+            context,
+            "Check whether the broker may stop now:",
+            "status",
+        )?;
+        return Ok(exit);
+    }
+    let (from, topic) = (
+        shell::quote_path(&saved.dir),
+        shell::quote(shell::name_argument(first)),
+    );
+    writeln!(out)?;
+    let text = "Repeat this on the other brokers now. Then export each topic:";
+    output::next_command(out, text, format!("krescue export --from {from} {topic}"))?;
+    Ok(exit)
 }
 
 fn line(context: &Context, kept: &PlanBackup, purged: bool) -> BackupLine {

@@ -5,6 +5,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use super::journal::{JournalContents, JournalLine, drop_backup_records, journal_hashes};
+use super::saves::Save;
 use crate::disk::{DiskAction, DiskError, files};
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
 use crate::engine::job::handle::{JobState, list_jobs};
@@ -105,6 +106,9 @@ pub fn purge_backup(
     if let Some(cause) = policy.forbids_changes() {
         return Err(refused(cause));
     }
+    if let Some(save) = Save::list(state_dir).iter().find(|it| it.id == kept.plan) {
+        return save.purge(state_dir, (who, at), kept.bytes);
+    }
     let runs = list_jobs(state_dir)?.into_iter().find(|job| {
         let of_it = job.spec.plan == kept.plan || job.spec.undoes.as_ref() == Some(&kept.plan);
         of_it && job.state == JobState::Running
@@ -179,7 +183,10 @@ pub(in crate::engine) fn purge_planned(
 }
 
 /// Returns the total size and the number of files under `dir`; zeros if it does not exist.
-fn size_of(dir: &Path, size: fn(&str, &Metadata) -> u64) -> Result<(u64, u64), EngineError> {
+pub(super) fn size_of(
+    dir: &Path,
+    size: fn(&str, &Metadata) -> u64,
+) -> Result<(u64, u64), EngineError> {
     let (mut bytes, mut files) = (0, 0);
     let mut dirs = vec![dir.to_owned()];
     while let Some(dir) = dirs.pop() {

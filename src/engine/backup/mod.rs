@@ -4,3 +4,4 @@ pub(in crate::engine) mod journal;
 pub(in crate::engine) mod kept_plans;
 pub(in crate::engine) mod original;
 pub(in crate::engine) mod quarantine;
+pub(in crate::engine) mod saves;

@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
+use crate::disk::DeletedSegment;
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::volumes::growable::growable;
 use crate::ops::volumes::usage;
+use crate::plan::volumes::OpenDeletedFiles;
 use crate::plan::volumes::{VolumeReport, VolumeRow};
 use crate::present::text::bytes;
 use crate::terms::shell;
@@ -82,6 +84,12 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
         .iter()
         .filter(|held| held.allocated >= MIN_HELD_BYTES)
     {
+        let open = DeletedSegment::open_in(held.pid, std::slice::from_ref(&facts.dir));
+        let next = if held.has_segment() || open.iter().any(DeletedSegment::is_served) {
+            OpenDeletedFiles::SAVE_FIRST
+        } else {
+            "make that process close its files, or restart it"
+        };
         found.push(advice(
             format!(
                 "{} of deleted files is still held open by process {} ({})",
@@ -89,7 +97,7 @@ fn file_system_advice(row: &VolumeRow) -> Vec<Finding> {
                 held.pid,
                 held.command
             ),
-            "make that process close its files, or restart it".to_owned(),
+            next.to_owned(),
         ));
     }
     found

@@ -8,6 +8,7 @@ use crate::engine::{CleanupDraft, volume_facts};
 use crate::log::UsageKind;
 use crate::ops::Context;
 use crate::ops::broker::{Inspection, Presence};
+use crate::ops::deleted::deleted_topics;
 use crate::ops::offline::planning_options;
 use crate::plan::cleanup::{Alternative, CleanupGoal, StaleProof, move_alternatives};
 use crate::plan::preflight::SpaceNeed;
@@ -39,6 +40,12 @@ impl CleanupInspection {
             _ => None,
         };
         let mut notes = self.warnings.clone();
+        if !made.leftovers.is_empty() {
+            notes.extend(
+                deleted_topics(context, inspection, inspection.topics.image.as_deref())
+                    .map(|it| it.text()),
+            );
+        }
         notes.extend(made.groups.gaps());
         let (inflow, gain) = (&self.others.inflow, self.selection.gain);
         notes.extend(lasts_sentence(inflow, gain).filter(|_| inflow.wanted() > 0));

@@ -1,6 +1,6 @@
 //! Diagnoses a running broker from its recent log, its metadata log and the cluster.
 //!
-//! A rule reports only a cause that still exists. It asks the cluster only after this host has shown a symptom.
+//! A rule reports only a cause that still exists.
 
 mod cleaner;
 mod edited_config;

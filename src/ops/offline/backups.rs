@@ -1,8 +1,9 @@
-//! Selects the backups in the quarantine that `quarantine purge` deletes.
+//! Selects the backups in the quarantine and the saves of deleted segments.
 
 use super::location_options;
-use crate::engine::{PlanBackup, list_backups};
+use crate::engine::{PlanBackup, Save, list_backups};
 use crate::ops::{Context, ErrorCode, OpError};
+use crate::terms::Order as _;
 
 /// Returns the age of a backup in seconds, or 0 if its time is in the future.
 pub(crate) fn age_seconds(context: &Context, backup: &PlanBackup) -> u64 {
@@ -15,7 +16,12 @@ pub(crate) fn select(
     prefix: Option<&str>,
     older_than: Option<u64>,
 ) -> Result<Vec<PlanBackup>, OpError> {
-    let mut backups = list_backups(&context.state_dir()?.value, context.now)?;
+    let state_dir = &context.state_dir()?.value;
+    let mut backups = list_backups(state_dir, context.now)?;
+    for save in Save::list(state_dir) {
+        backups.push(save.as_backup()?);
+    }
+    backups.order_by_key(|it| it.at);
     if let Some(prefix) = prefix {
         backups.retain(|backup| backup.plan.starts_with(prefix));
         if backups.is_empty() {

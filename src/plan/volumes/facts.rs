@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use crate::format::file_name::PartitionFile;
 use crate::log::{GapSearch, Usage, UsageByKind, UsageKind};
 use crate::terms::Timestamp;
 
@@ -202,6 +203,23 @@ pub struct OpenDeletedFiles {
     pub allocated: u64,
     /// The path of the largest file.
     pub largest: PathBuf,
+}
+
+impl OpenDeletedFiles {
+    /// The advice for files that may have the last copy of their records.
+    pub(crate) const SAVE_FIRST: &str = "A restart frees the space and destroys the records. Save them first: krescue quarantine save";
+
+    /// Checks whether the largest file is a segment that Kafka has not deleted itself.
+    pub(crate) fn has_segment(&self) -> bool {
+        PartitionFile::parse(
+            &self
+                .largest
+                .file_name()
+                .unwrap_or_default()
+                .to_string_lossy(),
+        )
+        .is_log()
+    }
 }
 
 /// The measured state of a log dir and its volume.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::{
     DirProblem, DirState, Growth, OpenDeletedFiles, UsedSample, VolumeFacts, Written, growth,
 };
+
 use crate::format::quantity::{counted, size_text};
 use crate::log::{Finding, FindingCode, Severity, Usage, UsageByKind, UsageKind};
 use crate::terms::{Timestamp, permission_denied, shell};
@@ -206,7 +207,11 @@ impl VolumeReport {
                         held.largest.display()
                     ),
                 )
-                .next("The space is freed when that process closes the files or exits."),
+                .next(if held.has_segment() {
+                    OpenDeletedFiles::SAVE_FIRST
+                } else {
+                    "The space is freed when that process closes the files or exits."
+                }),
             );
         }
         for entry in row

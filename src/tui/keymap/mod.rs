@@ -11,6 +11,7 @@ use tui_input::InputRequest;
 use crate::app::action::{Action, FormKind, PaneId};
 use crate::app::operation::Operation;
 use crate::app::state::forms::service::{START_KEY, STOP_KEY};
+use crate::present::deleted::SAVE_KEY;
 
 /// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -191,7 +192,7 @@ pub static GLOBAL: [Binding; 19] = [
 ];
 
 /// The keys of the main actions, on every pane.
-pub(super) static FORMS: [Binding; 8] = [
+pub(super) static FORMS: [Binding; 9] = [
     binding(
         &[Char('S')],
         "S",
@@ -239,6 +240,12 @@ pub(super) static FORMS: [Binding; 8] = [
         "H",
         "Stop the broker",
         act(Action::Choose(STOP_KEY)),
+    ),
+    binding(
+        &[Char(SAVE_KEY)],
+        "Z",
+        "Save deleted records that still exist",
+        act(Action::Choose(SAVE_KEY)),
     ),
 ];
 

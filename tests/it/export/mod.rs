@@ -1,6 +1,7 @@
 //! `export` on the logs of real brokers, and on small logs with one kind of content each.
 
 mod damage;
+mod deleted;
 mod format;
 mod sources;
 

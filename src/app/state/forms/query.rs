@@ -48,7 +48,7 @@ pub(crate) enum Answer {
     Report(Report, Vec<String>),
 }
 
-/// A command of the command line that changes nothing, and whose output the dashboard shows.
+/// A command of the command line that changes no log dir, and whose output the dashboard shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Report {
     pub(crate) title: &'static str,

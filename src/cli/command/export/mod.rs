@@ -9,7 +9,7 @@ use std::os::fd::AsFd as _;
 use self::report::Report;
 use crate::cli::args::{ExportArgs, GlobalArgs};
 use crate::cli::report::ProgressReport;
-use crate::disk::{ReadRateLimiter, RealStorage};
+use crate::disk::{ReadRateLimiter, Storage};
 use crate::engine::{
     DirProgress, ExportFilter, ExportSink, ExportSource, ExportedRecord, Phase, Progress,
     RecordLines, Skipped,
@@ -32,7 +32,7 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
         (None, Some(hash)) => ExportFrom::Plan(&hash.0),
         (None, None) => ExportFrom::Broker,
     };
-    let mut selection = ExportSelection::find(&context, &args.target, from)?;
+    let mut selection = ExportSelection::find(&context, &args.target, from, args.below_log_start)?;
     for source in &mut selection.sources {
         source.keeps_ambiguous = args.keep_ambiguous;
     }
@@ -68,8 +68,8 @@ pub(in crate::cli) fn export(args: &ExportArgs, global: &GlobalArgs) -> Result<E
         done: total,
     };
     let limiter = ReadRateLimiter::limited(selection.rate);
-    let result =
-        (selection.sources.iter()).try_for_each(|source| sink.export(source, &limiter, &filter));
+    let result = (selection.sources.iter())
+        .try_for_each(|source| sink.export(source, &selection.disk, &limiter, &filter));
     match result {
         Ok(()) => Ok(sink.report.end()),
         Err(error) if error.kind() == io::ErrorKind::BrokenPipe => Ok(Exit::Stopped),
@@ -113,13 +113,14 @@ impl Sink {
     fn export(
         &mut self,
         source: &ExportSource,
+        disk: &dyn Storage,
         limiter: &ReadRateLimiter,
         filter: &ExportFilter,
     ) -> io::Result<()> {
         self.partition.clone_from(&source.partition);
         self.lines.start(&source.partition)?;
         let end = self.done.bytes_done + source.bytes_to_read(filter);
-        let counts = source.export(&RealStorage, limiter, filter, self)?;
+        let counts = source.export(disk, limiter, filter, self)?;
         self.lines.flush()?;
         self.done.bytes_done = end;
         self.done.logs_done += 1;

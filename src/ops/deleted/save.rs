@@ -1,0 +1,176 @@
+//! `quarantine save`: opens every deleted segment that still exists, and then copies it.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use super::save_command;
+use crate::disk::{
+    DeletedSegment, DiskError, HeldSegments, LogDirListing, ReadRateLimiter, RealStorage,
+    Storage as _, VolumeSpace, files,
+};
+use crate::engine::Save;
+use crate::format::file_name::DirName;
+use crate::ops::broker::hung_dirs::check_answering;
+use crate::ops::broker::{find_candidates, only_candidate, presence_of};
+use crate::ops::offline::gate::check_may_change;
+use crate::ops::{Context, ErrorCode, OpError, clock};
+use crate::present::text::bytes;
+use crate::settings::Source;
+
+/// A save leaves 5% of its volume free, or this many bytes if that is less. The broker may need the volume too.
+const MAX_RESERVE: u64 = 1 << 30;
+
+/// The result of a save.
+#[derive(Debug)]
+pub(crate) struct Saved {
+    pub(crate) id: String,
+    pub(crate) dir: PathBuf,
+    pub(crate) segments: Vec<DeletedSegment>,
+    /// A sentence for each thing that may be missing.
+    pub(crate) failures: Vec<String>,
+}
+
+/// Saves the deleted segments of `topic`, or of all topics. `on_copy` gets the bytes to copy, once every file is open.
+///
+/// # Errors
+///
+/// Changes are forbidden, there is no such segment, or the quarantine cannot take them.
+pub(crate) fn save(
+    context: &Context,
+    topic: Option<&str>,
+    on_copy: impl FnOnce(u64),
+) -> Result<Saved, OpError> {
+    let topic = topic.map(|it| it.trim_end_matches(':'));
+    check_may_change(context, "quarantine save", None)?;
+    let state_dir = &context.state_dir()?.value;
+    let candidate = only_candidate(find_candidates(context)?)?;
+    let mut dirs = check_answering(&candidate.broker.log_dirs)?;
+    if dirs.usable.is_empty() && !dirs.broken.is_empty() {
+        return Err(dirs.broken.swap_remove(0).into());
+    }
+    let guarded = candidate.guarded(&dirs.usable);
+    crate::settings::check_state_dir(context.state_dir()?, &guarded)?;
+    let quarantine = context.quarantine(&guarded)?;
+    let quarantine = quarantine.ok_or_else(|| {
+        OpError::usage("the quarantine is set to none").hint("Pass --quarantine DIR.")
+    })?;
+    let presence = presence_of(&candidate, &guarded);
+    let open = presence
+        .pid()
+        .map(|pid| DeletedSegment::open_in(pid, &dirs.usable));
+    let (held, unlisted) = hold(&dirs.usable, &open.unwrap_or_default(), topic);
+    let broken = dirs.broken.iter().map(ToString::to_string);
+    let unlisted = broken.chain(unlisted.iter().map(DiskError::message));
+    let mut failures: Vec<_> = unlisted
+        .map(|it| format!("A directory is left out: {it}."))
+        .collect();
+    if held.iter().next().is_none() {
+        let of = topic
+            .map(|it| format!(" of topic {it}"))
+            .unwrap_or_default();
+        let error = OpError::refused(format!("no deleted segment{of} was found"))
+            .hint("Try the other brokers, also stopped ones. To see the files that a broker has open, run krescue as root on its host.");
+        return Err(failures.into_iter().fold(error, OpError::hint));
+    }
+
+    let mut save = Save::new(&quarantine, &held, context.who(), clock::now());
+    save.create_dirs().map_err(|error| {
+        OpError::failed(error.message())
+            .code(ErrorCode::FileUnwritable)
+            .hint("Pass another folder with --quarantine DIR.")
+    })?;
+    let earlier = Save::list(state_dir);
+    let (mut saved, to_copy): (Vec<_>, Vec<_>) =
+        held.iter().partition(|it| save.link(&it.segment, &earlier));
+    let needed = to_copy.iter().map(|it| it.segment.stat.len).sum();
+    if let Err(error) = check_space(&quarantine, needed) {
+        if saved.is_empty() {
+            let _ = files::remove_dir_all(&save.dir);
+            return Err(error);
+        }
+        failures.push(error.in_one_line());
+    } else if !to_copy.is_empty() {
+        // The copy matters more than its record, which is written again at the end.
+        let _ = save.record(state_dir);
+        on_copy(needed);
+        let rate = &context.settings.live_read_rate;
+        let is_limited = !presence.is_down() || matches!(rate.source, Source::Flag { .. });
+        let limiter = ReadRateLimiter::limited(is_limited.then_some(rate.value));
+        for held in to_copy {
+            match save.copy(held, &limiter) {
+                Ok(()) => saved.push(held),
+                Err(error) => failures.push(format!(
+                    "{} is not saved: {}.",
+                    held.segment.last_path().display(),
+                    error.source
+                )),
+            }
+        }
+    }
+    if let Err(error) = save.finish(state_dir, save_command(context, topic), failures.is_empty()) {
+        failures.push(format!("The save is not recorded: {}", error.sentence()));
+    }
+    let segments = saved.iter().map(|it| it.segment.clone()).collect();
+    Ok(Saved {
+        id: save.id,
+        dir: save.dir,
+        segments,
+        failures,
+    })
+}
+
+/// Opens the deleted segments. Also returns the error of each directory that cannot be listed.
+fn hold(
+    log_dirs: &[PathBuf],
+    open: &[DeletedSegment],
+    topic: Option<&str>,
+) -> (HeldSegments, Vec<DiskError>) {
+    let (mut held, mut errors) = (HeldSegments::default(), Vec::new());
+    let mut named: Vec<_> = open
+        .iter()
+        .map(|it| (it.dir_name(), it.dir.clone()))
+        .collect();
+    for log_dir in log_dirs {
+        match LogDirListing::read(&RealStorage, log_dir) {
+            Ok(listing) => {
+                let dirs = listing
+                    .sub_dirs()
+                    .filter(|it| !it.parsed.is_cluster_metadata());
+                named.extend(dirs.map(|it| (it.parsed, log_dir.join(it.name))));
+            }
+            Err(error) => errors.push(error),
+        }
+    }
+    named.retain(|(name, _)| matches!(name, DirName::Normal(it) | DirName::Delete(it) if topic.is_none_or(|topic| it.topic == topic)));
+    // Listing every partition can take long, so the `-delete` dirs come first.
+    let dirs: BTreeSet<_> = named
+        .into_iter()
+        .map(|(name, dir)| (matches!(name, DirName::Normal(_)), dir))
+        .collect();
+    for (is_current, dir) in dirs {
+        let entries = RealStorage.list(&dir).unwrap_or_else(|error| {
+            errors.extend(Some(error).filter(|it| !(is_current && it.is_not_found())));
+            Vec::new()
+        });
+        held.hold(DeletedSegment::of_dir(&dir, &entries, open));
+    }
+    (held, errors)
+}
+
+fn check_space(quarantine: &Path, needed: u64) -> Result<(), OpError> {
+    let spare = VolumeSpace::of(quarantine).map_or(needed, |it| {
+        it.free_user.saturating_sub(MAX_RESERVE.min(it.total / 20))
+    });
+    if needed <= spare {
+        return Ok(());
+    }
+    let message = format!(
+        "the copies need {}, and {} can spare {}",
+        bytes(needed),
+        quarantine.display(),
+        bytes(spare)
+    );
+    Err(OpError::refused(message).code(ErrorCode::NotEnoughSpace).hint(
+        "Repeat this now with --quarantine DIR, or for one topic. On the log dir's volume, the files that Kafka has deleted need no further space.",
+    ))
+}

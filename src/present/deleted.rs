@@ -1,0 +1,130 @@
+//! Describes the deleted records that can still be saved.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use super::health::diagnosis::{Diagnosis, Harm};
+use super::leaders::names;
+use super::text::{bytes, plural, topic_list};
+
+/// The dashboard's key for `quarantine save`.
+pub(crate) const SAVE_KEY: char = 'Z';
+
+/// What the quarantine has of some deleted segments.
+#[derive(Debug)]
+pub(crate) enum Copies {
+    None,
+    /// The broker has written to a segment since it was saved in this folder.
+    Outdated(PathBuf),
+    /// This folder has all of them.
+    Current(PathBuf),
+}
+
+/// The segments that someone has removed while the broker serves them.
+#[derive(Debug)]
+pub(crate) struct RemovedSegments {
+    pub(crate) partitions: Vec<String>,
+    pub(crate) count: u64,
+    pub(crate) bytes: u64,
+    pub(crate) copies: Copies,
+    /// Whether each partition has another in-sync replica, which gets the writes after a save.
+    pub(crate) is_replicated: bool,
+    /// The command that saves them.
+    pub(crate) command: String,
+}
+
+impl RemovedSegments {
+    pub(crate) fn diagnosis(&self) -> Diagnosis {
+        let (count, size) = (plural(self.count, "segment", "segments"), bytes(self.bytes));
+        let what = format!("removed {count} ({size}) of {}", names(&self.partitions));
+        let (but, first, step) = match &self.copies {
+            Copies::None => (
+                "Only the broker's open files keep them here.",
+                "",
+                "Save them",
+            ),
+            Copies::Outdated(_) if !self.is_replicated => (
+                "The broker has written to them since the save.",
+                "stop their producers, then ",
+                "Stop their producers, then save them again",
+            ),
+            Copies::Outdated(dir) | Copies::Current(dir) => {
+                let step = format!(
+                    "Stop the broker, and run krescue preflight. If no other replica has the records, first copy them back from {}",
+                    dir.display()
+                );
+                return Diagnosis::new(
+                    "segments_removed",
+                    Harm::Risk,
+                    format!("Someone {what}. The quarantine has a copy."),
+                    step,
+                );
+            }
+        };
+        let reason = format!("Do not restart yet: someone {what}. {but}");
+        Diagnosis::new(
+            "segments_removed",
+            Harm::Loss,
+            reason,
+            format!("{step}: {}", self.command),
+        )
+        .on_screen(
+            Some(SAVE_KEY),
+            format!("{first}press {SAVE_KEY} to save them."),
+        )
+    }
+}
+
+/// The deleted topics whose `-delete` dirs have records.
+#[derive(Debug)]
+pub(crate) struct DeletedTopics {
+    pub(crate) names: BTreeSet<String>,
+    /// Whether the cluster metadata is unknown, so that a reassignment would look the same.
+    pub(crate) may_have_moved: bool,
+    /// Whether the broker stopped before it renamed a dir to `-delete`. Only an export reads such a dir.
+    pub(crate) has_stray: bool,
+    /// The command that saves or exports them.
+    pub(crate) command: String,
+}
+
+impl DeletedTopics {
+    fn reason(&self) -> String {
+        let names = topic_list(self.names.iter().map(String::as_str));
+        let (noun, verb) = if self.names.len() == 1 {
+            ("Topic", "was")
+        } else {
+            ("Topics", "were")
+        };
+        let doubt = if self.may_have_moved {
+            " or reassigned"
+        } else {
+            ""
+        };
+        format!("{noun} {names} {verb} deleted{doubt}.")
+    }
+
+    fn step(&self) -> String {
+        if self.has_stray {
+            return format!("To keep the records, export them first: {}", self.command);
+        }
+        format!("To export the records, save them now: {}", self.command)
+    }
+
+    pub(crate) fn text(&self) -> String {
+        format!(
+            "{} To export the records, run `{}` before a cleanup destroys them.",
+            self.reason(),
+            self.command
+        )
+    }
+
+    pub(crate) fn diagnosis(&self) -> Diagnosis {
+        let words = if self.has_stray {
+            self.step()
+        } else {
+            format!("Press {SAVE_KEY} to save the records.")
+        };
+        Diagnosis::new("topic_deleted", Harm::Note, self.reason(), self.step())
+            .on_screen(None, words)
+    }
+}
