@@ -224,8 +224,9 @@ fn writes_after_a_save_do_not_forbid_a_stop_if_another_replica_is_in_sync() {
         .unwrap();
     let (_lock, path) = (
         hold_lock(log_dir),
-        log_dir.join("orders-1/00000000000000001991.log"),
+        log_dir.join("orders-1/00000000000000008999.log"),
     );
+    fs::write(&path, plain(8999)).unwrap();
     let mut active = File::options().read(true).append(true).open(&path).unwrap();
     fs::remove_file(path).unwrap();
     assert!(forbids());
