@@ -146,7 +146,8 @@ impl Symptoms {
         self.errors.iter().rfind(|it| it.kind == kind)
     }
 
-    fn now(&self) -> Timestamp {
+    /// Returns the time of the last line, by the log's own clock.
+    pub(crate) fn now(&self) -> Timestamp {
         Timestamp(self.last.unwrap_or(LineTime::UNKNOWN).0)
     }
 

@@ -94,6 +94,10 @@ pub(super) fn in_log(log: &Symptoms) -> Vec<Diagnosis> {
     let fetches = log
         .failed_fetches
         .iter()
+        .filter(|(_, it)| {
+            it.times
+                .is_ongoing(log.now(), FailedFetches::MAX_SILENCE_MS)
+        })
         .map(|(id, it)| replication::cannot_connect(*id, it));
     let exits = log.isr_exits.all().filter_map(|(id, stalls)| {
         if stalls.count() >= MIN_STALLS {

@@ -101,8 +101,12 @@ fn lower(connection: &str, partitions: &[&TopicPartition], min_isr: usize) -> St
 }
 
 pub(super) fn in_log(context: &Context, log: &Symptoms) -> Option<Diagnosis> {
-    let min_isr = log.refused_writes.values().next()?.min_isr;
-    let partitions: Vec<_> = log.refused_writes.keys().collect();
+    let recent = log
+        .refused_writes
+        .iter()
+        .filter(|(_, it)| it.times.is_ongoing(log.now(), MAX_SILENCE_MS));
+    let (partitions, refusals): (Vec<_>, Vec<_>) = recent.unzip();
+    let min_isr = refusals.first()?.min_isr;
     let lower = lower(
         &tool_connection(context, None),
         &partitions,
