@@ -4,7 +4,9 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+
+use crate::format::file_name::LOCK;
 
 /// The magic numbers of XFS, btrfs and bcachefs, which report shared extents.
 const SHARING: [u32; 3] = [0x5846_5342, 0x9123_683E, 0xCA45_1A4E];
@@ -33,7 +35,14 @@ pub(crate) struct HolderSearch {
 
 impl HolderSearch {
     /// Notes the files with a wanted name that other programs have open. Inodes identify them in containers too.
-    pub(crate) fn with_open_files(is_wanted: impl Fn(&str) -> bool) -> Self {
+    ///
+    /// The broker that has locked one of the log dirs `served` does not count: it closes a file before it deletes it.
+    pub(crate) fn with_open_files(served: &[PathBuf], is_wanted: impl Fn(&str) -> bool) -> Self {
+        let identity = |path: PathBuf| std::fs::metadata(path).ok().map(|it| (it.dev(), it.ino()));
+        let locks: Vec<_> = served
+            .iter()
+            .filter_map(|it| identity(it.join(LOCK)))
+            .collect();
         let entries = |dir: &Path| std::fs::read_dir(dir).into_iter().flatten().flatten();
         let program = |process: &Path| std::fs::read_link(process.join("exe")).ok();
         let (own, mut open) = (program(Path::new("/proc/self")), HashMap::new());
@@ -46,17 +55,19 @@ impl HolderSearch {
             let Some(pid) = pid.filter(|_| program(&process.path()) != own) else {
                 continue;
             };
+            let mut files = Vec::new();
             for fd in entries(&process.path().join("fd")) {
-                if let Ok(target) = std::fs::read_link(fd.path())
-                    && target
-                        .file_name()
-                        .and_then(|it| it.to_str())
-                        .is_some_and(&is_wanted)
-                    && let Ok(file) = std::fs::metadata(fd.path())
-                {
-                    open.insert((file.dev(), file.ino()), pid);
+                let target = std::fs::read_link(fd.path()).unwrap_or_default();
+                let name = target.file_name().and_then(|it| it.to_str());
+                if name == Some(LOCK) && identity(fd.path()).is_some_and(|it| locks.contains(&it)) {
+                    files.clear();
+                    break;
+                }
+                if name.is_some_and(&is_wanted) {
+                    files.extend(identity(fd.path()));
                 }
             }
+            open.extend(files.into_iter().map(|it| (it, pid)));
         }
         Self { open }
     }

@@ -134,7 +134,7 @@ fn make_repeatable(state: &mut State, message: &mut Message) -> bool {
             Event::Volumes(_) | Event::VolumeUpdate(_) | Event::Retention(_) => return false,
             _ => {}
         },
-        Message::Event(AppEvent::BackupSpace(_)) => return false,
+        Message::Event(AppEvent::BackupSpace(_) | AppEvent::Pressures(_)) => return false,
         _ => {}
     }
     true

@@ -272,3 +272,72 @@ fn a_red_volume_comes_before_one_that_lasts_half_an_hour() {
         &["a/d is 91% full", "b/d will be full in 30 min"],
     );
 }
+
+#[test]
+fn a_paused_flood_is_limited_and_not_the_small_topic_that_still_grows() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    fs::write(
+        host.path("topics"),
+        "bulk retention.ms=-1\norders retention.ms=-1\n",
+    )
+    .unwrap();
+    host.log("b/d/bulk-0", 95, 4, 120);
+    host.log("b/d/orders-0", 3, 20, 0);
+    fs::write(host.path("a/filler"), vec![1; 17 * MIB]).unwrap();
+    fs::write(
+        host.path("b/d/replication-offset-checkpoint"),
+        "0\n2\nbulk 0 95\norders 0 3\n",
+    )
+    .unwrap();
+    host.assert_prints("status", "retention bulk --set retention.bytes=");
+}
+
+#[test]
+fn an_idle_volume_that_is_almost_full_needs_care() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.locks.clear();
+    for (mib, warns) in [(95, false), (98, true)] {
+        fs::write(host.path("b/filler"), vec![1; mib * MIB]).unwrap();
+        let ran = host.run(&["preflight", "--json"]);
+        let is_warning =
+            |it: &Value| it["code"] == "space_still_missing" && it["severity"] == "warning";
+        assert_eq!(ran.lines().iter().any(is_warning), warns, "{ran:?}");
+    }
+}
+
+#[test]
+fn a_cleanup_and_a_recovery_do_not_lower_the_rate() {
+    if !inside() {
+        return;
+    }
+    let mut host = Host::plain();
+    host.locks.clear();
+    // A cleanup has left two segments, which took 16 s each until the stop an hour ago.
+    host.log("a/d/bulk-0", 2, 16, 3600);
+    let touch = |name: &str, age: u64| {
+        let file = File::options()
+            .create(true)
+            .append(true)
+            .open(host.path(name))
+            .unwrap();
+        file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(NOW - age))
+            .unwrap();
+    };
+    let entries =
+        [3632, 3616].map(|age| [&((NOW - age) * 1000).to_be_bytes()[..], &[0; 4]].concat());
+    fs::write(
+        host.path("a/d/bulk-0/00000000000000000001.timeindex"),
+        entries.concat(),
+    )
+    .unwrap();
+    touch("a/d/bulk-0/partition.metadata", 90_000);
+    touch("a/d/replication-offset-checkpoint", 3605);
+    touch("a/d/bulk-0/00000000000000000002.log", 0);
+    host.assert_prints("preflight", "Producers last wrote 64.0 KiB/s");
+}

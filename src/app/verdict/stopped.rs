@@ -10,7 +10,7 @@ use crate::plan::loss::{LossAccount, LossEntry};
 use crate::plan::preflight::StartupEffect;
 use crate::present::host_report::{Stage, StartRisk};
 use crate::present::pressure::{cause_text, filled_text};
-use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, StartVerdict};
+use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, REFILLS, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
 use crate::present::text::{bytes, finding_sentence, plural};
 
@@ -96,11 +96,16 @@ fn of_disk(state: &State) -> HostVerdict {
     }
 }
 
-/// Says what has filled a volume. If it is too full for a start, the verdict has named it already.
+/// Says what has filled a volume. It leaves out what the verdict says already.
 fn filled_volume(logs: &Logs) -> Option<String> {
     let report = logs.report()?;
     let volume = report.filled_volume()?;
-    let is_named = report.full_dir().is_some_and(|dir| volume.holds(dir));
+    let mut cause = logs.assessment().cause.iter();
+    let refills = cause.any(|it| it.rule == REFILLS && it.dir.iter().any(|dir| volume.holds(dir)));
+    if refills && volume.fastest().is_some() {
+        return None;
+    }
+    let is_named = refills || report.full_dir().is_some_and(|dir| volume.holds(dir));
     let text = if is_named {
         cause_text(volume)
     } else {
@@ -209,6 +214,7 @@ pub(crate) fn start_reason(logs: &Logs, assessment: &Assessment) -> String {
         (Impact::DataLoss | Impact::Damage, _) if cause.rule == LOG_RULE => reason,
         (Impact::DataLoss, _) if is_in_account => reason,
         _ if cause.rule == LAST_STOP || cause.rule == LOG_RULE && is_refetched => reason,
+        _ if cause.rule == REFILLS => format!("{main} {}{rest}", cause.finding.text),
         (Impact::Warning, Some(place)) => format!("{main} {place}: {detail}{rest}"),
         _ => format!("{main} {detail}{rest}"),
     }

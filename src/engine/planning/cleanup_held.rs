@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 
-use super::cleanup_job::CleanupSpec;
 use super::cleanup_log::CleanupLog;
-use crate::disk::{HolderSearch, Listed, LockState, SpaceHolder, Storage, lock_state};
+use crate::disk::{HolderSearch, Listed, SpaceHolder, Storage};
 use crate::format::file_name::{DirName, PartitionFile, leading_offset};
 use crate::format::quantity::size_text;
 use crate::plan::cleanup::{CleanupGoal, FreeableLog, FreeableSegment};
@@ -40,14 +39,43 @@ impl HeldInDir {
 }
 
 impl HeldSpace {
-    pub(super) fn new(spec: &CleanupSpec) -> Self {
-        // A running broker has every segment open, but closes it before the deletion.
-        let is_locked = |dir: &PathBuf| matches!(lock_state(dir), Ok(LockState::Held { .. }));
-        let mut held = Self::default();
-        if !spec.beside_broker && !spec.log_dirs.iter().any(is_locked) {
-            held.search = HolderSearch::with_open_files(|name| leading_offset(name).is_some());
+    pub(super) fn new(log_dirs: &[PathBuf]) -> Self {
+        Self {
+            search: HolderSearch::with_open_files(log_dirs, |name| leading_offset(name).is_some()),
+            ..Self::default()
+        }
+    }
+
+    /// Checks the partitions that a plan moves.
+    pub(crate) fn of_moves(storage: &dyn Storage, plan: &RecoveryPlan) -> Self {
+        let mut held = Self::new(&[]);
+        for dir in &plan.log_dirs {
+            let moved = dir
+                .partitions
+                .iter()
+                .filter(|it| matches!(it.verdict, Verdict::Move(_)));
+            held.check(storage, &dir.path, moved.map(|it| &it.dir_name));
         }
         held
+    }
+
+    fn check<'a>(
+        &mut self,
+        storage: &dyn Storage,
+        dir: &Path,
+        names: impl Iterator<Item = &'a String>,
+    ) {
+        let listed = names.map(|name| CleanupLog {
+            name: name.clone(),
+            parsed: DirName::parse(name),
+            files: storage.list(&dir.join(name)).unwrap_or_default(),
+            error: None,
+        });
+        self.discount_files(
+            CleanupGoal::PastRetention,
+            dir,
+            &mut listed.collect::<Vec<_>>(),
+        );
     }
 
     /// Checks the partitions that a running broker serves from the log dirs `on`, and lowers what their segments free.
@@ -56,21 +84,10 @@ impl HeldSpace {
         on: &[PathBuf],
         logs: &mut [RetainedLog],
     ) -> Self {
-        let mut held = Self::default();
+        let mut held = Self::new(on);
         for dir in on {
-            let here = logs
-                .iter()
-                .map(|it| &it.facts)
-                .filter(|it| it.log_dir == *dir);
-            let mut listed: Vec<_> = here
-                .map(|it| CleanupLog {
-                    name: it.dir_name.clone(),
-                    parsed: DirName::parse(&it.dir_name),
-                    files: storage.list(&dir.join(&it.dir_name)).unwrap_or_default(),
-                    error: None,
-                })
-                .collect();
-            held.discount_files(CleanupGoal::PastRetention, dir, &mut listed);
+            let here = logs.iter().filter(|it| it.facts.log_dir == *dir);
+            held.check(storage, dir, here.map(|it| &it.facts.dir_name));
         }
         held.discount_facts(logs);
         held

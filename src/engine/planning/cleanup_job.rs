@@ -152,7 +152,12 @@ impl CleanupFiles {
         for path in &spec.log_dirs {
             dirs.push(CleanupDir::read(storage, path)?);
         }
-        let mut held = HeldSpace::new(spec);
+        // The gate refuses an offline log dir in which any file is open.
+        let mut held = if spec.beside_broker {
+            HeldSpace::default()
+        } else {
+            HeldSpace::new(&spec.log_dirs)
+        };
         for dir in dirs
             .iter_mut()
             .filter(|dir| spec.on.contains(&dir.facts.path))

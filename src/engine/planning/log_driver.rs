@@ -155,10 +155,53 @@ impl LogDriver<'_> {
         if let Some(known) = replays.get(start, request) {
             return Ok(known);
         }
-        let replayed = self.reader.replay(source, request, buffer)?;
+        let replayed = match self.replay_by_scan(source, request, buffer)? {
+            Some(replayed) => replayed,
+            None => self.reader.replay(source, request, buffer)?,
+        };
         let bytes = size_of_val(replayed.events.as_slice());
         replays.insert(start, request.clone(), &replayed, bytes);
         Ok(replayed)
+    }
+
+    /// Answers the replay of a whole, intact segment with its scan, which is stored for the recovery and for later runs.
+    fn replay_by_scan(
+        &self,
+        source: Source<'_>,
+        request: &ReplayRequest,
+        buffer: &mut WindowBuffer,
+    ) -> Result<Option<Replayed>, ReadFailure> {
+        let whole = self.target.scan_of(request.from.offset, request.log.len);
+        let is_whole = whole.log == request.log
+            && request.from.position.0 == 0
+            && self.target.inputs.truncation.is_none();
+        if !is_whole || self.reading != Reading::AsBoot {
+            return Ok(None);
+        }
+        let is_intact = |it: &SegmentScan| {
+            it.stop == ScanStop::EndOfFile
+                && it.wrappers == 0
+                && !it.goes_back
+                && !it.signs.has_odd_header
+                && request.to.is_none_or(|to| to.offset >= it.next_offset)
+        };
+        let scan = self.reader.scan_if_storable(source, &whole, buffer)?;
+        let Some(events) = scan.filter(is_intact).and_then(|it| it.producers) else {
+            return Ok(None);
+        };
+        // Kafka looks for the end through the index, and fails if that is wrong.
+        let search = |from| {
+            self.reader.replay(
+                source,
+                &ReplayRequest {
+                    from,
+                    ..request.clone()
+                },
+                buffer,
+            )
+        };
+        let fatal = request.to.map(search).transpose()?.and_then(|it| it.fatal);
+        Ok(Some(Replayed { events, fatal }))
     }
 
     /// Scans a segment that `reader` shows as `parts`, unless that was done before. Its indexes are not compared.

@@ -90,6 +90,22 @@ impl LogReader<'_> {
         Ok(self.with_compared_indexes(source, request, scan))
     }
 
+    /// Completes the stored scan of a segment. Reads nothing and returns `None` if no scan of it can be stored.
+    pub(in crate::engine) fn scan_if_storable(
+        &self,
+        source: Source<'_>,
+        request: &ScanRequest,
+        buffer: &mut WindowBuffer,
+    ) -> Result<Option<SegmentScan>, ReadFailure> {
+        let mut scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits);
+        let writer = self
+            .scans
+            .and_then(|it| it.resume(source.dir, request, &mut scanner));
+        writer
+            .map(|it| self.run_scanner(source, &request.log, scanner, Some(it), buffer))
+            .transpose()
+    }
+
     /// Replaces the rebuilt indexes of a scan that equal those on disk, and stores the others.
     pub(in crate::engine) fn with_compared_indexes(
         &self,

@@ -42,7 +42,8 @@ pub(crate) fn spares_broker(
 ) -> bool {
     let is_outside =
         |it: &RowName| matches!(it, RowName::File(_) | RowName::Logs(_) | RowName::Backup(_));
-    matches!(&request.ask, CleanupAsk::Marked(marked) if marked.is_empty())
+    let marks_nothing = matches!(&request.ask, CleanupAsk::Marked(marked) if marked.is_empty());
+    (marks_nothing || matches!(request.ask, CleanupAsk::Free(_)))
         && !rows.is_empty()
         && rows.iter().all(is_outside)
         && request
@@ -85,17 +86,20 @@ pub(crate) fn ways_for(
 ) -> Option<LiveWays> {
     let Request::Cleanup {
         request:
-            CleanupRequest {
+            asked @ CleanupRequest {
                 ask: CleanupAsk::Free(target @ 1..),
                 on,
                 ..
             },
         choices,
-        ..
+        beside_broker,
     } = request
     else {
         return None;
     };
+    if *beside_broker && spares_broker(inspection, asked, &choices.rows) {
+        return None;
+    }
     let dir = on.as_ref().filter(|dir| is_served(inspection, dir))?;
     let mut ways = read_ways(context, inspection, dir, Some(*target), choices).ok()?;
     let by_hand = super::alternatives::without_data_loss(context, inspection, dir);

@@ -111,7 +111,7 @@ fn discount_held(mount: &Path, files: &mut Vec<OtherFile>) -> Vec<String> {
         return warnings;
     }
     let names: HashSet<&str> = files.iter().map(|it| it.name.as_str()).collect();
-    let search = HolderSearch::with_open_files(|name| names.contains(name));
+    let search = HolderSearch::with_open_files(&[], |name| names.contains(name));
     let has_extents = HolderSearch::reports_extents(mount);
     files.retain_mut(|it| {
         let held = search.find(&it.dir.join(&it.name), it.allocated, has_extents);

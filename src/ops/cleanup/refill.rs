@@ -12,6 +12,10 @@ use crate::plan::preflight::{Problem, SpaceNeed, StartupEffect, StartupFacts};
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::lasting::{lasts_sentence, producers};
 use crate::present::start_verdict::REFILLS;
+use crate::present::text::bytes;
+
+/// From this usage on, in percent, a start needs care even if nothing grew before the stop.
+const ALMOST_FULL: u64 = 99;
 
 /// Returns what will be written to the volume of `dir` after a start.
 pub(crate) fn inflow_on(
@@ -42,10 +46,11 @@ pub(crate) fn refill_problems(
     facts: &StartupFacts,
     volumes: &[Pressure],
 ) -> Vec<Problem> {
+    let is_almost_full = |it: &Pressure| it.space.used_percent() >= ALMOST_FULL;
     // Retention keeps up with the writes to the other volumes.
-    let filling = volumes
-        .iter()
-        .filter(|it| inspection.presence.is_down() && it.fastest().is_some());
+    let filling = volumes.iter().filter(|it| {
+        inspection.presence.is_down() && (it.fastest().is_some() || is_almost_full(it))
+    });
     let problem = |pressure: &Pressure| {
         let needs = space_needs(inspection, facts);
         // A volume that is too full for the start has a problem of its own.
@@ -56,16 +61,19 @@ pub(crate) fn refill_problems(
         let inflow = after_start(pressure, &needs);
         let limit =
             "Once the broker runs and they write again, krescue status proposes a lasting fix.";
-        let next = if inflow.is_short(0) {
-            format!("Slow or stop {}. {limit}", producers(&inflow))
-        } else {
-            inflow.growing_topic()?;
-            format!(
-                "Nothing keeps {} from filling it. {limit}",
-                producers(&inflow)
-            )
+        let (who, lasts) = (producers(&inflow), lasts_sentence(&inflow, 0));
+        let (text, next) = match lasts {
+            Some(text) if inflow.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
+            Some(text) if inflow.growing_topic().is_some() => (
+                text,
+                format!("Nothing keeps {who} from filling it. {limit}"),
+            ),
+            _ if is_almost_full(pressure) => (
+                format!("Only {} is free.", bytes(pressure.space.free)),
+                "Enlarge the volume, or free space with krescue cleanup.".to_owned(),
+            ),
+            _ => return None,
         };
-        let text = lasts_sentence(&inflow, 0)?;
         let problem = Problem::new(FindingCode::SpaceStillMissing, StartupEffect::Nothing, text)
             .dir(pressure.dirs.first()?)
             .severity(Severity::Warning)

@@ -143,10 +143,17 @@ impl Advisor<'_> {
     /// Returns the step that takes the best row, or that waits for Kafka.
     fn for_ways(&mut self, ways: &LiveWays) -> Option<Proposal> {
         let Some(way) = ways.best_way() else {
-            let (pending, options) = (live::pending_text(ways), repeated_options(&self.context));
+            let pending = if ways.pending > 0 {
+                live::pending_text(ways)
+            } else {
+                let (topic, list) = (ways.rolling.as_ref()?, self.list_command(ways));
+                format!(
+                    "Kafka rolls the active segments of {topic} when records arrive. If none do, `{list}` lists other ways."
+                )
+            };
+            let options = repeated_options(&self.context);
             let text = format!("Wait. {pending} Then check again: krescue{options} status");
-            return (ways.pending > 0)
-                .then(|| NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
+            return Some(NextStep::outside(Some(NextStep::FREEING_SPACE), text).into());
         };
         let filling = pressure_on(&self.context, self.inspection, &ways.dir)
             .filter(|it| it.fastest().is_some());

@@ -172,7 +172,7 @@ impl Advisor<'_> {
         let mut why = topic.as_ref().map_or_else(|| "there is nothing to delete.".to_owned(), |topic| {
             let any = self.cleanup_request(dir, CleanupAsk::Free(target), Choices::default());
             format!(
-                "topic {topic} fills it, and has no segment left to delete. To give up records of other topics: krescue {}",
+                "topic {topic} fills it, and too few of its segments can be deleted. To give up records of other topics: krescue {}",
                 shell::join(any.arguments(&self.context))
             )
         });
@@ -201,6 +201,7 @@ impl Advisor<'_> {
                     let (error, hints) = (with_period(&error.to_string()), error.hints.join(" "));
                     why = format!("{error} {hints}{}", purge.unwrap_or_default());
                 }
+                Err(_) if topic.is_some() && selection.plan.missing > 0 => {}
                 Err(Refusal { error, .. }) => why = with_period(&error.to_string()),
             }
         }

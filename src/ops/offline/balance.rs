@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use super::relocation::relocation_spec;
+use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocations};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
@@ -53,13 +54,14 @@ pub(crate) fn plan_balance(
         let Some((first, others)) = specs.split_first() else {
             break (balance, None);
         };
-        let made = make_relocations(inspection.disk(), first, others)?;
+        let mut made = make_relocations(inspection.disk(), first, others)?;
         let known = refused.len();
         refused.extend(made.plan.partitions().filter_map(|log| match &log.verdict {
             Verdict::Refused { cause } => Some((log.dir_name.clone(), cause.clone())),
             _ => None,
         }));
         if refused.len() == known {
+            HeldSpace::of_moves(inspection.disk(), &made.plan).discount_moves(&mut made.plan);
             break (balance, Some(made));
         }
         for load in &mut loads {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::spec::check_not_refused;
+use crate::engine::HeldSpace;
 use crate::engine::{DraftPlan, RelocationSpec, make_relocation};
 use crate::format::file_name::DirName;
 use crate::ops::broker::Inspection;
@@ -53,8 +54,9 @@ pub(crate) fn plan_move(
             .any(|dir| dir.join(&name).is_dir())
     })?;
     let spec = relocation_spec(context, inspection, partition, to);
-    let made = make_relocation(inspection.disk(), &spec)?;
+    let mut made = make_relocation(inspection.disk(), &spec)?;
     check_not_refused(&made.plan, "move", partition)?;
+    HeldSpace::of_moves(inspection.disk(), &made.plan).discount_moves(&mut made.plan);
     Ok(made)
 }
 

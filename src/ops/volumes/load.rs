@@ -7,7 +7,8 @@ use std::time::{Duration, Instant};
 use crate::disk::{
     DiskError, EntryKind, FileStat, Listed, RealStorage, Storage, Volume, VolumeSpace, pool_of,
 };
-use crate::format::file_name::{DirName, FileKind, PartitionFile};
+use crate::format::file_name::{DirName, FileKind, HIGH_WATERMARK_CHECKPOINT, PartitionFile};
+use crate::format::time_index;
 use crate::log::UsageKind;
 use crate::ops::broker::Inspection;
 use crate::ops::clock;
@@ -26,6 +27,10 @@ const THROTTLED_IDLE_MS: u64 = 300_000;
 const BURST_PERIOD_S: u64 = 60;
 /// Any other replica was growing if it was written this many ms before the last write to its volume.
 const STOPPED_IDLE_MS: u64 = 600_000;
+/// A segment that was written this many ms after its newest record is a copy of old records.
+const CATCH_UP_LAG_MS: i64 = 600_000;
+/// Kafka writes its high watermarks this often by default, in ms.
+const CHECKPOINT_MS: i64 = 5_000;
 /// Slower growth outside the segments is noise from indexes, checkpoints and the metadata log, in bytes per second.
 const MIN_OTHER_RATE: u64 = 16 << 10;
 
@@ -62,7 +67,7 @@ pub(crate) fn space_of(dir: &Path) -> Option<SpaceFacts> {
 }
 
 impl VolumeLoad {
-    /// Lists the log dirs, and estimates the rates from the times of the segments. No file is opened.
+    /// Lists the log dirs, and estimates the rates from the times of the segments.
     pub(super) fn list(inspection: &Inspection, now: Timestamp, quota: Option<u64>) -> Vec<Self> {
         let mut by_volume: BTreeMap<String, Vec<PathBuf>> = BTreeMap::new();
         for dir in &inspection.log_dirs {
@@ -104,7 +109,12 @@ impl VolumeLoad {
             it.stat.kind == EntryKind::Dir
                 && (it.stat.device == device || pool_of(&dir.join(&it.name)) == pool_of(dir))
         };
-        for entry in disk.list(dir)?.into_iter().filter(is_here) {
+        let entries = disk.list(dir)?;
+        let checkpoint = entries
+            .iter()
+            .find(|it| !self.is_served && it.name == HIGH_WATERMARK_CHECKPOINT);
+        let stop = checkpoint.map(|it| Timestamp(modified(it).0.saturating_add(CHECKPOINT_MS)));
+        for entry in entries.into_iter().filter(is_here) {
             let (name, path) = (DirName::parse(&entry.name), dir.join(&entry.name));
             let kind = UsageKind::of_dir(&name);
             let (cause, partition) = match name {
@@ -120,12 +130,16 @@ impl VolumeLoad {
             let partition = partition.filter(|_| kind != UsageKind::Metadata);
             let mut replica = replica_of(cause, kind, &files);
             replica.segments.retain(|_| partition.is_some());
-            self.replicas.push(replica);
-            self.places.push(ReplicaDir {
+            let place = ReplicaDir {
                 path,
                 mtime_ns: entry.stat.mtime_ns,
                 partition,
-            });
+            };
+            if let Some(stop) = stop {
+                place.date_before_repairs(disk, &mut replica, stop);
+            }
+            self.replicas.push(replica);
+            self.places.push(place);
         }
         Ok(())
     }
@@ -143,6 +157,39 @@ impl VolumeLoad {
         for replica in &mut self.replicas {
             replica.until = until.max(replica.written_at().unwrap_or(until));
             replica.bytes_per_s = replica.recent_rate(idle_ms).unwrap_or(0);
+        }
+    }
+
+    /// Dates what replicas fetched in their last catch-up by its records, so that only the producers' writes are growth.
+    pub(super) fn date_catch_ups(
+        &mut self,
+        disk: &dyn Storage,
+        is_behind: impl Fn(&TopicPartition) -> bool,
+    ) {
+        let all = self.places.iter().zip(&mut self.replicas);
+        for (place, replica) in all.filter(|it| it.0.partition.as_ref().is_some_and(&is_behind)) {
+            let mut copies = 0;
+            // The time index of the active segment is preallocated, so its end says nothing.
+            for segment in replica.segments.iter_mut().rev().skip(1) {
+                let limit = segment.written_at.0.saturating_sub(CATCH_UP_LAG_MS);
+                let Some(at) = place
+                    .record_times(disk, segment.base_offset)
+                    .map(|it| it.1)
+                    .filter(|it| (1..limit).contains(&it.0))
+                else {
+                    break;
+                };
+                segment.written_at = at;
+                copies += 1;
+            }
+            if copies > 0 {
+                replica.segments.pop();
+                replica.begun = None;
+                replica.bytes_per_s = replica
+                    .recent_rate(u64::MAX)
+                    .unwrap_or(0)
+                    .min(replica.bytes_per_s);
+            }
         }
     }
 
@@ -229,6 +276,47 @@ impl ReplicaDir {
             .filter_map(segment_of)
             .filter(|it| it.base_offset >= base_offset);
         Some(later.map(|it| it.bytes).sum())
+    }
+
+    /// Restores the times that a cleanup or a recovery has changed since the broker's `stop`.
+    fn date_before_repairs(&self, disk: &dyn Storage, replica: &mut ReplicaLoad, stop: Timestamp) {
+        // Trimming a torn tail is no write of a producer.
+        let mut newest = replica.segments.iter_mut().rev().filter(|it| it.bytes > 0);
+        if let Some(last) = newest.next()
+            && newest.next().is_none_or(|it| it.written_at <= stop)
+        {
+            last.written_at = last.written_at.min(stop);
+        }
+        // A recovery deletes the snapshot that showed when the oldest remaining segment began.
+        if let [first, _, ..] = *replica.segments.as_slice()
+            && first.base_offset > 0
+            && stop.0.abs_diff(first.written_at.0) <= STOPPED_IDLE_MS
+            && let Some((oldest, newest)) = self.record_times(disk, first.base_offset)
+            && oldest < newest
+        {
+            let begun = first
+                .written_at
+                .0
+                .saturating_sub_unsigned(newest.0.abs_diff(oldest.0));
+            replica.begun = replica.begun.max(Some(Timestamp(begun)));
+        }
+    }
+
+    /// Reads the first and the last entry of a closed segment's time index.
+    fn record_times(&self, disk: &dyn Storage, base_offset: i64) -> Option<(Timestamp, Timestamp)> {
+        let path = self.path.join(format!("{base_offset:020}.timeindex"));
+        let last = disk
+            .stat(&path)
+            .ok()?
+            .len
+            .checked_sub(time_index::ENTRY_LEN as u64)?;
+        let file = disk.open(&path).ok()?;
+        let read = |position| {
+            let mut entry = [0; time_index::ENTRY_LEN];
+            file.fill(&mut entry, position).ok()?;
+            time_index::decode(&entry).next().map(|it| it.timestamp)
+        };
+        read(0).zip(read(last))
     }
 
     fn is_being_cleaned(&self) -> bool {

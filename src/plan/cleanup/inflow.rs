@@ -23,8 +23,8 @@ pub(crate) struct Inflow {
     pub(crate) flood: Option<Flood>,
     /// The size that a partition of the flooding topic can have on the tightest volume of the broker.
     pub(crate) least_share: Option<u64>,
-    /// The topics that fill the volume together, internal ones too, with their sizes.
-    pub(crate) growers: Vec<(String, u64)>,
+    /// The topics that fill the volume together, internal ones too.
+    pub(crate) growers: Vec<String>,
 }
 
 /// The topic that fills a volume.

@@ -648,8 +648,8 @@ mod tests {
             assert_eq!(volume.select(it.target, &it.choices), rows);
         }
         volume.others.inflow.flood = None;
-        for (topic, bytes, rows) in [("bulk", 30, "bulk-0:2"), ("__consumer_offsets", 60, "")] {
-            volume.others.inflow.growers = vec![(topic.to_owned(), bytes)];
+        for (topic, rows) in [("bulk", "bulk-0:2"), ("__consumer_offsets", "")] {
+            volume.others.inflow.growers = vec![topic.to_owned()];
             let it = volume.candidates().propose(5, 5, &Choices::all(true));
             assert_eq!(volume.select(it.target, &it.choices), rows);
         }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use super::{Way, WayAction};
 use crate::format::other_file::OtherFileKind;
 use crate::plan::balance::DEFAULT_TOLERANCE;
-use crate::plan::retention::is_internal;
+use crate::plan::retention::{RetainedLog, is_internal};
 use crate::plan::{AdminRequest, RecordsTo};
 use crate::terms::{Offset, TopicPartition};
 
@@ -62,6 +62,8 @@ pub(crate) struct LiveWays {
     pub(crate) pending: u64,
     /// The longest delay of those bytes by Kafka's timers.
     pub(crate) pending_ms: u64,
+    /// A topic whose large active segments are set to roll with their next records.
+    pub(crate) rolling: Option<String>,
     /// Sentences about space that the rows leave out, because a link or a snapshot keeps it in use.
     pub(crate) warnings: Vec<String>,
 }
@@ -141,4 +143,17 @@ impl LiveWay {
             _ => !self.loses_records() && !self.may_be_needed(),
         }
     }
+}
+
+/// Returns the size of an active segment that holds most of its log, if Kafka can shrink it once it is closed.
+pub(super) fn freed_by_roll(log: &RetainedLog, floods: bool) -> Option<u64> {
+    let (active, limits) = (log.facts.segments.last()?, &log.limits);
+    let shrinks = if limits.policy.compacts() {
+        limits.cleaner_enabled && !limits.cleaner_gave_up
+    } else {
+        let is_over_size = u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
+        limits.deletes()
+            && (floods || is_over_size || (0..limits.segment_ms).contains(&limits.retention_ms))
+    };
+    (shrinks && active.bytes > log.facts.bytes() / 2).then_some(active.allocated.min(active.freed))
 }

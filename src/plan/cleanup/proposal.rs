@@ -84,14 +84,12 @@ impl Candidates<'_> {
         }
     }
 
-    /// Returns the topic to take from if no single user topic floods the volume. One that holds half of the volume is
-    /// the cause even if none of its segments can be deleted.
+    /// Returns the topic to take from if no single user topic floods the volume. One without a deletable segment is still
+    /// the cause, so that no bystander pays for it.
     fn grower(&self) -> Option<&str> {
-        let inflow = &self.others.inflow;
-        let mut growers = inflow.growers.iter();
-        let deletable = growers.clone().find(|it| self.newest_bytes(&it.0) > 0);
-        let found = deletable.or_else(|| growers.find(|it| it.1 > inflow.total / 2));
-        found.map(|it| it.0.as_str())
+        let growers = &self.others.inflow.growers;
+        let deletable = growers.iter().find(|it| self.newest_bytes(it) > 0);
+        deletable.or(growers.first()).map(String::as_str)
     }
 
     /// Returns the size of the newest deletable segments of a topic. They stay, as their times show its rate.

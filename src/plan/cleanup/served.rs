@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::live::{LiveStep, LiveWay, LiveWays, ROLL_MS};
+use super::live::{LiveStep, LiveWay, LiveWays, ROLL_MS, freed_by_roll};
 use super::{Choices, Inflow, Way, can_shorten, freeable};
 use crate::plan::balance::{Balance, DEFAULT_TOLERANCE, DirLoad};
 use crate::plan::retention::{
@@ -125,7 +125,12 @@ impl ServedVolume<'_> {
         };
         let best = find(&|it| it.is_harmless() && it.freed >= worth && (may_move || !is_move(it)))
             .or_else(|| costly().filter(|_| !waits));
+        let rolling = topics.iter().find(|of| {
+            let logs = of.logs.iter().filter(|it| it.limits.segment_ms == ROLL_MS);
+            logs.filter_map(|it| freed_by_roll(it, true)).sum::<u64>() >= worth.max(MIB)
+        });
         LiveWays {
+            rolling: rolling.map(|it| it.name.to_owned()),
             warnings: Vec::new(),
             dir: dir.to_owned(),
             target,
@@ -173,6 +178,10 @@ impl ServedVolume<'_> {
             0
         };
         (renamed + moved + expired, delay.saturating_add(check))
+    }
+
+    fn unheld(&self, it: &RetainedLog) -> u64 {
+        it.facts.bytes().saturating_sub((self.held)(it, usize::MAX))
     }
 
     fn check_interval(&self) -> u64 {
@@ -298,27 +307,10 @@ impl ServedVolume<'_> {
 
     /// Returns the roll of the active segments that hold most of their log, if Kafka can shrink them once closed.
     fn roll(&self, of: &TopicLogs<'_>, amount: u64, floods: bool) -> Option<LiveWay> {
-        let held = of.logs.iter().filter_map(|log| {
-            let (active, limits) = (log.facts.segments.last()?, &log.limits);
-            let shrinks = if limits.policy.compacts() {
-                limits.cleaner_enabled && !limits.cleaner_gave_up
-            } else {
-                let is_over_size =
-                    u64::try_from(limits.retention_bytes).is_ok_and(|it| it < active.bytes);
-                limits.deletes()
-                    && (floods
-                        || is_over_size
-                        || (0..limits.segment_ms).contains(&limits.retention_ms))
-            };
-            (shrinks && limits.segment_ms > ROLL_MS && active.bytes > log.facts.bytes() / 2)
-                .then_some(active.allocated)
-        });
-        let freed: u64 = held.sum();
-        (freed
-            >= (self.pressure.space.total / STEP_DIVISOR)
-                .min(amount)
-                .max(MIB))
-        .then(|| LiveWay {
+        let logs = of.logs.iter().filter(|it| it.limits.segment_ms > ROLL_MS);
+        let freed: u64 = logs.filter_map(|it| freed_by_roll(it, floods)).sum();
+        let least = (self.pressure.space.total / STEP_DIVISOR).min(amount);
+        (freed >= least.max(MIB)).then(|| LiveWay {
             action: LiveStep::Roll {
                 topic: of.name.to_owned(),
             },
@@ -389,13 +381,9 @@ impl ServedVolume<'_> {
         let need = |of: &TopicPartition, bytes: u64| {
             bytes.saturating_add(growth.get(of.topic.as_str()).copied().unwrap_or(0))
         };
-        let logs = topics.iter().flat_map(|it| &it.logs).map(|it| {
-            (
-                it.facts.bytes().saturating_sub((self.held)(it, usize::MAX)),
-                *it,
-            )
-        });
+        let logs = topics.iter().flat_map(|it| &it.logs);
         let mut logs: Vec<_> = logs
+            .map(|it| (self.unheld(it), *it))
             .filter(|(bytes, it)| {
                 *bytes > 0 && need(&it.facts.topic_partition, it.facts.bytes()) <= room
             })
@@ -469,7 +457,10 @@ impl ServedVolume<'_> {
         let leaving = moves
             .iter()
             .filter(|it| self.pressure.holds(&it.from) && !self.pressure.holds(&it.to));
-        fits.then(|| (moves.len() as u64, leaving.map(|it| it.bytes).sum()))
+        let leaving: BTreeSet<_> = leaving.map(|it| &it.partition).collect();
+        let logs = self.logs(LogRole::Current);
+        let logs = logs.filter(|it| leaving.contains(&it.facts.topic_partition));
+        fits.then(|| (moves.len() as u64, logs.map(|it| self.unheld(it)).sum()))
     }
 }
 

@@ -201,19 +201,25 @@ impl Pressure {
         )
     }
 
-    /// Returns the topics that have grown much and hold a quarter of the used space, fastest first, with their sizes.
-    pub(crate) fn growers(&self) -> Vec<(String, u64)> {
-        let is_large = |it: &&Share| {
-            it.surplus > self.space.total / MIN_FLOOD_DIVISOR && it.bytes > self.space.used() / 4
-        };
-        let named = |it: &Share| match &it.cause {
-            Cause::Topic(name) | Cause::DeadCleaner(name) => Some((name.clone(), it.bytes)),
+    /// Returns the topics that have filled the volume, fastest first. Each has grown much, and they hold a quarter of the
+    /// used space each, or half of it together.
+    pub(crate) fn growers(&self) -> Vec<String> {
+        let used = self.space.used();
+        let large = self
+            .shares
+            .iter()
+            .filter(|it| it.bytes > used / MIN_FLOOD_DIVISOR);
+        let most = large.clone().map(|it| it.surplus).max().unwrap_or(0);
+        let least = (self.space.total / MIN_FLOOD_DIVISOR).max(most / MIN_FLOOD_DIVISOR);
+        let grown = large.filter(|it| it.surplus > least);
+        let is_joint = grown.clone().map(|it| it.bytes).sum::<u64>() > used / 2;
+        let name = |it: &Share| match &it.cause {
+            Cause::Topic(name) | Cause::DeadCleaner(name) => Some(name.clone()),
             _ => None,
         };
-        self.shares
-            .iter()
-            .filter(is_large)
-            .filter_map(named)
+        grown
+            .filter(|it| is_joint || it.bytes > used / 4)
+            .filter_map(name)
             .collect()
     }
 
@@ -227,7 +233,16 @@ impl Pressure {
             .map(|it| it.surplus)
             .fold(0, u64::saturating_add);
         let least = (all / 2).max(self.space.total / MIN_FLOOD_DIVISOR);
-        let share = self.shares.iter().find(|it| it.surplus > least)?;
+        let ahead = self.shares.iter().find(|it| it.surplus > least);
+        // While the flood pauses, the next hour belongs to small topics, which have not filled the volume.
+        let used = self.space.used();
+        let is_paused =
+            self.is_nearly_full() && ahead.is_none_or(|it| it.bytes < used / MIN_FLOOD_DIVISOR);
+        let filler = self
+            .shares
+            .iter()
+            .find(|it| is_paused && it.surplus.min(it.bytes) > used / 2);
+        let share = filler.or(ahead)?;
         match &share.cause {
             Cause::Topic(name) if !name.starts_with("__") => Some((name.as_str(), share)),
             _ => None,

@@ -129,6 +129,13 @@ pub(crate) fn notes(plan: &LivePlan) -> Vec<String> {
                  file.delete.delay.ms=0.",
             )
         }
+        LiveAction::ProducerQuota {
+            client_id: None,
+            bytes_per_s: Some(_),
+            ..
+        } => Some(
+            "It slows the producers of every topic, on each broker separately. --client-id limits one client only.",
+        ),
         LiveAction::ProducerQuota { .. } => Some(
             "The quota applies to each broker separately. The Kafka protocol does not report how much each client writes.",
         ),

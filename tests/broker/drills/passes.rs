@@ -136,12 +136,7 @@ fn is_whole(dir: &Path) -> bool {
             })
         })
     });
-    // A volume that fills during a roll tears the new snapshot instead of a batch.
-    let is_torn = |file: &PathBuf| {
-        file.extension().is_some_and(|it| it == "snapshot")
-            && file.metadata().is_ok_and(|it| it.len() == 0)
-    };
-    are_whole && !entries(dir).iter().any(is_torn) && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)
+    are_whole && checkpoint(dir, HIGH_WATERMARKS) <= Some(end)
 }
 
 /// Returns the compiled `read_logger.rs`, which is cached by content.

@@ -291,3 +291,30 @@ fn a_linked_file_that_is_not_kafkas_is_named_but_not_offered() {
         assert!(!text.contains("file:"), "{text}");
     }
 }
+
+#[test]
+fn a_move_does_not_promise_the_space_of_a_linked_segment() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    enlarge(&broker);
+    let mut words = Broker::options();
+    words.extend(
+        [
+            "move",
+            "plain-0",
+            "--to",
+            broker.path("data2").to_str().unwrap(),
+        ]
+        .map(str::to_owned),
+    );
+    let freed = || {
+        broker.run_exactly(&words, "--json").summary()["freed_bytes"]
+            .as_u64()
+            .unwrap()
+    };
+    let whole = freed();
+    fs::hard_link(&oldest(&broker)[0], broker.path("data1/link")).unwrap();
+    assert_eq!(whole - freed(), 2 << 20);
+}

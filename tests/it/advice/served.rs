@@ -3,6 +3,7 @@
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::Value;
@@ -138,6 +139,10 @@ fn no_file_of_kafka_goes_with_a_heap_dump() {
             .exits(4);
         assert!(broker.path(DUMP).exists());
     }
+    broker
+        .run_exactly(&command, &format!("--free 5MiB {APPLY}"))
+        .exits(0);
+    assert!(!broker.path(DUMP).exists());
 }
 
 #[test]
@@ -227,6 +232,36 @@ fn a_large_active_segment_of_the_offsets_topic_is_rolled() {
         [&way["what"], &way["topic"]],
         ["roll", "__consumer_offsets"]
     );
+    let config = broker.read("server.properties") + "\nlog.roll.ms=300000\n";
+    broker.write("server.properties", config);
+    assert_eq!(best(&broker, "--free 5MiB"), None);
+    assert_eq!(broker.result("status")["next_code"], "freeing_space");
+}
+
+#[test]
+fn a_segment_that_another_program_has_open_frees_nothing() {
+    if !inside() {
+        return;
+    }
+    let broker = Broker::sole_on_a_volume();
+    let logs = segments(&broker, "plain-0");
+    pad(&logs[..2]);
+    let _as_kafka = (serve(&broker), File::open(&logs[1]).unwrap());
+    let most = || {
+        ways(&broker, "--free 16MiB")
+            .iter()
+            .filter(|it| it["topic"] == "plain")
+            .map(|it| it["allocated"].as_u64().unwrap() >> 20)
+            .max()
+    };
+    assert_eq!(most(), Some(16));
+    let mut reader = Command::new("cat")
+        .stdin(Stdio::piped())
+        .stdout(File::open(&logs[0]).unwrap())
+        .spawn()
+        .unwrap();
+    assert_eq!(most(), Some(8));
+    reader.wait().unwrap();
 }
 
 #[cfg(feature = "tui")]

@@ -223,3 +223,115 @@ fn a_flood_loses_only_its_own_records_and_its_producers_are_stopped_before_the_s
     assert_eq!(verdict["verdict"], "start_with_care", "{verdict}");
     assert_eq!(verdict["next_code"], "stop_producers", "{verdict}");
 }
+
+/// Returns a full broker on which the first segment of each partition, written minutes before the stop, has 5 MiB.
+fn filled_by(partitions: &[&str]) -> Broker {
+    let broker = Broker::sole_on_one_volume();
+    for partition in partitions {
+        let path = broker.file(partition, 0, "log");
+        let modified = fs::metadata(&path).unwrap().modified().unwrap();
+        let mut bytes = fs::read(&path).unwrap();
+        bytes.resize(5 << 20, 0);
+        fs::write(&path, bytes).unwrap();
+        fs::File::open(&path)
+            .unwrap()
+            .set_modified(modified)
+            .unwrap();
+    }
+    broker.fill_volume(0);
+    broker
+}
+
+#[test]
+fn no_bystander_pays_for_several_floods() {
+    if !inside() {
+        return;
+    }
+    let floods = ["plain-0", "lz4-0", "zstd-0", "gzip-0", "snappy-0"];
+    let broker = filled_by(&floods);
+    let step = broker.step(&broker.verdict()).unwrap();
+    let is_source =
+        |it: &&str| step.contains(&format!("--from-topic {}", it.trim_end_matches("-0")));
+    assert!(floods.iter().any(is_source), "{step}");
+}
+
+#[test]
+fn no_bystander_pays_for_an_internal_or_a_compacted_topic() {
+    if !inside() {
+        return;
+    }
+    for (topic, number) in [("__transaction_state", 1), ("compacted", 0)] {
+        let broker = filled_by(&[&format!("{topic}-{number}")]);
+        let verdict = broker.verdict();
+        assert_eq!(broker.step(&verdict), None);
+        let text = verdict["next_text"].as_str().unwrap();
+        assert!(text.contains(&format!("topic {topic} fills it")), "{text}");
+    }
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_banner_names_a_refilling_volume_and_its_flood_once() {
+    use crate::support::terminal::Terminal;
+    if !inside() {
+        return;
+    }
+    let broker = flooded();
+    broker.fill_volume(2500 << 10);
+    let config = broker.path("server.properties");
+    let words = [
+        "--config",
+        config.to_str().unwrap(),
+        "--kafka-version",
+        "4.4.0",
+    ];
+    let mut terminal = Terminal::krescue(&words, broker.home(), (200, 50));
+    let screen = terminal.see("may soon be full");
+    let banner = screen.split_once("Next:").unwrap().0;
+    assert_eq!(
+        ["data1", " plain "].map(|it| banner.matches(it).count()),
+        [1, 1],
+        "{banner}"
+    );
+    terminal.type_keys("\x03");
+    assert!(terminal.end());
+}
+
+#[test]
+fn old_records_are_a_flood_only_in_a_replica_that_was_in_sync() {
+    if !inside() {
+        return;
+    }
+    let broker = flooded();
+    broker.fill_volume(1 << 20);
+    let now: i64 = broker.read("now").parse().unwrap();
+    for (days, base) in (1..).zip([155, 130, 95, 77, 47, 0]) {
+        let path = broker.file("plain-0", base, "timeindex");
+        let index = fs::read(&path).unwrap();
+        let at = (now - days * 86_400_000).to_be_bytes();
+        fs::write(path, [&at[..], &index[index.len() - 4..]].concat()).unwrap();
+    }
+    let is_blamed = || {
+        let out = broker.run("status").out;
+        out.split_whitespace()
+            .collect::<Vec<_>>()
+            .join(" ")
+            .contains("Topic plain grows")
+    };
+    assert!(is_blamed());
+    let text = broker.read("data1/plain-0/partition.metadata");
+    let id = krescue::terms::Uuid::parse(text.split_whitespace().last().unwrap()).unwrap();
+    // A `PartitionRecord` by which broker 9 leads, and is alone in the ISR.
+    let (replicas, isr) = ([3, 0, 0, 0, 1, 0, 0, 0, 9], [2, 0, 0, 0, 9]);
+    let record = [
+        &[1, 3, 0, 0, 0, 0, 0][..],
+        &id.0,
+        &replicas,
+        &isr,
+        &[1, 1, 0, 0, 0, 9],
+        &[0, 0, 0, 99, 0, 0, 0, 99, 0],
+    ];
+    let log = broker.partition(super::broker::METADATA);
+    crate::growth::clusters::append(&log, &[(Vec::new(), record.concat())]);
+    assert!(!is_blamed());
+}

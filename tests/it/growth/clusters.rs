@@ -170,7 +170,7 @@ fn write_partition(dir: &Path, topic_id: [u8; 16], segments: i32) {
 }
 
 /// Appends `records` to the last segment of a partition.
-fn append(dir: &Path, records: &[Pair]) {
+pub(crate) fn append(dir: &Path, records: &[Pair]) {
     let files = fs::read_dir(dir).unwrap().map(|file| file.unwrap().path());
     let logs = files.filter(|path| path.extension().is_some_and(|it| it == "log"));
     let path = logs.max().unwrap();

@@ -126,10 +126,14 @@ fn the_disk_is_full() {
         !losses.any(|it| it["cause"] == "plan" && it["state"] == "valid"),
         "{lossless}"
     );
+    book.json("--lossless --apply").exits(0);
+    let after_lossless = free();
+    assert!(after_lossless >= 256 << 10, "{after_lossless}");
+    book.replace("256KiB", "64KiB");
     book.json("--free").exits(3);
     book.json("none --apply").exits(0);
     let after_cleanup = free();
-    assert!(after_cleanup >= 256 << 10, "{after_cleanup}");
+    assert!(after_cleanup > after_lossless, "{after_cleanup}");
 
     book.json("move").exits(3);
     book.json("--apply").exits(0);
@@ -158,7 +162,8 @@ fn changing_retention() {
 
     let current = book.json("retention clicks").exits(0);
     assert!(current.out.contains("432000000"), "{current:?}");
-    for part in ["--set", "--apply", "--restore"] {
+    // `live::next_step` runs `--keep`.
+    for part in ["--set", "--apply", "--restore", "--keep"] {
         book.leave_to_broker_tests(part);
     }
 

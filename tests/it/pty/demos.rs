@@ -70,9 +70,9 @@ fn a_plan_beside_a_loss_is_not_called_free_of_loss() {
     }
     let (_temp, mut terminal) = demo(&["full-disk"], (160, 45));
     terminal.see("Next: press R");
-    terminal.type_keys("R");
+    terminal.type_keys(":cleanup --stale-files\r");
     let screen = terminal.see("Adds no loss");
-    assert!(screen.contains("No other copy of telemetry-0"), "{screen}");
+    assert!(screen.contains("37 records of telemetry-0"), "{screen}");
 }
 
 #[test]

@@ -226,3 +226,20 @@ fn a_repair_that_loses_no_offset_does_not_go_back_to_an_open_transaction() {
     assert!(ran.summary().to_string().contains("t-0=salvage"), "{ran:?}");
     assert!(bytes < 2 * MIB, "{bytes}");
 }
+
+#[test]
+fn the_segment_before_a_torn_snapshot_is_read_once() {
+    for flushed in [3000, 13_000] {
+        let Some(host) = Host::new() else { return };
+        // A roll on a full volume leaves these empty, and no offset index.
+        for suffix in ["log", "snapshot"] {
+            fs::write(host.tree.t0(13_000, suffix), "").unwrap();
+        }
+        host.tree.write(
+            "d1/recovery-point-offset-checkpoint",
+            format!("0\n1\nt 0 {flushed}\n"),
+        );
+        let steps = ["preflight", "preflight", "recover", APPLY];
+        assert_eq!(steps.map(|it| host.passes(it)), [1, 0, 0, 0], "{flushed}");
+    }
+}

@@ -41,6 +41,7 @@ impl Shift<'_> {
         self.count_step(id, dashboard.next.clone())?;
         self.read_plan(id, &command)?;
         let before = jobs(&options).len();
+        let changes = key.starts_with(':').then(|| temporary_changes(&options));
         let keys = dashboard.apply(&key);
         if is_running && self.scene.unavoidable == Unavoidable::Nothing && keys > MAX_KEYS {
             self.failures.add(
@@ -48,7 +49,11 @@ impl Shift<'_> {
                 format!("a step without a loss took {keys} keys"),
             );
         }
-        if key.starts_with(':') {
+        if let Some(changes) = changes {
+            // The banner can change for other reasons before the step is done.
+            self.scene.cluster.wait_until("the change is kept", |_| {
+                temporary_changes(&options) < changes
+            });
             dashboard.wait_for_another_step();
         } else if command
             .iter()
@@ -76,4 +81,11 @@ fn jobs(options: &[String]) -> Vec<Value> {
     let mut lines = Answer::new(&output.unwrap()).lines;
     lines.retain(|line| line["kind"] == "job");
     lines
+}
+
+fn temporary_changes(options: &[String]) -> usize {
+    let mut command = Command::new(binary());
+    let output = command.args(options).args(["status", "--json"]).output();
+    let lines = Answer::new(&output.unwrap()).lines;
+    lines[0]["in_force"].as_array().unwrap().len()
 }
