@@ -5,7 +5,7 @@ use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use krescue::demo::write_crashed;
+use krescue::demo::{write_broker, write_crashed};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
@@ -205,7 +205,7 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
 #[test]
 fn writes_after_a_save_do_not_forbid_a_stop_if_another_replica_is_in_sync() {
     let temp = tempfile::tempdir().unwrap();
-    let broker = write_crashed(temp.path()).unwrap();
+    let broker = write_broker(temp.path()).unwrap();
     let krescue = |words: &[&str]| {
         run(
             temp.path(),
