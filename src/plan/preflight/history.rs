@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::facts::{LogDirFacts, StartupFacts};
+use crate::format::file_name::RECOVERY_POINT_CHECKPOINT;
 use crate::format::file_name::{DirName, HIGH_WATERMARK_CHECKPOINT};
 use crate::format::offset_checkpoint::OffsetCheckpoint;
 use crate::terms::TopicPartition;
@@ -23,6 +24,7 @@ impl History {
         };
         for dir in facts.dirs.iter().filter(|it| it.has_logs) {
             let earlier = of_earlier_topics(facts, dir);
+            let newer = newer_recovery_points(dir);
             let mut has_watermarks = false;
             for file in &dir.checkpoints {
                 let Some(Ok(checkpoint)) = file.file.bytes().map(OffsetCheckpoint::parse) else {
@@ -30,7 +32,11 @@ impl History {
                 };
                 has_watermarks |= file.name == HIGH_WATERMARK_CHECKPOINT;
                 for (partition, offset) in checkpoint.into_entries() {
-                    if !earlier.contains(&partition) {
+                    let was_deleted = file.name == HIGH_WATERMARK_CHECKPOINT
+                        && newer
+                            .as_ref()
+                            .is_some_and(|it| it.get(&partition).is_none());
+                    if !was_deleted && !earlier.contains(&partition) {
                         history
                             .written
                             .extend((offset.0 > 0).then(|| partition.clone()));
@@ -72,4 +78,22 @@ fn of_earlier_topics<'a>(
             .then_some(partition)
     });
     deleted.collect()
+}
+
+/// Returns the recovery points if they are newer than the high watermarks. Kafka rewrites them when it deletes a partition.
+fn newer_recovery_points(dir: &LogDirFacts) -> Option<OffsetCheckpoint> {
+    let written = |name: &str| {
+        dir.entries
+            .iter()
+            .find(|it| it.name == name)
+            .map(|it| it.mtime_ns)
+    };
+    if written(RECOVERY_POINT_CHECKPOINT)? <= written(HIGH_WATERMARK_CHECKPOINT)? {
+        return None;
+    }
+    let points = dir
+        .checkpoints
+        .iter()
+        .find(|it| it.name == RECOVERY_POINT_CHECKPOINT)?;
+    OffsetCheckpoint::parse(points.file.bytes().filter(|it| !it.is_empty())?).ok()
 }

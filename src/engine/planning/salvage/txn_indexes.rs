@@ -81,12 +81,40 @@ pub(super) fn corrected(
     let checked = bounds(target)
         .skip(found.skipped)
         .filter(|(base, next)| is_kept(*base, *next) || is_rewritten(*base));
+    let start = cleaned_from(target, found);
+    let is_served = |it: &&AbortedTxn| it.last_offset >= start;
     let wrong = checked.filter_map(|(base, next)| {
         let offsets = base..next.unwrap_or(found.end);
         let right = found
             .aborts
             .entries(offsets, &listed, &found.transactions.gaps);
-        (indexes.get(&base)?.entries != right).then_some((base, right))
+        let stored = &indexes.get(&base)?.entries;
+        let is_right = *stored == right
+            || stored.iter().all(|it| right.contains(it))
+                && stored
+                    .iter()
+                    .filter(is_served)
+                    .eq(right.iter().filter(is_served));
+        (!is_right).then_some((base, right))
     });
     wrong.collect()
+}
+
+/// Returns the log start offset of a compacted log. The cleaner drops the entries before it, but not their records.
+fn cleaned_from(target: &LogTarget, found: &Inspection<'_>) -> Offset {
+    if target.is_gapless {
+        return Offset::ZERO;
+    }
+    // The leader epochs show a new start in the first segment before the checkpoint does.
+    let second = target.segments.get(1).map(|(base, _)| *base);
+    let by_epochs = found
+        .log
+        .epochs
+        .first()
+        .map(|it| it.start_offset)
+        .filter(|it| Some(*it) < second);
+    target
+        .inputs
+        .log_start_or_zero()
+        .max(by_epochs.unwrap_or_default())
 }
