@@ -7,6 +7,7 @@ use crate::cluster::image::MetadataImage;
 use crate::cluster::release_support::{KRAFT_VERSION, newest_record_version};
 use crate::format::FormatError;
 use crate::format::control_record::ControlType;
+use crate::format::metadata_record::ResourceType;
 use crate::format::metadata_record::{MetadataRecord, RecordType, decode_kraft_version};
 use crate::format::record::Record;
 use crate::terms::{KafkaVersion, Offset};
@@ -26,6 +27,16 @@ pub(crate) enum ReplayFault {
     TransactionOrder,
 }
 
+/// A new retention limit of an existing topic that is not above its earlier override.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NewLimit {
+    pub(crate) topic: String,
+    pub(crate) key: String,
+    pub(crate) value: u64,
+    /// `None` if the topic had no override.
+    pub(crate) before: Option<i64>,
+}
+
 /// A record that matters for a prediction.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ReplayEvent {
@@ -35,6 +46,8 @@ pub(super) enum ReplayEvent {
     FirstOfType(RecordType),
     /// The record creates a topic whose name is in use. A fault follows.
     Duplicate(String),
+    /// The record may shorten a topic's retention.
+    Limit(NewLimit),
     /// Kafka cannot apply the record.
     Fault(ReplayFault),
 }
@@ -126,6 +139,32 @@ impl ReplayTrace {
                 self.events
                     .push((offset, ReplayEvent::Duplicate(name.clone())));
                 self.fault(offset, ReplayFault::DuplicateTopic);
+            }
+            MetadataRecord::Config(it)
+                if it.resource_type == ResourceType::Topic
+                    && matches!(it.key.as_str(), "retention.ms" | "retention.bytes") =>
+            {
+                let (topic, key) = (it.resource_name.clone(), it.key.clone());
+                let before = image
+                    .topic_config(&topic, &key)
+                    .and_then(|it| it.parse::<i64>().ok());
+                // A new topic gets its overrides before its partitions.
+                if image
+                    .topic(&topic)
+                    .is_some_and(|it| !it.partitions.numbered().is_empty())
+                    && let Some(value) = it.value.as_ref().and_then(|it| it.parse::<u64>().ok())
+                    && before.is_none_or(|it| it < 0 || it.unsigned_abs() > value)
+                {
+                    self.events.push((
+                        offset,
+                        ReplayEvent::Limit(NewLimit {
+                            topic,
+                            key,
+                            value,
+                            before,
+                        }),
+                    ));
+                }
             }
             MetadataRecord::BrokerRegistrationChange(change) => {
                 let broker = image.broker(change.broker_id);

@@ -128,3 +128,17 @@ impl DeletedTopics {
             .on_screen(None, words)
     }
 }
+
+/// Describes the `topics`, each with its new limit, whose deleted segments `command` saves.
+pub(crate) fn lowered_retention<'a>(
+    topics: impl Iterator<Item = &'a str>,
+    command: &str,
+) -> Diagnosis {
+    let reason = format!(
+        "A lowered retention is deleting records of {}.",
+        topic_list(topics)
+    );
+    let step = format!("If that is a mistake, save them now, then correct the setting: {command}");
+    Diagnosis::new("retention_lowered", Harm::Note, reason, step)
+        .on_screen(None, format!("Press {SAVE_KEY} to save the records."))
+}

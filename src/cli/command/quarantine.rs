@@ -152,9 +152,9 @@ pub(in crate::cli) fn quarantine_save(
         return Ok(exit);
     }
     saved.failures.iter().for_each(output::warn);
-    let Some(first) = topics.first() else {
+    if topics.is_empty() {
         return Err(OpError::failed("no segment was saved"));
-    };
+    }
     let count = plural(saved.segments.len() as u64, "segment", "segments");
     let names = topic_list(topics.iter().map(String::as_str));
     paragraph(
@@ -162,7 +162,24 @@ pub(in crate::cli) fn quarantine_save(
         0,
         format!("Saved {count} ({}) of {names}.", bytes(size)),
     )?;
-    if saved.segments.iter().all(DeletedSegment::is_served) {
+    let topic_of = |it: &DeletedSegment| it.dir_name().partition().map(|it| it.topic.clone());
+    let (removed, deleted): (Vec<_>, Vec<_>) = saved.segments.iter().partition(|it| it.is_served());
+    let removed: BTreeSet<_> = removed.into_iter().filter_map(topic_of).collect();
+    if !removed.is_empty() {
+        let (names, options) = (
+            topic_list(removed.iter().map(String::as_str)),
+            location_options(context),
+        );
+        let text = format!(
+            "Unless another replica is in sync, copy the segments of {names} back once the broker is stopped. This then prints the command: krescue{options} preflight"
+        );
+        paragraph(out, 0, text)?;
+    }
+    let Some(largest) = deleted
+        .into_iter()
+        .max_by_key(|it| it.stat.len)
+        .and_then(topic_of)
+    else {
         write_next(
             out,
             context,
@@ -170,10 +187,10 @@ pub(in crate::cli) fn quarantine_save(
             "status",
         )?;
         return Ok(exit);
-    }
+    };
     let (from, topic) = (
         shell::quote_path(&saved.dir),
-        shell::quote(shell::name_argument(first)),
+        shell::quote(shell::name_argument(&largest)),
     );
     writeln!(out)?;
     let text = "Repeat this on the other brokers now. Then export each topic:";

@@ -5,6 +5,7 @@ use crate::cluster::release_support::newest_record_version;
 use crate::cluster::replay::ReplayEvent;
 use crate::cluster::{ImageFold, features};
 use crate::format::record_batch::Batch;
+use crate::terms::Timestamp;
 use crate::terms::{KafkaVersion, Offset};
 
 /// The most feature records and record types that are remembered. Kafka has a few dozen of each.
@@ -25,7 +26,7 @@ impl Loader {
 
     pub(super) fn snapshot_batch(&mut self, file: &str, position: u64, batch: &Batch<'_>) {
         self.fold.snapshot_batch(batch);
-        self.collect(file, position);
+        self.collect(file, position, None);
     }
 
     /// Replays a batch of the log that belongs at `offset`.
@@ -38,10 +39,11 @@ impl Loader {
     ) {
         self.replayed.has_log_records |= !batch.header().attributes.is_control();
         self.fold.replay_batch(batch, offset);
-        self.collect(file, position);
+        self.collect(file, position, Some(batch.header().max_timestamp));
     }
 
-    fn collect(&mut self, file: &str, position: u64) {
+    /// A snapshot does not tell `at` what time a record was written.
+    fn collect(&mut self, file: &str, position: u64, at: Option<Timestamp>) {
         let replayed = &mut self.replayed;
         for (offset, event) in self.fold.take_events() {
             let place = || BatchLocation {
@@ -50,6 +52,7 @@ impl Loader {
                 offset,
             };
             match event {
+                ReplayEvent::Limit(limit) => replayed.new_limits.extend(at.map(|at| (at, limit))),
                 ReplayEvent::Duplicate(name) => {
                     replayed.duplicate_topic.get_or_insert(name);
                 }

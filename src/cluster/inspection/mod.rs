@@ -33,7 +33,9 @@ use self::files::Files;
 use self::loader::Loader;
 use super::replay::ReplayFault;
 use super::{FoldedDir, MetadataImage};
+use crate::cluster::replay::NewLimit;
 use crate::format::metadata_record::Voter;
+use crate::terms::Timestamp;
 use crate::terms::{LeaderEpoch, Offset, Uuid};
 
 /// The most snapshots that are tried in place of a damaged one. Each try reads the whole log.
@@ -122,6 +124,8 @@ pub(crate) struct Replayed {
     pub(crate) voters: Option<Vec<Voter>>,
     /// The ids of the registered brokers.
     pub(crate) brokers: Vec<i32>,
+    /// The retention limits that were set after the snapshot, oldest first.
+    pub(crate) new_limits: Vec<(Timestamp, NewLimit)>,
     /// The topics that were deleted after the snapshot.
     pub(crate) deleted_topics: BTreeMap<Uuid, String>,
     /// The image that Kafka ends up with. It is kept only if the log is not intact.

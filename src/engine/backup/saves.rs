@@ -14,6 +14,10 @@ use crate::disk::{
 use crate::engine::audit::audit_file::{AuditAction, AuditEntry, audit_line};
 use crate::engine::read::dir_facts::read_whole;
 use crate::engine::{EngineError, JobOutcome, Who};
+use crate::format::file_name::FileKind;
+use crate::format::file_name::PARTITION_METADATA;
+use crate::format::file_name::segment_file_name;
+use crate::terms::Offset;
 use crate::terms::{Timestamp, limits};
 
 const FOLDER: &str = "saves";
@@ -31,6 +35,9 @@ pub(crate) struct Save {
     who: Who,
     /// The name of the copy of each partition dir.
     names: BTreeMap<PathBuf, String>,
+    /// The partition dir and the base offset of each segment that the broker still served.
+    #[serde(default)]
+    removed: Vec<(PathBuf, i64)>,
     is_complete: bool,
 }
 
@@ -65,6 +72,12 @@ impl Save {
             at,
             who,
             names,
+            removed: held
+                .iter()
+                .map(|it| &it.segment)
+                .filter(|it| it.is_served())
+                .map(|it| (it.dir.clone(), it.base_offset.0))
+                .collect(),
             is_complete: false,
         }
     }
@@ -94,6 +107,25 @@ impl Save {
                 .join(self.names.get(&segment.dir)?)
                 .join(segment.name()),
         )
+    }
+
+    /// Returns the time and the folder of the copy, if it has a removed segment that `dir` lacks and that `is_missed`.
+    pub(crate) fn copy_for(
+        &self,
+        dir: &Path,
+        is_missed: impl Fn(Offset) -> bool,
+    ) -> Option<(Timestamp, PathBuf)> {
+        let copy = self.dir.join(self.names.get(dir)?);
+        let is_recreated = RealStorage
+            .stat(&dir.join(PARTITION_METADATA))
+            .is_ok_and(|it| it.mtime_ns / 1_000_000 > self.at.0);
+        let missed = self
+            .removed
+            .iter()
+            .filter(|it| it.0 == dir && is_missed(Offset(it.1)));
+        let mut names = missed.map(|it| segment_file_name(Offset(it.1), FileKind::Log));
+        (!is_recreated && names.any(|it| copy.join(&it).exists() && !dir.join(&it).exists()))
+            .then_some((self.at, copy))
     }
 
     /// Returns whether the copy of `segment` is up to date, or `None` if there is no copy.

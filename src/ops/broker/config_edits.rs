@@ -3,11 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::path::PathBuf;
 
+use super::Candidate;
 use super::Inspection;
+use super::Presence;
 use crate::client::{Client, ConfigEntry, ConfigOrigin, ConfigResource, Recipient};
 use crate::format::config_table::{Key, Release, Type};
+use crate::format::file_name::META_PROPERTIES;
 use crate::format::properties::Properties;
+use crate::observe::log_dirs_in_use;
 use crate::observe::process_usage::jvm_began_ms;
 use crate::observe::{is_broker, read_text};
 use crate::ops::Context;
@@ -37,6 +42,36 @@ pub(crate) struct ConfigEdit {
     pub(crate) kind: Type,
     pub(crate) in_file: Option<String>,
     pub(crate) running: Option<String>,
+}
+
+/// Returns the log dirs that the running broker uses although its configuration no longer names them.
+pub(crate) fn dropped_log_dirs(candidate: &Candidate, presence: &Presence) -> Vec<PathBuf> {
+    let (proc, broker) = (Path::new("/proc"), &candidate.broker);
+    let Some(pid) = presence
+        .pid()
+        .filter(|pid| candidate.has_configured_log_dirs() && is_broker(proc, *pid))
+    else {
+        return Vec::new();
+    };
+    let configured = || {
+        broker
+            .log_dirs
+            .value
+            .iter()
+            .chain(broker.metadata_log_dir.iter().map(|it| &it.value))
+    };
+    let identity = |dir: &Path| dir.metadata().ok().map(|it| (it.dev(), it.ino()));
+    let mut used = log_dirs_in_use(proc, pid);
+    used.retain(|dir| {
+        // In a container, the log dir has another path.
+        let theirs = proc
+            .join(format!("{pid}/root"))
+            .join(dir.strip_prefix("/").unwrap_or(dir));
+        configured().all(|it| it != dir)
+            && theirs.join(META_PROPERTIES).exists()
+            && configured().all(|it| identity(it) != identity(&theirs))
+    });
+    used
 }
 
 /// Asks the broker only if its file has changed.

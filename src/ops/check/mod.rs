@@ -24,6 +24,7 @@ pub(crate) use self::startup::StartupChecker;
 use crate::engine::{DraftPlan, PlanHandle, Reading};
 use crate::log::Severity;
 use crate::ops::cleanup::refill_problems;
+use crate::ops::deleted::copy_back::advise_copy_back;
 use crate::ops::deleted::diagnose_deleted;
 use crate::ops::volumes::pressure::pressures;
 use crate::plan::preflight::verdict::StartVerdict;
@@ -413,6 +414,7 @@ impl Checked {
         );
         self.awaits_commits = missing.awaits_commits;
         missing.replace_in(problems, &mut loss);
+        advise_copy_back(context, inspection, &loss, problems);
         let skipped = skipped_checks(inspection, reading, &self.by_rules);
         self.skipped = skipped.len();
         problems.extend(skipped);

@@ -1,5 +1,7 @@
 //! Records that are deleted but can still be saved: segments that were removed under the broker, and deleted topics.
 
+pub(crate) mod copy_back;
+mod lowered;
 pub(crate) mod save;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,6 +9,7 @@ use std::path::Path;
 
 use super::Context;
 use super::broker::Inspection;
+use super::broker::config_edits::dropped_log_dirs;
 use super::offline::location_options;
 use crate::cluster::MetadataImage;
 use crate::disk::{DeletedSegment, LogDirListing, Storage};
@@ -74,6 +77,7 @@ pub(crate) fn diagnose_deleted(
     removed
         .into_iter()
         .chain(deleted_topics(context, inspection, image).map(|it| it.diagnosis()))
+        .chain(image.and_then(|it| lowered::diagnose(context, inspection, it)))
         .collect()
 }
 
@@ -99,7 +103,12 @@ fn removed_segments(
     inspection: &Inspection,
     image: Option<&MetadataImage>,
 ) -> Option<RemovedSegments> {
-    let mut segments = DeletedSegment::open_in(inspection.presence.pid()?, &inspection.log_dirs);
+    let mut dirs = inspection.log_dirs.clone();
+    dirs.extend(dropped_log_dirs(
+        &inspection.candidate,
+        &inspection.presence,
+    ));
+    let mut segments = DeletedSegment::open_in(inspection.presence.pid()?, &dirs);
     segments.retain(DeletedSegment::is_served);
     segments.first()?;
     let partitions: BTreeSet<_> = segments

@@ -10,6 +10,7 @@ use crate::disk::{
 };
 use crate::engine::Save;
 use crate::format::file_name::DirName;
+use crate::ops::broker::config_edits::dropped_log_dirs;
 use crate::ops::broker::hung_dirs::check_answering;
 use crate::ops::broker::{find_candidates, only_candidate, presence_of};
 use crate::ops::offline::gate::check_may_change;
@@ -45,19 +46,22 @@ pub(crate) fn save(
     let state_dir = &context.state_dir()?.value;
     let candidate = only_candidate(find_candidates(context)?)?;
     let mut dirs = check_answering(&candidate.broker.log_dirs)?;
-    if dirs.usable.is_empty() && !dirs.broken.is_empty() {
+    let mut guarded = candidate.guarded(&dirs.usable);
+    let presence = presence_of(&candidate, &guarded);
+    let dropped = dropped_log_dirs(&candidate, &presence);
+    if dirs.usable.is_empty() && dropped.is_empty() && !dirs.broken.is_empty() {
         return Err(dirs.broken.swap_remove(0).into());
     }
-    let guarded = candidate.guarded(&dirs.usable);
+    guarded.extend_from_slice(&dropped);
     crate::settings::check_state_dir(context.state_dir()?, &guarded)?;
     let quarantine = context.quarantine(&guarded)?;
     let quarantine = quarantine.ok_or_else(|| {
         OpError::usage("the quarantine is set to none").hint("Pass --quarantine DIR.")
     })?;
-    let presence = presence_of(&candidate, &guarded);
+
     let open = presence
         .pid()
-        .map(|pid| DeletedSegment::open_in(pid, &dirs.usable));
+        .map(|pid| DeletedSegment::open_in(pid, &[dirs.usable.clone(), dropped].concat()));
     let (held, unlisted) = hold(&dirs.usable, &open.unwrap_or_default(), topic);
     let broken = dirs.broken.iter().map(ToString::to_string);
     let unlisted = broken.chain(unlisted.iter().map(DiskError::message));

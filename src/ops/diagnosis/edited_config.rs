@@ -2,6 +2,7 @@
 
 use super::RunningFacts;
 use crate::format::config_table::Type;
+use crate::ops::broker::config_edits::dropped_log_dirs;
 use crate::ops::broker::config_edits::{ConfigEdit, ConfigEdits};
 use crate::present::health::diagnosis::{Diagnosis, Harm};
 use crate::present::text::topic_list;
@@ -9,6 +10,14 @@ use crate::present::text::topic_list;
 const EDITED: &str = "The configuration was edited after the broker started";
 
 pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
+    let path = facts.inspection.candidate.broker.path.as_ref()?.display();
+    if let Some(dir) =
+        dropped_log_dirs(&facts.inspection.candidate, &facts.inspection.presence).first()
+    {
+        let reason = format!("{EDITED}: log.dirs no longer names {}.", dir.display());
+        let step = format!("Unless you are moving that data, revert the edit in {path}");
+        return Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step));
+    }
     let edits = match facts.inspection.config_edits(facts.context) {
         ConfigEdits::Unchanged => return None,
         ConfigEdits::Compared { edits, .. } => edits,
@@ -26,7 +35,7 @@ pub(super) fn diagnose(facts: &RunningFacts<'_>) -> Option<Diagnosis> {
             topic_list(others.iter().map(|it| it.key))
         ),
     };
-    let path = facts.inspection.candidate.broker.path.as_ref()?.display();
+
     let step =
         format!("Restart the broker when preflight --stop allows it, or revert the edit in {path}");
     Some(Diagnosis::new("config_edited", Harm::Upkeep, reason, step))

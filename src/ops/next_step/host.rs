@@ -12,6 +12,7 @@ use crate::format::file_name::{DirName, FileKind, PartitionFile};
 use crate::log::{Finding, FindingCode, Severity};
 use crate::ops::broker::{Inspection, Presence};
 use crate::ops::cleanup::space_needs;
+use crate::ops::deleted::copy_back::COPY_BACK;
 use crate::ops::leaders::startup::{
     FIRST_LEADER, GAP_AT_END, LAST_COPY, LEADER_UNKNOWN, propose_election,
 };
@@ -181,6 +182,9 @@ impl Advisor<'_> {
             inodes.and_then(|it| self.free_inodes(found.facts, it.dir.as_ref()?))
         {
             return proposal;
+        }
+        if let Some(saved) = found.with_rule(COPY_BACK) {
+            return outside(saved);
         }
         for source in sources {
             let proposal = match source(self, found) {
@@ -445,7 +449,7 @@ pub(super) fn outside(problem: &Problem) -> Proposal {
         (next, None) => next.to_owned(),
     };
     // These steps end with a command.
-    let text = if problem.rule == UNIT_RULE {
+    let text = if [UNIT_RULE, COPY_BACK].contains(&problem.rule) {
         text
     } else {
         with_period(&text)

@@ -2,6 +2,7 @@
 
 pub(crate) mod config;
 mod container;
+mod edited_retention;
 pub(crate) mod facts;
 pub(crate) mod failing_disk;
 pub(crate) mod ports;

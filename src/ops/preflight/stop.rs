@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use super::config::other_log_dirs_in_use;
+use super::edited_retention;
 use super::facts::stop_facts;
 use super::{Ports, startup_facts, startup_problems};
 use crate::log::Severity;
@@ -58,6 +60,21 @@ pub(crate) fn check_shutdown(
         "DO NOT STOP: a stop destroys segments that exist only as the broker's open files."
             .clone_into(&mut headline);
         problems.insert(0, removed);
+    }
+    for edit in other_log_dirs_in_use(inspection)
+        .into_iter()
+        .chain(edited_retention::problem(context, inspection, &facts))
+    {
+        if edit.finding.severity > Severity::Routine {
+            let reason = first_sentence(&edit.finding.text);
+            headline = if headline.starts_with("DO NOT STOP") {
+                format!("{headline} {reason}")
+            } else {
+                format!("DO NOT STOP YET: {reason}")
+            };
+        }
+        let worse = problems.partition_point(|it| it.finding.severity > edit.finding.severity);
+        problems.insert(worse, edit);
     }
     if !inspection.unreadable_dirs(&facts).is_empty() {
         // The notes hold times that were computed from the readable files only.

@@ -5,6 +5,7 @@ mod copies;
 mod damage;
 mod inputs;
 mod interrupted;
+mod mistakes;
 pub(crate) mod node;
 mod refusals;
 mod repairs;

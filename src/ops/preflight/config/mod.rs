@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use crate::format::file_name::META_PROPERTIES;
 use crate::log::{Finding, FindingCode, Severity};
-use crate::observe::log_dirs_in_use;
-use crate::ops::broker::candidate::real_path;
+use crate::ops::broker::config_edits::dropped_log_dirs;
+
 use crate::ops::broker::{Inspection, Presence, VersionBasis};
 use crate::ops::preflight::ports::has_role;
 use crate::ops::{ErrorCode, OpError};
@@ -44,7 +44,18 @@ pub(crate) fn check_config(
     replace_problems_of_mounts(inspection, problems);
     protect_nested_log_dirs(inspection, problems);
     problems.extend(kraft_files_in_zookeeper_mode(inspection, facts));
-    problems.extend(other_log_dirs_in_use(inspection));
+    if let Some(edit) = other_log_dirs_in_use(inspection) {
+        let absent = problems
+            .iter_mut()
+            .filter(|it| it.finding.code == FindingCode::LogDir);
+        for problem in absent {
+            problem.finding.next = format!(
+                "If log.dirs has a typo, revert the edit. Otherwise: {}",
+                problem.finding.next
+            );
+        }
+        problems.push(edit);
+    }
     // With --log-dirs the operator may have left a log dir out on purpose.
     if inspection.candidate.has_configured_log_dirs()
         && (has_role(&inspection.candidate.broker, "broker") || inspection.topics.is_zookeeper)
@@ -56,40 +67,25 @@ pub(crate) fn check_config(
     problems.order_by_key(|problem| std::cmp::Reverse(problem.finding.severity));
 }
 
-/// Reports a broker that holds none of the log dirs in its configuration, because that was edited after it started.
-fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> {
-    let Presence::Running {
-        pid: Some(pid),
-        locked,
-        ..
-    } = &inspection.presence
-    else {
-        return None;
-    };
-    let broker = &inspection.candidate.broker;
-    if !locked.is_empty() || !inspection.candidate.has_configured_log_dirs() {
-        return None;
-    }
-    let configured = broker
-        .log_dirs
-        .value
-        .iter()
-        .chain(broker.metadata_log_dir.iter().map(|it| &it.value));
-    let configured: Vec<PathBuf> = configured
-        .map(|it| real_path(&inspection.launch.as_seen_by_broker(it)))
-        .collect();
-    let used = log_dirs_in_use(Path::new("/proc"), *pid)
-        .into_iter()
-        .filter(|it| !configured.contains(it));
+/// Reports a broker whose `log.dirs` lost a dir after it started.
+pub(crate) fn other_log_dirs_in_use(inspection: &Inspection) -> Option<Problem> {
+    let used = dropped_log_dirs(&inspection.candidate, &inspection.presence);
+    used.first()?;
     let used = used
+        .iter()
         .map(|it| it.display().to_string())
         .collect::<Vec<_>>()
         .join(",");
-    (!used.is_empty()).then(|| {
-        let text = format!("The running broker uses {used}. Its configuration names other log dirs, which apply from its next startup.");
-        let next = format!("To inspect the log dirs in use, pass --log-dirs {}", shell::quote(&used));
-        let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
-        Problem { rule: RULE, ..problem.severity(Severity::Warning).next(next) }
+    let path = inspection.candidate.broker.path.as_ref()?.display();
+    let text = format!("The running broker uses {used}, which log.dirs no longer names.");
+    let next = format!(
+        "Unless you are moving that data, revert the edit in {path}. To inspect the data, pass --log-dirs {}",
+        shell::quote(&used)
+    );
+    let problem = Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text);
+    Some(Problem {
+        rule: RULE,
+        ..problem.severity(Severity::Warning).next(next)
     })
 }
 

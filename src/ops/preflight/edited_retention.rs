@@ -1,0 +1,100 @@
+//! Warns before a stop if an edit of `server.properties` makes the next startup delete records.
+
+use std::collections::BTreeSet;
+
+use crate::cluster::LogConfig;
+use crate::format::file_name::DirName;
+use crate::log::{FindingCode, Severity};
+use crate::ops::Context;
+use crate::ops::broker::Inspection;
+use crate::ops::broker::config_edits::ConfigEdits;
+use crate::ops::retention::EffectiveConfig;
+use crate::plan::preflight::{LogDirFacts, PartitionFacts, Problem, StartupEffect, StartupFacts};
+use crate::present::text::{bytes, topic_list};
+
+pub(super) fn problem(
+    context: &Context,
+    inspection: &Inspection,
+    facts: &StartupFacts,
+) -> Option<Problem> {
+    let path = inspection.candidate.broker.path.as_ref()?.display();
+    let warning = |text: String| Problem {
+        rule: "stop",
+        ..Problem::new(FindingCode::HostAdvice, StartupEffect::Nothing, text)
+            .severity(Severity::Warning)
+    };
+    let (edits, running) = match inspection.config_edits(context) {
+        ConfigEdits::Unchanged => return None,
+        ConfigEdits::Unknown => {
+            let text = "The configuration was edited after the broker started, and its effect on retention is unknown.";
+            return Some(
+                warning(text.to_owned())
+                    .severity(Severity::Routine)
+                    .next("Run krescue preflight before the next start."),
+            );
+        }
+        ConfigEdits::Compared { edits, in_effect } => (edits, in_effect),
+    };
+    let mut edited = running.clone();
+    for edit in &edits {
+        edited.remove(edit.key);
+        edited.extend(edit.in_file.clone().map(|it| (edit.key.to_owned(), it)));
+    }
+    let configs = [running, edited].map(|in_effect| {
+        EffectiveConfig::new(
+            &inspection.candidate,
+            &inspection.topics,
+            inspection.node_id(),
+            facts.version,
+        )
+        .without(ConfigEdits::Compared {
+            edits: Vec::new(),
+            in_effect,
+        })
+    });
+    let (mut topics, mut total) = (BTreeSet::new(), 0);
+    for log in facts
+        .dirs
+        .iter()
+        .flat_map(LogDirFacts::logs)
+        .filter(|it| !it.parsed.is_cluster_metadata())
+    {
+        let DirName::Normal(partition) = &log.parsed else {
+            continue;
+        };
+        let [(before, None), (after, None)] = configs.each_ref().map(|it| it.of(&partition.topic))
+        else {
+            continue;
+        };
+        let more = expired(log, &after, facts).saturating_sub(expired(log, &before, facts));
+        if more > 0 {
+            topics.insert(partition.topic.as_str());
+            total += more;
+        }
+    }
+    topics.first()?;
+    let text = format!(
+        "After a restart, the edited configuration deletes about {} of {}. Edited: {}.",
+        bytes(total),
+        topic_list(topics),
+        topic_list(edits.iter().map(|it| it.key))
+    );
+    Some(warning(text).next(format!(
+        "Unless that is intended, revert the edit in {path}"
+    )))
+}
+
+/// Estimates the bytes that retention deletes. File times stand in for timestamps, so that no file is opened.
+fn expired(log: &PartitionFacts, config: &LogConfig, facts: &StartupFacts) -> u64 {
+    if !config.cleanup_policy.value.deletes() {
+        return 0;
+    }
+    let mut left = log.bytes();
+    let segments = log.segments().into_iter().take_while(|it| {
+        left = left.saturating_sub(it.bytes);
+        let age = facts.now.0.saturating_sub(it.mtime_ns / 1_000_000);
+        (0..age).contains(&config.retention_ms.value)
+            || u64::try_from(config.retention_bytes.value).is_ok_and(|limit| left >= limit)
+    });
+    segments.map(|it| it.bytes).sum()
+}
