@@ -120,6 +120,10 @@ fn facts(state: &State) -> HealthFacts<'_> {
             (_, None) => Activity::Serving,
         },
         check: world.logs.startup_check(),
+        startup_problems: world
+            .booting()
+            .map(|it| it.once.troubles.as_slice())
+            .unwrap_or_default(),
         startup_losses: boot.map_or(0, Boot::losses),
         dirs: dirs.collect(),
         cluster: match health(world) {

@@ -46,6 +46,12 @@ impl ProcessIdentity {
         self.started / rustix::param::clock_ticks_per_second().max(1)
     }
 
+    /// Checks whether a signal such as SIGSTOP has suspended process `pid`.
+    pub(crate) fn is_frozen(proc: &Path, pid: u32) -> bool {
+        let stat = fs::read_to_string(proc.join(pid.to_string()).join("stat"));
+        stat.is_ok_and(|it| matches!(state_and_start(&it), Some(("T", _))))
+    }
+
     /// Returns whether the process is still running.
     pub fn is_running(&self, proc: &Path) -> bool {
         Self::of(proc, self.pid) == Some(*self)

@@ -60,6 +60,7 @@ pub(super) fn judge(
             history: startup.history.as_ref().unwrap_or(&no_history),
             zone: jiff::tz::TimeZone::system(),
         });
+        facts.startup_problems = &startup.troubles;
         facts.startup_losses = startup.troubles.iter().filter(|it| it.is_loss()).count() as u64;
     } else if matches!(probe, StartupProbe::Unknown)
         && check.is_some_and(|it| !it.hazards.is_empty())

@@ -47,6 +47,9 @@ pub(crate) async fn after_sample(
         let removal = throttle::removal(context, report, &bootstrap_list(route.client));
         return removal.filter(|it| it.code == step.code).unwrap_or(step);
     }
+    if let Some(found) = &report.flapping {
+        return found.step.clone();
+    }
     // A part of the cluster does not show that the emergency is over.
     if !is_whole {
         return NextStep::NOTHING;

@@ -116,6 +116,7 @@ impl ClusterSampler {
             quorum,
             hidden,
             reassignments: Vec::new(),
+            flapping: None,
         })
     }
 

@@ -6,10 +6,11 @@ use super::{FollowerCause, RunningFacts};
 use crate::log::{FindingCode, Severity};
 use crate::observe::server_log::{FailedFetches, Symptoms};
 use crate::ops::Context;
-use crate::ops::broker::Inspection;
+use crate::ops::broker::{Inspection, ReadWhileRunning, find_candidates, only_candidate};
 use crate::plan::preflight::{Problem, StartupEffect, min_isr_of};
 use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::replication;
+use crate::present::replicas::report::ReplicaReport;
 use crate::present::text::plural;
 use crate::terms::Recurrence;
 
@@ -71,6 +72,26 @@ pub(super) fn flapping(facts: &RunningFacts<'_>) -> Vec<FollowerCause> {
             diagnosis: replication::flapping(id, it),
         })
         .collect()
+}
+
+/// Returns a flapping follower of `report`. A sample has no history, so this needs a running broker of the same cluster
+/// on this host.
+pub(crate) fn flapping_in_sample(context: &Context, report: &ReplicaReport) -> Option<Diagnosis> {
+    report.node_id?;
+    let candidate = find_candidates(context).and_then(only_candidate).ok()?;
+    let inspection = Inspection::of_any_state(context, candidate, ReadWhileRunning::StructureOnly)
+        .ok()
+        .filter(|it| {
+            it.presence.is_running() && it.identity.cluster_id == report.sample.metadata.cluster_id
+        })?;
+    let found = flapping(&RunningFacts::read(context, &inspection));
+    let is_shown = |it: &FollowerCause| {
+        report
+            .rows
+            .iter()
+            .any(|row| Some(row.broker) == it.follower && row.replicas.len() > 1)
+    };
+    found.into_iter().find(is_shown).map(|it| it.diagnosis)
 }
 
 /// Returns the running followers that this leader has removed from an ISR, and that have not restarted since.

@@ -7,6 +7,7 @@ mod edited_config;
 mod errors;
 mod followers;
 mod open_files;
+mod outage;
 pub(crate) mod throttle;
 mod transactions;
 mod writes;
@@ -15,7 +16,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub(crate) use self::followers::flapping_before_stop;
+pub(crate) use self::followers::{flapping_before_stop, flapping_in_sample};
+pub(crate) use self::outage::FROZEN;
 use crate::cluster::{MetadataImage, PartitionImage};
 use crate::observe::server_log::Symptoms;
 use crate::observe::{ProcessIdentity, server_log_of};
@@ -33,7 +35,7 @@ type Rule = fn(&RunningFacts<'_>) -> Vec<Diagnosis>;
 
 /// Of two diagnoses with the same harm, the earlier one gives the verdict.
 const RULES: &[Rule] = &[
-    |facts| diagnose_deleted(facts.context, facts.inspection, facts.image.as_deref()),
+    |facts| Vec::from_iter(outage::leaderless(facts)),
     |facts| Vec::from_iter(open_files::diagnose(facts)),
     replication,
     |facts| Vec::from_iter(transactions::diagnose(facts)),
@@ -138,7 +140,12 @@ pub(crate) fn current_image(
 /// Returns what is wrong with a broker that serves clients, worst first.
 pub(crate) fn diagnose(context: &Context, inspection: &Inspection) -> Vec<Diagnosis> {
     let facts = RunningFacts::read(context, inspection);
-    let mut found: Vec<_> = RULES.iter().flat_map(|rule| rule(&facts)).collect();
+    let mut found = diagnose_deleted(context, inspection, facts.image.as_deref());
+    match outage::frozen(&facts) {
+        // Its logs are outdated, and it answers no request.
+        Some(frozen) => found.push(frozen),
+        None => found.extend(RULES.iter().flat_map(|rule| rule(&facts))),
+    }
     found.order_by_key(|it| it.harm);
     found
 }

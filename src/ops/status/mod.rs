@@ -19,6 +19,7 @@ use crate::ops::broker::{Inspection, Presence};
 use crate::ops::check::{
     CheckObserver, Checked, Depth, HostFacts, OpenDecisions, check, exit_of, version_check,
 };
+use crate::ops::diagnosis::FROZEN;
 use crate::ops::offline::killed_job_advice;
 use crate::ops::preflight::Ports;
 use crate::ops::scan::host_problems;
@@ -93,11 +94,15 @@ pub(crate) fn inspect(
     let assessment = (!inspection.presence.is_running()).then_some(&host.assessment);
     let unreadable = inspection.unreadable_dirs(&facts);
 
-    let (state, progress) = if let StartupProbe::Starting(report) = &checked.probe {
-        (starting_text(report), Some(status_boot(report)))
-    } else {
-        let text = state_text(&inspection.presence.summary(), listing, &unreadable);
-        (text, None)
+    let (state, progress) = match (&checked.probe, inspection.presence.pid()) {
+        (StartupProbe::Starting(report), _) => (starting_text(report), Some(status_boot(report))),
+        (_, Some(pid)) if host.diagnoses.iter().any(|it| it.code == FROZEN) => {
+            (format!("The broker is frozen (pid {pid})."), None)
+        }
+        _ => (
+            state_text(&inspection.presence.summary(), listing, &unreadable),
+            None,
+        ),
     };
     let reads_ends = log_ends == LogEnds::Read && unreadable.is_empty();
     let ends = reads_ends

@@ -55,6 +55,8 @@ pub(crate) struct VerifyResult {
     selected: u64,
     /// How many results come from an earlier run.
     reused: u64,
+    /// How many deleted or stray partitions were left out. `status` and `scan` count them.
+    unserved: u64,
     /// Why the metadata log was not checked.
     metadata_note: Option<String>,
     /// Whether the run was stopped before its end.
@@ -101,7 +103,15 @@ impl<'a> Verification<'a> {
         }
         let reused = logs.len() as u64;
         logs.extend(metadata);
+        let unserved = listing.partitions().filter(|it| {
+            selected.is_empty()
+                && matches!(
+                    DirName::parse(&it.dir_name),
+                    DirName::Delete(_) | DirName::Stray(_)
+                )
+        });
         let result = VerifyResult {
+            unserved: unserved.count() as u64,
             selected: (logs.len() + pending.len()) as u64,
             unread_dirs: unread_dirs(inspection, listing),
             logs,
@@ -243,8 +253,17 @@ impl VerifyResult {
             let partitions = plural(self.reused, "unchanged partition", "unchanged partitions");
             format!("The earlier result was reused for {partitions}.")
         });
+        let unserved = (self.unserved > 0).then(|| {
+            let partitions = plural(
+                self.unserved,
+                "deleted or stray partition",
+                "deleted or stray partitions",
+            );
+            format!("Skipped {partitions}, which Kafka does not serve.")
+        });
         reused
             .into_iter()
+            .chain(unserved)
             .chain(self.metadata_note.clone())
             .collect()
     }

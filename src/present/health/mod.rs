@@ -16,6 +16,7 @@ use super::start_verdict::StartVerdict;
 use super::text::capitalized;
 use super::urgency::Urgency;
 use crate::observe::cluster::{InSyncIn, ReplicaRow};
+use crate::observe::server_log::BootProblem;
 use crate::observe::{BootReport, CatchUp, History};
 use crate::plan::volumes::{DirState, Pressure};
 
@@ -146,6 +147,8 @@ pub(crate) struct HealthFacts<'a> {
     pub(crate) check: Option<&'a StartupCheck>,
     /// How many data losses Kafka reported in this startup.
     pub(crate) startup_losses: u64,
+    /// The problems that Kafka logged in this startup.
+    pub(crate) startup_problems: &'a [BootProblem],
     pub(crate) dirs: Vec<DirHealth>,
     pub(crate) cluster: ClusterAnswer<'a>,
     /// Whether only a cluster is known, and no broker on this host.

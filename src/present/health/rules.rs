@@ -2,7 +2,7 @@
 
 use super::cluster::{ClusterHealth, Membership, partitions_are};
 use super::diagnosis::Harm;
-use super::startup::{is_overcome, may_recover, stop_now};
+use super::startup::{is_overcome, may_recover, registration_remedy, stop_now};
 use super::{Activity, ClusterAnswer, Health, HealthFacts, HealthStep, Label, Startup};
 use crate::observe::BootReport;
 use crate::observe::cluster::{Cause, InSyncIn};
@@ -36,6 +36,7 @@ type Rule = fn(&HealthFacts<'_>) -> Option<Health>;
 const RULES: &[(Area, Rule)] = &[
     (Area::Process, forbidden_startup),
     (Area::Process, doomed_recovery),
+    (Area::Process, cannot_register),
     (Area::Process, after_failures),
     (Area::Process, not_serving),
     (Area::Records, |facts| diagnosed(facts, Harm::Loss)),
@@ -152,6 +153,12 @@ fn doomed_recovery(facts: &HealthFacts<'_>) -> Option<Health> {
     };
     let stop = facts.check.and_then(|it| it.stop_command.clone());
     Some(danger(label, reason, HealthStep::RecoverOffline(stop)))
+}
+
+fn cannot_register(facts: &HealthFacts<'_>) -> Option<Health> {
+    let step = HealthStep::Plain(format!("{}.", registration_remedy(facts)?));
+    let reason = "The broker cannot register with a controller.".to_owned();
+    Some(danger(Label::Starting, reason, step))
 }
 
 /// Earlier failures are no reason to stop a startup. Only this one can show whether an unknown cause remains.

@@ -1,7 +1,7 @@
 //! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
 
-use super::Activity;
-use crate::observe::server_log::{BootEnd, BootPhase, CauseKind};
+use super::{Activity, HealthFacts};
+use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, CauseKind, Signature};
 use crate::observe::{Attempt, BootReport};
 
 /// A reason why the check forbids a startup that is under way.
@@ -84,6 +84,17 @@ pub(super) fn is_overcome(
             BootEnd::Stopped { .. } if total == 0 => true,
             _ => done < total && !may_recover(report, check),
         }
+}
+
+/// Returns the remedy for a known exception of the broker's registration, while the startup has got no further.
+pub(super) fn registration_remedy(facts: &HealthFacts<'_>) -> Option<&'static str> {
+    if !matches!(&facts.activity, Activity::Starting(it) if it.report.phase == BootPhase::Starting)
+    {
+        return None;
+    }
+    let failed = facts.startup_problems.iter().filter(|it| matches!(&it.event, BootEvent::Error(text) if text.contains("Unable to register broker")));
+    let cause = failed.rev().find_map(|it| it.cause.as_deref())?;
+    Signature::of(cause)?.next.as_deref()
 }
 
 /// Words the step that stops the broker. `command` is that of its service.

@@ -11,6 +11,7 @@ use crate::observe::cluster::{
     BrokerVolume, Cause, ClusterSample, HiddenTopics, InSyncIn, Quorum, ReplicaRow,
 };
 use crate::plan::Reassignment;
+use crate::present::health::diagnosis::Diagnosis;
 use crate::present::leaders::{brokers, reassignment_text};
 use crate::present::text::{count, duration, plural, sentence};
 use crate::present::urgency::Urgency;
@@ -31,6 +32,8 @@ pub(crate) struct ReplicaReport {
     pub(crate) hidden: HiddenTopics,
     /// The running reassignments, ordered by partition. Only a single report asks for them.
     pub(crate) reassignments: Vec<Reassignment>,
+    /// A follower that keeps leaving the ISR, from the logs on this host.
+    pub(crate) flapping: Option<Diagnosis>,
 }
 
 /// The totals of a report. The fields are part of the JSON summary of `replicas`.
@@ -183,6 +186,9 @@ impl ReplicaReport {
             let subject = plural(totals.only_one_in_sync, "partition has", "partitions have");
             let text = format!("{subject} only one in-sync replica.");
             add(Urgency::Work, "AT RISK", text);
+        }
+        if let Some(found) = &self.flapping {
+            add(Urgency::Work, "DEGRADED", found.reason.clone());
         }
         for (id, broker) in &self.sample.brokers {
             if let Some(failure) = &broker.failure {

@@ -15,6 +15,7 @@ mod missing;
 mod next_step;
 mod released;
 mod replicas;
+mod running;
 pub(crate) mod scripted;
 mod startup;
 mod text;

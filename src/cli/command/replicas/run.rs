@@ -15,6 +15,7 @@ use crate::ops::cluster::connection::BlockingClient;
 use crate::ops::cluster::next_step::after_sample;
 use crate::ops::cluster::replicas::{inspect_replicas, wait_until_in_sync};
 use crate::ops::cluster::sampler::ReplicaScope;
+use crate::ops::diagnosis::flapping_in_sample;
 use crate::ops::{Context, Exit, OpError, clock};
 use crate::plan::ClusterRequest;
 use crate::present::next_step::NextStep;
@@ -42,13 +43,16 @@ pub(in crate::cli) fn replicas(
         topics: args.topic.clone(),
         broker: args.broker,
     };
-    let report = if let Some(seconds) = args.wait_in_sync {
+    let mut report = if let Some(seconds) = args.wait_in_sync {
         scope.broker = Some(live.broker(args.broker)?);
         wait(context, &live, &scope, seconds, args.json, out)?
     } else {
         live.run(inspect_replicas(context, &live, &scope))?
     };
-    let exit = if report.has_findings() {
+    report.flapping = flapping_in_sample(context, &report);
+    // A wait has succeeded once the replicas are in sync.
+    let exit = if report.has_findings() || report.flapping.is_some() && args.wait_in_sync.is_none()
+    {
         Exit::Findings
     } else {
         Exit::Ok

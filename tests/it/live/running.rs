@@ -1,0 +1,231 @@
+//! What the commands say on the host of a broker whose process exists.
+
+use std::fs::File;
+use std::net::TcpListener;
+use std::os::fd::OwnedFd;
+
+use nix::sys::signal::{Signal, kill};
+use nix::sys::wait::{WaitPidFlag, waitpid};
+use nix::unistd::Pid;
+
+use super::scripted::{Scripted, int, list, metadata_batch, text};
+use crate::support::fake_broker::FakeBroker;
+use crate::support::fixture::Tree;
+use crate::support::lock::hold_lock_as_broker;
+use crate::support::ports::stop_listening;
+use crate::support::program::{RunOutput, run};
+
+const VOTER_IS_BROKER: &str = include_str!("../../golden/server-logs/running/voter-is-broker.txt");
+const TOPIC: [u8; 16] = [9; 16];
+
+/// Returns a cluster with all replicas in sync, and the client port of this host's broker.
+fn cluster() -> (Scripted, TcpListener) {
+    let (cluster, port) = (Scripted::start(), TcpListener::bind("127.0.0.1:0").unwrap());
+    cluster.script().replicas = vec![2, 3];
+    let (address, dir) = (port.local_addr().unwrap(), cluster.tree.path("d1"));
+    cluster.tree.write(
+        "server.properties",
+        format!(
+            "node.id=1\nlisteners=PLAINTEXT://{address}\nlog.dirs={}\n",
+            dir.display()
+        ),
+    );
+    (cluster, port)
+}
+
+fn ask(cluster: &Scripted, line: &str) -> RunOutput {
+    cluster.run(&format!("--bootstrap {} {line}", cluster.address()))
+}
+
+fn ids(brokers: &[i32]) -> Vec<u8> {
+    list(brokers.iter().copied().map(int))
+}
+
+/// Appends `u-0` and the changes of its ISR to the metadata log, 10 s apart. The last record is `age_s` old.
+fn log_partition(cluster: &Scripted, replicas: &[i32], leader: i32, isrs: &[&[i32]], age_s: i64) {
+    let mut records = vec![
+        fields![[1, 2, 0], text("u"), TOPIC],
+        fields![
+            [1, 3, 0],
+            int(0),
+            TOPIC,
+            ids(replicas),
+            ids(replicas),
+            ids(&[]),
+            ids(&[]),
+            int(leader),
+            int(0),
+            int(0)
+        ],
+    ];
+    for isr in isrs.iter().copied().map(ids) {
+        let tag = vec![1, 0, u8::try_from(isr.len()).unwrap()];
+        records.push([vec![1, 5, 0], int(0), TOPIC.to_vec(), tag, isr].concat());
+    }
+    let last = i64::try_from(records.len()).unwrap() + 1;
+    let file = cluster
+        .tree
+        .path("d1/__cluster_metadata-0/00000000000000000000.log");
+    for (offset, record) in (2..).zip(records) {
+        let at = jiff::Timestamp::now().as_millisecond() - (age_s + (last - offset) * 10) * 1000;
+        let mut batch = metadata_batch(offset, &record);
+        batch[27..43].copy_from_slice(&at.to_be_bytes().repeat(2));
+        let crc = crc32c::crc32c(&batch[21..]);
+        batch[17..21].copy_from_slice(&crc.to_be_bytes());
+        cluster.tree.edit(&file, |log| log.extend(batch));
+    }
+}
+
+fn status_while_frozen(cluster: &Scripted, broker: &FakeBroker) -> RunOutput {
+    let pid = Pid::from_raw(broker.id().cast_signed());
+    kill(pid, Signal::SIGSTOP).unwrap();
+    waitpid(pid, Some(WaitPidFlag::WUNTRACED)).unwrap();
+    let ran = ask(cluster, "status");
+    kill(pid, Signal::SIGCONT).unwrap();
+    ran
+}
+
+#[test]
+fn a_frozen_broker_is_not_called_running() {
+    let (cluster, port) = cluster();
+    let broker = FakeBroker::writing(&cluster.tree.path("server.properties"), OwnedFd::from(port));
+    let out = status_while_frozen(&cluster, &broker).exits(3).out;
+    assert!(
+        out.contains("The broker is frozen") && !out.contains("The broker is running"),
+        "{out}"
+    );
+    assert!(
+        out.contains(&format!("kill -CONT {}", broker.id())),
+        "{out}"
+    );
+    let out = ask(&cluster, "status").out;
+    assert!(
+        out.contains("The broker is running") && !out.contains("frozen"),
+        "{out}"
+    );
+}
+
+#[test]
+fn only_current_metadata_shows_a_partition_without_a_leader() {
+    for (leader, age_s, is_named) in [(-1, 0, true), (-1, 600, false), (4, 0, false)] {
+        let (cluster, _port) = cluster();
+        let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
+        log_partition(&cluster, &[4], leader, &[], age_s);
+        let out = ask(&cluster, "status").out;
+        assert_eq!(
+            out.contains("without a leader: u-0. The cluster waits for broker 4."),
+            is_named,
+            "{out}"
+        );
+    }
+}
+
+#[test]
+fn replicas_and_status_agree_on_flapping() {
+    for (stalls, age_s, flaps) in [(3, 0, true), (2, 0, false), (3, 3600, false)] {
+        let (cluster, _port) = cluster();
+        let _lock = hold_lock_as_broker(&cluster.tree.path("d1"));
+        log_partition(
+            &cluster,
+            &[1, 2],
+            1,
+            &[&[1][..], &[1, 2]].repeat(stalls),
+            age_s,
+        );
+        let replicas = ask(&cluster, "replicas")
+            .exits(if flaps { 3 } else { 0 })
+            .out;
+        assert_eq!(replicas.contains("HEALTHY"), !flaps, "{replicas}");
+        for out in [replicas, ask(&cluster, "status").out] {
+            assert_eq!(out.contains("Find what stalls broker 2"), flaps, "{out}");
+        }
+        ask(&cluster, "replicas --broker 3").exits(0);
+        ask(&cluster, "replicas --broker 2 --wait-in-sync 1s").exits(0);
+    }
+}
+
+#[test]
+fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
+    const STEP: &str = "the controller listener's port";
+    let home = tempfile::tempdir().unwrap();
+    crate::cli::stopping::broker(home.path(), "");
+    let (config, path) = (
+        home.path().join("server.properties"),
+        home.path().join("server.log"),
+    );
+    let broker = FakeBroker::writing(&config, File::create(&path).unwrap());
+    let now = jiff::Zoned::now()
+        .strftime("[%Y-%m-%d %H:%M:%S,%3f]")
+        .to_string();
+    let lines = VOTER_IS_BROKER
+        .split_inclusive('\n')
+        .map(|line| match line.split_once(']') {
+            Some((_, rest)) => format!("{now}{rest}"),
+            None => line.to_owned(),
+        });
+    let log: String = lines.collect();
+    let status = |log: &str| {
+        std::fs::write(&path, log).unwrap();
+        run(
+            home.path(),
+            &[
+                "--config",
+                config.to_str().unwrap(),
+                "--kafka-version",
+                "4.4.0",
+                "status",
+            ],
+        )
+        .out
+    };
+    let out = status(&log);
+    assert!(
+        out.contains("cannot register") && out.contains(STEP),
+        "{out}"
+    );
+    let out = status(&format!(
+        "{log}{now} INFO Loading logs from log dirs [/data] (kafka.log.LogManager)\n"
+    ));
+    assert!(out.contains("STARTING") && !out.contains(STEP), "{out}");
+    drop(broker);
+    let fatal = "ERROR [BrokerLifecycleManager id=2] Shutting down because we were unable to register with the controller quorum.";
+    std::fs::write(
+        &path,
+        format!("{log}{now} {fatal} (kafka.server.BrokerLifecycleManager)\n"),
+    )
+    .unwrap();
+    let out = run(home.path(), &["watch", "--log", "server.log"])
+        .exits(1)
+        .out;
+    assert!(out.contains(STEP), "{out}");
+}
+
+#[test]
+fn a_frozen_startup_keeps_its_verdict() {
+    let (cluster, port) = cluster();
+    stop_listening(port);
+    let log = File::create(cluster.tree.path("server.log")).unwrap();
+    let broker = FakeBroker::writing(&cluster.tree.path("server.properties"), log);
+    let out = status_while_frozen(&cluster, &broker).out;
+    assert!(out.contains("STARTING") && !out.contains("-CONT"), "{out}");
+}
+
+#[test]
+fn verify_accounts_for_every_partition_that_status_counts() {
+    let tree = Tree::t4();
+    for suffix in ["delete", "stray"] {
+        tree.add_partition("d1", &format!("old-0.{}-{suffix}", "a".repeat(32)), 1);
+    }
+    let ask = |words: &[&str]| run(&tree.path("."), &[&["--log-dirs", "d1"], words].concat());
+    assert_eq!(ask(&["status", "--json"]).lines().pop().unwrap()["logs"], 3);
+    let out = ask(&["verify"]).out;
+    assert!(
+        out.contains("in 1 partition") && out.contains("Skipped 2 deleted or stray"),
+        "{out}"
+    );
+    assert!(
+        !ask(&["verify", "--partition", "t-0"])
+            .out
+            .contains("Skipped")
+    );
+}
