@@ -76,11 +76,11 @@ fn log_partition(cluster: &Scripted, replicas: &[i32], leader: i32, isrs: &[&[i3
     }
 }
 
-fn status_while_frozen(cluster: &Scripted, broker: &FakeBroker) -> RunOutput {
+fn while_frozen<T>(broker: &FakeBroker, command: impl FnOnce() -> T) -> T {
     let pid = Pid::from_raw(broker.id().cast_signed());
     kill(pid, Signal::SIGSTOP).unwrap();
     waitpid(pid, Some(WaitPidFlag::WUNTRACED)).unwrap();
-    let ran = ask(cluster, "status");
+    let ran = command();
     kill(pid, Signal::SIGCONT).unwrap();
     ran
 }
@@ -89,7 +89,9 @@ fn status_while_frozen(cluster: &Scripted, broker: &FakeBroker) -> RunOutput {
 fn a_frozen_broker_is_not_called_running() {
     let (cluster, port) = cluster();
     let broker = FakeBroker::writing(&cluster.tree.path("server.properties"), OwnedFd::from(port));
-    let out = status_while_frozen(&cluster, &broker).exits(3).out;
+    let out = while_frozen(&broker, || ask(&cluster, "status"))
+        .exits(3)
+        .out;
     assert!(
         out.contains("The broker is frozen") && !out.contains("The broker is running"),
         "{out}"
@@ -178,6 +180,8 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
         )
         .out
     };
+    let out = while_frozen(&broker, || status(&log));
+    assert!(out.contains("STARTING") && !out.contains("-CONT"), "{out}");
     let out = status(&log);
     assert!(
         out.contains("cannot register") && out.contains(STEP),
@@ -201,13 +205,16 @@ fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
 }
 
 #[test]
-fn a_frozen_startup_keeps_its_verdict() {
+fn a_frozen_process_without_a_log_or_a_port_is_not_resumed() {
     let (cluster, port) = cluster();
     stop_listening(port);
     let log = File::create(cluster.tree.path("server.log")).unwrap();
     let broker = FakeBroker::writing(&cluster.tree.path("server.properties"), log);
-    let out = status_while_frozen(&cluster, &broker).out;
-    assert!(out.contains("STARTING") && !out.contains("-CONT"), "{out}");
+    let out = while_frozen(&broker, || ask(&cluster, "status")).out;
+    assert!(
+        out.contains(&format!("pid {}", broker.id())) && !out.contains("-CONT"),
+        "{out}"
+    );
 }
 
 #[test]
