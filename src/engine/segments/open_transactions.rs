@@ -77,8 +77,8 @@ impl LogRead<'_> {
         };
         let entries = producer_snapshot::decode(&bytes).ok();
         if entries.is_none() {
-            // Only the verdicts of a compacted log depend on the answer.
-            let severity = if is_compacted {
+            // Only the verdicts of a compacted log depend on the answer. A roll creates the file before it writes it.
+            let severity = if is_compacted && !bytes.is_empty() {
                 Severity::Warning
             } else {
                 Severity::Routine
