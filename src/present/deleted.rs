@@ -77,6 +77,7 @@ impl RemovedSegments {
 
 /// The deleted topics whose `-delete` dirs have records.
 #[derive(Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct DeletedTopics {
     pub(crate) names: BTreeSet<String>,
     /// Whether the cluster metadata is unknown, so that a reassignment would look the same.

@@ -78,6 +78,10 @@ pub struct PlanDialog {
 
 /// A dialog.
 #[derive(Debug, Clone)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "the variants are public, and few dialogs are open at once"
+)]
 pub enum Overlay {
     /// The choice between several brokers on this host.
     Chooser {

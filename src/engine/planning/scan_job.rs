@@ -201,7 +201,7 @@ impl ScanJob<'_> {
                             slot.0.take_listing(dir.as_ref(), listed);
                         }
                         Err(error) if self.is_live() && has_left(slot.0, &error) => {
-                            slot.0.has_left = true
+                            slot.0.has_left = true;
                         }
                         Err(error) => slot.1 = Some(error.message()),
                     }
@@ -293,7 +293,7 @@ impl ScanJob<'_> {
                             contents.keep(&mut plan);
                             Some(plan)
                         } else {
-                            let planner = LogPlanner {
+                            let log_planner = LogPlanner {
                                 spec: self.spec,
                                 reader: &reader,
                                 pool: &pool,
@@ -303,7 +303,7 @@ impl ScanJob<'_> {
                                 store: store.as_ref(),
                             };
                             let failure = failures.get(number).and_then(Option::as_ref);
-                            planner.plan(&mut target, failure, buffer).ok()
+                            log_planner.plan(&mut target, failure, buffer).ok()
                         };
                         if let Some(mut plan) = planned_log {
                             target.give_listing_to(&mut plan);

@@ -105,7 +105,7 @@ pub(super) fn add_exception(trouble: &mut BootProblem, exception: String) {
         (Some(known), _) => add_detail(known, &exception),
         // The event itself is an exception that was printed outside Kafka's logging.
         (None, BootEvent::Error(text) | BootEvent::Fatal(text)) if exception.starts_with("at ") => {
-            add_detail(text, &exception)
+            add_detail(text, &exception);
         }
         (None, _) => trouble.cause = Some(exception),
     }
@@ -116,10 +116,10 @@ pub(super) fn add_detail(known: &mut String, detail: &str) {
     let outer_end = known.find(CAUSED_BY).unwrap_or(known.len());
     match detail.strip_prefix("at ") {
         Some(frame) if !known.contains(FRAME) => {
-            known.insert_str(outer_end, &format!("{FRAME}{frame})"))
+            known.insert_str(outer_end, &format!("{FRAME}{frame})"));
         }
         None if !known.contains(message_of(detail)) => {
-            known.replace_range(outer_end.., &format!("{CAUSED_BY}{detail}"))
+            known.replace_range(outer_end.., &format!("{CAUSED_BY}{detail}"));
         }
         _ => {}
     }

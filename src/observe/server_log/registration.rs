@@ -32,10 +32,10 @@ impl Obstacles {
         match event {
             Some(BootEvent::ProcessStarted) => *self = Self::default(),
             Some(BootEvent::RegistrationRefused { .. }) => {
-                self.answer = first_sentence(line.message)
+                self.answer = first_sentence(line.message);
             }
             Some(BootEvent::Error(text)) if text.starts_with(RAFT_CLIENT) && is_known(text) => {
-                self.answer = first_sentence(text)
+                self.answer = first_sentence(text);
             }
             Some(BootEvent::Fatal(text)) if text.starts_with(NOT_REGISTERED) => {
                 let mut both = self.answer.take().into_iter().chain(self.connection.take());

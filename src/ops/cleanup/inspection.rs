@@ -59,6 +59,7 @@ pub(super) fn device_of(path: &Path) -> Option<u64> {
 }
 
 /// Everything that was read for one cleanup request, and what is selected of it.
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(crate) struct CleanupInspection {
     /// The input of the planner.
     pub(super) spec: CleanupSpec,

@@ -60,10 +60,12 @@ impl SegmentQuery<'_> {
         }
         let mut unnamed = self.unknown_topics(context, inspection, &read.host.logs);
         let shortened = shortened.iter().filter(|_| !limits.is_empty());
-        let names = shortened
+        let requested = shortened
             .map(|it| it.trim_end_matches(':'))
             .chain(self.topic);
-        let named: BTreeSet<&str> = names.filter(|it| unnamed.remove(*it).is_some()).collect();
+        let named: BTreeSet<&str> = requested
+            .filter(|it| unnamed.remove(*it).is_some())
+            .collect();
         let mut notes = BTreeSet::new();
         for RetainedLog { facts, limits, .. } in &mut read.host.logs {
             let topic = facts.topic_partition.topic.as_str();

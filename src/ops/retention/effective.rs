@@ -71,7 +71,7 @@ impl EffectiveConfig {
         match edits {
             ConfigEdits::Unchanged => {}
             ConfigEdits::Unknown => {
-                (self.has_server_properties, self.has_unknown_edits) = (false, true)
+                (self.has_server_properties, self.has_unknown_edits) = (false, true);
             }
             ConfigEdits::Compared { in_effect, .. } => self.server_properties = in_effect,
         }

@@ -322,10 +322,10 @@ impl ServedVolume<'_> {
 
     /// Returns the bytes that another volume can take, beside the moves to it that have begun and `seconds` of writes.
     fn room(&self, volume: &Pressure, seconds: u64) -> u64 {
-        let copies = self
+        let future_logs = self
             .logs(LogRole::Future)
             .filter(|it| volume.holds(&it.facts.log_dir));
-        let copied: BTreeMap<_, _> = copies
+        let copied: BTreeMap<_, _> = future_logs
             .map(|it| (&it.facts.topic_partition, it.facts.bytes()))
             .collect();
         let left = |it: &RetainedLog| {

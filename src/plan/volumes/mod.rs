@@ -15,11 +15,9 @@ pub use facts::{
     DirProblem, DirUsage, FileUsage, ForeignEntry, LogUsage, OpenDeletedFiles, SpaceFacts,
     VolumeFacts, Written,
 };
-pub(crate) use forecast::{Forecast, LoadMeter, MAX_FORECAST_S, MIN_MEASURED_MS};
+pub(crate) use forecast::{BURST_PERIOD_S, Forecast, LoadMeter, MAX_FORECAST_S, MIN_MEASURED_MS};
 pub use growth::{Growth, GrowthSource, SegmentTimes, UsedSample, WINDOWS_MS, growth};
-#[cfg(feature = "tui")]
-pub(crate) use pressure::SOON_SECONDS;
-pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, Share};
+pub(crate) use pressure::{Cause, NEARLY_FULL, Pressure, SOON_SECONDS, Share};
 pub(crate) use replica_load::{ExpectedDeletion, ReplicaLoad, SizeLimits};
 pub use report::{VolumeReport, VolumeRow};
 pub use state::DirState;

@@ -159,7 +159,7 @@ impl Pair {
         self.admin.wait_for("state orders 0", "1 1");
         self.admin.run("produce-one orders 0 5000 1000");
         self.while_refusing("audit", |pair| {
-            pair.run_command_in(&pair.step(&pair.leader, "writes_refused"))
+            pair.run_command_in(&pair.step(&pair.leader, "writes_refused"));
         });
         self.while_refusing("payments", |pair| {
             let step = pair.step(&pair.leader, "writes_refused");
@@ -192,6 +192,9 @@ impl Pair {
         for broker in [&self.leader, &self.follower] {
             assert!(self.step(broker, "isr_flapping").contains("broker 2"));
         }
+        // The leader's log has a fourth stall, from before the follower's restart.
+        let status = krescue(&self.kafka, &self.leader, "status").out;
+        assert!(status.contains("leaving the ISR: 3 times"), "{status}");
         let stop = |pair: &Self, broker| krescue(&pair.kafka, broker, "preflight --stop").out;
         let verdict = stop(self, &self.leader);
         assert!(

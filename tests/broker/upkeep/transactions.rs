@@ -53,6 +53,26 @@ fn empty_transaction_log(broker: &Broker) {
     }
 }
 
+/// Compares the transactions that krescue `found` with the table of Kafka's tool.
+fn assert_same_transactions(found: &RunOutput, theirs: &str) {
+    for ours in lines(found, "transaction") {
+        let topic = ours["topic"].as_str().unwrap();
+        let row = theirs.lines().find(|line| line.starts_with(topic)).unwrap();
+        let row: Vec<&str> = row.split_whitespace().collect();
+        let keys = [
+            "partition",
+            "producer_id",
+            "producer_epoch",
+            "start_offset",
+            "last_timestamp",
+        ];
+        assert_eq!(
+            keys.map(|key| ours[key].to_string()),
+            [row[1], row[2], row[3], row[5], row[6]]
+        );
+    }
+}
+
 fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     let settings = ["transaction.state.log.num.partitions=1"];
     let mut broker = Broker::create(Arc::clone(kafka), folder, &settings);
@@ -95,22 +115,7 @@ fn hanging(kafka: &Arc<Kafka>, folder: &Path) {
     let find =
         format!("kafka-transactions.sh --bootstrap-server {bootstrap} find-hanging --broker-id 1");
     let theirs = kafka_tool(kafka, folder, &find);
-    for ours in lines(&found.exits(3), "transaction") {
-        let topic = ours["topic"].as_str().unwrap();
-        let row = theirs.lines().find(|line| line.starts_with(topic)).unwrap();
-        let row: Vec<&str> = row.split_whitespace().collect();
-        let keys = [
-            "partition",
-            "producer_id",
-            "producer_epoch",
-            "start_offset",
-            "last_timestamp",
-        ];
-        assert_eq!(
-            keys.map(|key| ours[key].to_string()),
-            [row[1], row[2], row[3], row[5], row[6]]
-        );
-    }
+    assert_same_transactions(&found.exits(3), &theirs);
     let live = krescue(kafka, &broker, &ask_broker);
     assert_eq!(reported(&live), [6; 2]);
     assert_eq!(client(kafka, &broker, "count"), ["accounts 5", "ledger 5"]);

@@ -18,7 +18,10 @@ use crate::support::program::{RunOutput, program, run};
 fn krescue(home: &Path, line: &str) -> RunOutput {
     run(
         home,
-        &Vec::from_iter(["--log-dirs", "data"].into_iter().chain(line.split(' '))),
+        &["--log-dirs", "data"]
+            .into_iter()
+            .chain(line.split(' '))
+            .collect::<Vec<_>>(),
     )
 }
 
@@ -151,7 +154,7 @@ fn a_save_outlasts_the_files_and_its_terminal_and_never_fills_its_volume() {
     assert!(child.wait().unwrap().success());
     assert_eq!(
         offsets(&export(home, &["t", "--from", "small"]).exits(0)),
-        Vec::from_iter(0..20)
+        (0..20).collect::<Vec<_>>()
     );
 }
 
@@ -163,7 +166,7 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
         let words = ["--config", broker.config.to_str().unwrap()]
             .into_iter()
             .chain(line.split(' '));
-        run(temp.path(), &Vec::from_iter(words))
+        run(temp.path(), &words.collect::<Vec<_>>())
     };
     let verdict = || krescue("preflight --json").summary()["verdict_text"].clone();
     let names = || {
@@ -194,12 +197,15 @@ fn a_deleted_topic_is_named_until_it_is_saved_and_a_moved_replica_is_not() {
     )
     .unwrap();
     assert_eq!((names(), verdict()), ([true; 3], before));
+    let plan = || krescue("cleanup --stale-files").out.to_lowercase();
+    assert!(!plan().contains("no data loss"), "{}", plan());
     let saved = krescue("quarantine save orders --json")
         .exits(0)
         .lines()
         .remove(0);
     assert_eq!(saved_offsets(temp.path(), &saved, "orders"), [0]);
     assert_eq!(names(), [false; 3]);
+    assert!(plan().contains("no data loss"), "{}", plan());
 }
 
 #[test]

@@ -28,8 +28,8 @@ impl StrayFilter {
         let Some(boot) = boots.boots.last_mut() else {
             return;
         };
-        let strays = boot.troubles.iter().filter_map(stray_path);
-        let new: Vec<String> = strays
+        let reported = boot.troubles.iter().filter_map(stray_path);
+        let new: Vec<String> = reported
             .filter(|it| !self.kept.contains(*it))
             .cloned()
             .collect();

@@ -338,6 +338,7 @@ impl Page<'_> {
     }
 
     /// Returns the cursor, the check box and the size of a row.
+    #[expect(clippy::fn_params_excessive_bools, reason = "independent facts")]
     fn row_start(&self, is_marked: bool, has_focus: bool, freed: u64) -> Vec<Span<'static>> {
         let theme = self.theme;
         let (check, style) = if is_marked {

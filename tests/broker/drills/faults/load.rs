@@ -58,7 +58,7 @@ impl Scene {
         let log_dirs = self.cluster.node(id).log_dirs();
         let dirs = log_dirs.iter().flat_map(|it| entries(it));
         for file in dirs.flat_map(|it| segments(&it)) {
-            set_modified(&file, SystemTime::now() - Duration::from_hours(24));
+            set_age(&file, Duration::from_hours(24));
         }
         self.format_volume(id, mount_point, SIZE).mount();
     }
@@ -210,7 +210,7 @@ impl Scene {
         client.run("fill 160 10000 video");
         for node in self.cluster.brokers() {
             for file in segments(&node.partition_dir("video-0").unwrap()) {
-                set_modified(&file, SystemTime::now() - Duration::from_hours(48));
+                set_age(&file, Duration::from_hours(48));
             }
         }
     }
@@ -254,6 +254,14 @@ impl Scene {
         });
         rooms.min().unwrap()
     }
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a real broker uses the wall clock"
+)]
+fn set_age(file: &Path, age: Duration) {
+    set_modified(file, SystemTime::now() - age);
 }
 
 fn set_modified(file: &Path, time: SystemTime) {

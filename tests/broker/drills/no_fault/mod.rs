@@ -112,7 +112,7 @@ impl Drill {
                 aged::freeze(self.cluster.node(3 - id));
                 self.keep(&format!("frozen{trigger}"));
                 self.cluster.nodes.iter().for_each(Node::thaw);
-                if triggers.len() % 4 == 0 {
+                if triggers.len().is_multiple_of(4) {
                     self.inspect_now(id, "running");
                 }
             }

@@ -67,7 +67,7 @@ fn each_step_of_a_swap_is_harmless() {
         fs::copy(tree.t0(0, kind), swap(kind)).unwrap();
     }
     tree.edit(&swap("log"), |it| {
-        it.extend(fs::read(tree.t0(1000, "log")).unwrap())
+        it.extend(fs::read(tree.t0(1000, "log")).unwrap());
     });
     for base in [0, 1000] {
         for kinds in kinds.chunks(2) {
