@@ -353,8 +353,11 @@ impl MetadataImage {
             log_dirs: record.log_dirs,
             endpoints: record.endpoints,
         };
-        self.isr_exits.forget(record.broker_id);
-        self.brokers.insert(record.broker_id, broker);
+        // A snapshot repeats each registration, and a running broker may renew its own.
+        let before = self.brokers.insert(record.broker_id, broker);
+        if before.is_some_and(|it| it.incarnation_id != record.incarnation_id) {
+            self.isr_exits.forget(record.broker_id);
+        }
     }
 
     fn apply_registration_change(&mut self, record: BrokerRegistrationChange) -> Option<()> {

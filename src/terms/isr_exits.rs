@@ -17,6 +17,8 @@ struct Stalls {
     /// The first partition of the newest stall.
     partition: (String, i32),
     has_rejoined: bool,
+    /// Whether `times` begins at a restart of the follower.
+    has_restarted: bool,
 }
 
 /// A snapshot of the metadata has no history, so the history is no part of an image's value.
@@ -55,7 +57,17 @@ impl IsrExits {
 
     /// Forgets the stalls of a broker that has restarted.
     pub(crate) fn forget(&mut self, broker: i32) {
-        self.0.remove(&broker);
+        let none = Stalls {
+            has_rejoined: true,
+            has_restarted: true,
+            ..Stalls::default()
+        };
+        self.0.insert(broker, none);
+    }
+
+    /// Checks whether this history includes a restart of `broker`, and so every stall of its current process.
+    pub(crate) fn has_restarted(&self, broker: i32) -> bool {
+        self.0.get(&broker).is_some_and(|it| it.has_restarted)
     }
 
     /// Returns each follower with the times of its stalls.

@@ -62,6 +62,16 @@ impl Recurrence {
         now.0.saturating_sub(self.last_ms) <= usual.unwrap_or(i64::MAX).min(max_silence_ms)
     }
 
+    /// Returns the series without its longest pause, if two others remain. One stray event then sets no rhythm.
+    pub(crate) fn without_longest_pause(&self) -> Self {
+        let mut series = self.clone();
+        let longest = self.pauses.iter().enumerate().max_by_key(|it| it.1);
+        if let Some((index, _)) = longest.filter(|_| self.pauses.len() > 2) {
+            series.pauses.remove(index);
+        }
+        series
+    }
+
     /// Converts the times from a clock that is `zone_ms` ahead of UTC.
     pub(crate) fn remove_zone(&mut self, zone_ms: i64) {
         self.first_ms = self.first_ms.saturating_sub(zone_ms);
@@ -87,6 +97,18 @@ mod tests {
         assert!(!at_seconds(&[98, 99, 100]).is_ongoing(now, 60_000));
         assert!(at_seconds(&[40, 70, 100]).is_ongoing(now, 60_000));
         assert!(!at_seconds(&[40, 70, 100]).is_ongoing(now, 10_000));
+    }
+
+    #[test]
+    fn one_long_pause_sets_no_rhythm_but_two_do() {
+        let lasts = |times: &[i64]| {
+            at_seconds(times)
+                .without_longest_pause()
+                .is_ongoing(Timestamp(1_100_000), 1_800_000)
+        };
+        assert!(!lasts(&[0, 980, 990, 1000]));
+        assert!(lasts(&[0, 500, 990, 1000]));
+        assert!(lasts(&[0, 990, 1000]));
     }
 
     #[test]

@@ -54,10 +54,13 @@ fn flappers<'a>(facts: &'a RunningFacts<'_>) -> BTreeMap<i32, &'a Recurrence> {
                 .any(|(_, _, it)| it.replicas.contains(&id))
     };
     let by_metadata = facts.image.iter().flat_map(|it| it.isr_exits.all());
-    let all = by_metadata.chain(facts.log.isr_exits.all());
+    // The server log does not show a follower's restart, so it also counts the stalls of the former process.
+    let has_restarted = |id| facts.image.iter().any(|it| it.isr_exits.has_restarted(id));
+    let by_log = facts.log.isr_exits.all().filter(|it| !has_restarted(it.0));
+    let all = by_metadata.chain(by_log);
     all.filter(|(id, it)| {
         it.count() >= MIN_STALLS
-            && it.is_ongoing(facts.now, STEADY_MS)
+            && it.without_longest_pause().is_ongoing(facts.now, STEADY_MS)
             && !facts.is_down(*id)
             && shares(*id)
     })

@@ -1,6 +1,6 @@
 //! Finds a replication throttle that keeps a follower from catching up.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use super::{FollowerCause, RunningFacts, tool_connection};
 use crate::observe::cluster::configs::{
@@ -15,7 +15,6 @@ use crate::ops::cluster::sampler::ReplicaScope;
 use crate::present::health::replication::{alter_topics, perhaps_throttled, throttled};
 use crate::present::next_step::NextStep;
 use crate::present::replicas::report::ReplicaReport;
-use crate::present::replicas::rounded;
 
 /// Waiting is the better step if the throttle costs fewer seconds than this.
 const MIN_SECONDS: u64 = 120;
@@ -75,12 +74,9 @@ pub(crate) fn removal(
     Some(in_sample(context, report, bootstrap)?.diagnosis.step)
 }
 
-/// A throttled follower fetches in bursts, so its own rate shows little. The limit gives a lower bound of its time.
+/// A throttled follower fetches in bursts, and producers write in bursts, so the rates of a short sample show little.
+/// The limit gives a lower bound of the time. The throttle of a running reassignment is intended.
 fn in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Option<FollowerCause> {
-    let leaders = report.rows.iter().filter(|it| it.is_leader());
-    let inflows: BTreeMap<_, _> = leaders
-        .filter_map(|it| Some((&it.partition, rounded(it.bytes_per_s?))))
-        .collect();
     // The replicas that a follower fetches from one leader share the limit, on whichever side it is set.
     let mut groups: BTreeMap<_, Vec<&ReplicaRow>> = BTreeMap::new();
     for row in report.rows.iter().filter(|it| it.catches_up()) {
@@ -93,27 +89,17 @@ fn in_sample(context: &Context, report: &ReplicaReport, bootstrap: &str) -> Opti
             }
         }
     }
-    let moving: BTreeSet<_> = report
-        .reassignments
-        .iter()
-        .map(|it| &it.partition)
-        .collect();
     groups.into_iter().find_map(|((follower, _, limit), rows)| {
         let lag = rows
             .iter()
             .filter_map(|it| it.lag_bytes)
             .fold(0, u64::saturating_add);
-        let inflow = rows
-            .iter()
-            .filter_map(|it| inflows.get(&it.partition).copied())
-            .fold(0, u64::saturating_add);
-        let seconds = lag.checked_div(limit.saturating_sub(inflow));
-        let is_reassigned = rows.iter().any(|it| moving.contains(&it.partition));
-        if seconds.is_some_and(|it| it < MIN_SECONDS || is_reassigned) {
+        let seconds = lag / limit.max(1);
+        if seconds < MIN_SECONDS || rows.iter().any(|it| report.reassignment(it).is_some()) {
             return None;
         }
         let remove = remove_command(report, &rows, &tool_connection(context, Some(bootstrap)))?;
-        let diagnosis = throttled(follower, limit, seconds, is_reassigned, &remove);
+        let diagnosis = throttled(follower, limit, seconds, &remove);
         Some(FollowerCause {
             follower: Some(follower),
             diagnosis,

@@ -114,27 +114,14 @@ pub(crate) fn writes_refused(
     Diagnosis::new("writes_refused", Harm::Outage, reason, step).on_screen(None, what)
 }
 
-/// `seconds` is the least time that the follower needs. It is `None` if the producers write faster than the limit.
-pub(crate) fn throttled(
-    follower: i32,
-    limit: u64,
-    seconds: Option<u64>,
-    is_reassigned: bool,
-    remove: &str,
-) -> Diagnosis {
-    let outlook = seconds.map_or_else(
-        || "The producers write faster, so it never catches up.".to_owned(),
-        |it| format!("It needs at least {} to catch up.", duration(it)),
-    );
+/// `seconds` is the time that the follower needs if the producers write nothing more.
+pub(crate) fn throttled(follower: i32, limit: u64, seconds: u64, remove: &str) -> Diagnosis {
     let reason = format!(
-        "A replication throttle of {} holds broker {follower} back. {outlook}",
-        rate(limit)
+        "A replication throttle of {} holds broker {follower} back. It needs at least {} to catch up.",
+        rate(limit),
+        duration(seconds)
     );
-    let step = if is_reassigned {
-        format!("Raise the throttle of the reassignment, or remove it: {remove}")
-    } else {
-        format!("Remove the throttle, unless a reassignment needs it: {remove}")
-    };
+    let step = format!("Remove the throttle, unless a reassignment needs it: {remove}");
     Diagnosis::new("throttled", Harm::Risk, reason, step)
         .on_screen(Some('7'), format!("remove the throttle. {SEE_LOG}"))
 }

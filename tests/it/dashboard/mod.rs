@@ -16,6 +16,7 @@ mod replicas;
 mod screens;
 mod segments;
 mod session;
+mod stuck;
 mod verdict;
 mod version_rule;
 mod volumes;

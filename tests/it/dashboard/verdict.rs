@@ -83,7 +83,7 @@ fn open(session: &mut Session, presence: Presence) {
     })));
 }
 
-fn running() -> Session {
+pub(super) fn running() -> Session {
     let mut session = listed();
     open(&mut session, Presence::Running { pid: Some(812) });
     session

@@ -147,6 +147,49 @@ fn replicas_and_status_agree_on_flapping() {
 }
 
 #[test]
+fn only_a_new_process_of_the_follower_ends_the_flapping_in_the_leaders_log() {
+    const SHRINK: &str = include_str!("../../golden/server-logs/running/shrink.txt");
+    for (incarnation, flaps) in [(7_u8, true), (8, false)] {
+        let (cluster, _port) = cluster();
+        let log = File::create(cluster.tree.path("server.log")).unwrap();
+        let _broker = FakeBroker::writing(&cluster.tree.path("server.properties"), log);
+        let now = jiff::Zoned::now()
+            .strftime("[%Y-%m-%d %H:%M:%S,%3f]")
+            .to_string();
+        let stalls = format!("{now}{}", SHRINK.split_once(']').unwrap().1).repeat(3);
+        let started =
+            "INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)";
+        std::fs::write(
+            cluster.tree.path("server.log"),
+            format!("{now} {started}\n{stalls}"),
+        )
+        .unwrap();
+        log_partition(&cluster, &[1, 2], 1, &[], 0);
+        let registration = fields![
+            [1, 0, 0],
+            int(2),
+            [incarnation; 16],
+            4_i64.to_be_bytes(),
+            ids(&[]),
+            ids(&[]),
+            [0, 0]
+        ];
+        let file = cluster
+            .tree
+            .path("d1/__cluster_metadata-0/00000000000000000000.log");
+        cluster
+            .tree
+            .edit(&file, |log| log.extend(metadata_batch(4, &registration)));
+        let out = ask(&cluster, "replicas").out;
+        assert_eq!(
+            out.contains("Broker 2 keeps leaving the ISR"),
+            flaps,
+            "{out}"
+        );
+    }
+}
+
+#[test]
 fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
     const STEP: &str = "the controller listener's port";
     let home = tempfile::tempdir().unwrap();
