@@ -16,12 +16,14 @@ use crate::ops::cleanup::{
     CleanupInspection, depends_on_given_time, dirs_of_volume, shortfall_text, space_needs,
     still_missing, ways_for,
 };
+use crate::ops::deleted::deleted_topics;
 use crate::ops::next_step::Advisor;
 use crate::ops::offline::planning_options;
 use crate::ops::offline::prepare::Unobserved;
 use crate::ops::offline::request::Request;
 use crate::ops::preflight::{Ports, startup_facts};
 use crate::ops::{Context, Exit, OpError};
+use crate::plan::Class;
 use crate::plan::cleanup::{RowName, StaleProof, Way};
 use crate::present::cleanup::list::List;
 use crate::present::cleanup::request::{CleanupAsk, CleanupRequest};
@@ -104,6 +106,16 @@ pub(super) fn report_live_ways(
     Ok(())
 }
 
+/// Checks whether `request` is for the stale files, while the records of a deleted topic can still be saved.
+pub(super) fn ends_deleted_topic(
+    context: &Context,
+    inspection: &Inspection,
+    request: &Request,
+) -> bool {
+    matches!(request, Request::Cleanup { request, .. } if matches!(request.ask, CleanupAsk::Leftovers))
+        && deleted_topics(context, inspection, inspection.topics.image.as_deref()).is_some()
+}
+
 fn write_offer(
     run: &mut PlanRun<'_>,
     inspection: &Inspection,
@@ -142,6 +154,11 @@ fn write_offer(
         let findings = findings.map(|(_, finding)| finding);
         let findings: Vec<_> = findings.chain(too_full.iter().map(|(_, it)| it)).collect();
         let text = CleanupText {
+            least_risk: if ends_deleted_topic(run.context, inspection, &run.request) {
+                Class::B
+            } else {
+                Class::A
+            },
             ask: &request.ask,
             made,
             offer: &offer,

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write};
 
+use super::cleanup::ends_deleted_topic;
 use super::findings::write_next_step;
 use crate::cli::apply::Applied;
 use crate::cli::output::{
@@ -87,9 +88,13 @@ impl PlanText<'_> {
             String::new()
         };
         let (hash, host) = (short_hash(self.hash), &self.context.host);
+        let mut review = PlanReview::of(self.plan, self.loss);
+        if ends_deleted_topic(self.context, self.inspection, self.request) {
+            review.note_deleted_topic(self.loss);
+        }
         write_review(
             self.out,
-            (&PlanReview::of(self.plan, self.loss), self.loss),
+            (&review, self.loss),
             &format!("Plan {hash} for {broker} on {host}{version}"),
         )
     }

@@ -32,6 +32,8 @@ pub(crate) struct CleanupText<'a> {
     pub(crate) offer: &'a FreeOffer,
     pub(crate) list: List<'a>,
     pub(crate) findings: &'a [&'a Finding],
+    /// The lowest risk that the text may name.
+    pub(crate) least_risk: Class,
     /// The global options that printed commands need, each after a space.
     pub(crate) options: &'a str,
 }
@@ -51,7 +53,7 @@ impl CleanupText<'_> {
                 output::heading(empty_headline(self.ask, has_exceptions)),
             )?;
         } else {
-            let class = record_class(&made.chosen, &made.leftovers);
+            let class = record_class(&made.chosen, &made.leftovers).max(self.least_risk);
             let answer = headline(made.chosen.freed, Some(class));
             output::paragraph(out, 0, risk_style(class).paint(answer))?;
         }
@@ -59,7 +61,7 @@ impl CleanupText<'_> {
             write_list(out, &self.list)?;
             self.write_alternatives(out)?;
         } else {
-            write_groups(out, "Will be deleted", &summary.selected)?;
+            write_groups(out, "Will be deleted", &summary.selected, self.least_risk)?;
         }
         write_kept(out, offer)?;
         if has_warnings {
@@ -110,11 +112,16 @@ pub(super) fn risk_style(class: Class) -> Style {
 }
 
 /// Writes groups under a title, with a subtitle for each risk.
-fn write_groups(out: &mut dyn Write, title: &str, groups: &[DeletionGroup<'_>]) -> io::Result<()> {
+fn write_groups(
+    out: &mut dyn Write,
+    title: &str,
+    groups: &[DeletionGroup<'_>],
+    least_risk: Class,
+) -> io::Result<()> {
     if !groups.is_empty() {
         writeln!(out, "\n{}", output::heading(title))?;
     }
-    for (class, groups) in output::group_by(groups, |group| group.cost.class()) {
+    for (class, groups) in output::group_by(groups, |group| group.cost.class().max(least_risk)) {
         writeln!(
             out,
             "  {}",

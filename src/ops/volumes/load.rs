@@ -12,6 +12,7 @@ use crate::format::time_index;
 use crate::log::UsageKind;
 use crate::ops::broker::Inspection;
 use crate::ops::clock;
+use crate::plan::volumes::BURST_PERIOD_S;
 use crate::plan::volumes::{
     Cause, LoadMeter, MIN_MEASURED_MS, Pressure, ReplicaLoad, SegmentTimes, SpaceFacts,
 };
@@ -23,8 +24,6 @@ const INTERVALS: u32 = 6;
 const IDLE_MS: u64 = 10_000;
 /// A quota can pause a client for this many ms after one large request.
 const THROTTLED_IDLE_MS: u64 = 300_000;
-/// A single burst is spread over this many seconds.
-const BURST_PERIOD_S: u64 = 60;
 /// Any other replica was growing if it was written this many ms before the last write to its volume.
 const STOPPED_IDLE_MS: u64 = 600_000;
 /// A segment that was written this many ms after its newest record is a copy of old records.

@@ -13,13 +13,15 @@
 
 use std::collections::VecDeque;
 
-use super::{ExpectedDeletion, SpaceFacts};
+use super::{ExpectedDeletion, SOON_SECONDS, SpaceFacts};
 use crate::terms::{Order, Timestamp};
 
 /// The write rate is the average of this many ms.
 const LOAD_WINDOW_MS: i64 = 20_000;
 /// A rate needs readings that span at least this many ms.
 pub(crate) const MIN_MEASURED_MS: i64 = 3_000;
+/// A single burst is spread over this many seconds.
+pub(crate) const BURST_PERIOD_S: u64 = 60;
 /// Readings are kept for this many ms, which holds several passes at Kafka's default interval of 5 minutes.
 const HISTORY_MS: i64 = 3_600_000;
 /// A smaller drop in usage is noise, such as a checkpoint file that is replaced.
@@ -40,6 +42,12 @@ pub(crate) struct Forecast {
     pub(crate) bytes_per_s: u64,
     /// The seconds until the volume is full. `None` if nothing is written, or retention keeps up.
     pub(crate) full_in: Option<u64>,
+}
+
+impl Forecast {
+    pub(crate) fn is_soon(self) -> bool {
+        self.full_in.is_some_and(|it| it <= SOON_SECONDS)
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -115,6 +123,13 @@ impl LoadMeter {
             bytes_per_s: whole(rate),
             full_in: full_in.map(whole).filter(|it| *it < MAX_FORECAST_S),
         })
+    }
+
+    /// Checks whether one burst of a load with this average rate explains the readings.
+    pub(super) fn is_burst_of(&self, bytes_per_s: u64) -> bool {
+        let ends = self.readings.front().zip(self.readings.back());
+        let span = ends.map_or(0.0, |(first, last)| seconds(first.at, last.at));
+        self.write_rate().unwrap_or(0.0) * span <= float(bytes_per_s) * float(BURST_PERIOD_S)
     }
 
     /// Returns the growth between the passes, or `None` if every interval had one.

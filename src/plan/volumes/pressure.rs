@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::forecast::lasts;
-use super::{ExpectedDeletion, Forecast, ReplicaLoad, SpaceFacts};
+use super::{ExpectedDeletion, Forecast, LoadMeter, ReplicaLoad, SpaceFacts};
 use crate::terms::Order;
 
 /// From this usage on, in percent, a volume is nearly full and drawn in red.
@@ -143,6 +143,11 @@ impl Pressure {
             bytes_per_s,
             full_in,
         }
+    }
+
+    /// Checks whether `meter` shows no more than a burst of the known writes, and those do not use up `free` soon.
+    pub(crate) fn absorbs(&self, meter: &LoadMeter, free: u64) -> bool {
+        meter.is_burst_of(self.bytes_per_s) && !self.forecast(free).is_soon()
     }
 
     /// Returns the bytes per second that moves and catch-ups write.

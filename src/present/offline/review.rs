@@ -57,6 +57,16 @@ impl PlanReview {
             next_startup: next_startup(plan),
         }
     }
+
+    /// Withdraws the promise that no record is lost, because those of a deleted topic can still be saved.
+    pub(crate) fn note_deleted_topic(&mut self, loss: &LossAccount) {
+        if self.risk.tone == Tone::Good {
+            self.loss = account::lines(loss);
+            self.risk.label = class_word(Some(Class::B));
+            self.risk.tone = Tone::Warn;
+            self.risk.explanation = "The records of a deleted topic are not saved yet.";
+        }
+    }
 }
 
 /// Returns what a plan does, as a title.

@@ -85,3 +85,15 @@ fn growth_is_uncounted_until_a_prompt_walk_shows_whose_it_is() {
     session.later(10_000);
     assert_eq!(count(&session, &Effect::ReadVolumes), 1);
 }
+
+#[test]
+fn a_burst_raises_no_alarm_before_the_retention_limits_are_read() {
+    let mut session = with_volumes(vec![volume(0, 3_000, orders(1_024_000))]);
+    start_broker(&mut session);
+    measure(&mut session, 3_000);
+    session.later(4_000);
+    measure(&mut session, 2_990);
+    assert!(!has_forecast(&mut session));
+    write(&mut session, 2_990, 2);
+    assert!(has_forecast(&mut session));
+}

@@ -171,13 +171,15 @@ fn update(session: &mut Session, update: VolumeUpdate) {
 
 /// Lets the first volume fill at 1 MiB/s, with `seconds` left at the end.
 pub(super) fn fill_in(session: &mut Session, seconds: u64) {
-    let volumes = vec![volume(0, seconds + 4, orders(1_000))];
+    let volumes = vec![volume(0, seconds + 16, orders(1_000))];
     session.event(Event::Volumes(Ok(Arc::new(VolumesFacts {
         report: VolumeReport::of(volumes, &[], NOW, 100),
         ..facts(false)
     }))));
-    measure(session, seconds + 4);
+    measure(session, seconds + 16);
     session.later(4_000);
+    measure(session, seconds + 12);
+    session.later(12_000);
     measure(session, seconds);
 }
 
