@@ -3,6 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, UNIX_EPOCH};
 
 use crate::support::alarms::Moment;
 use crate::support::fixture::Tree;
@@ -105,4 +106,38 @@ fn two_copies_are_the_end_of_a_move_only_while_kafka_has_both_log_dirs() {
     assert!(is_reported("preflight"));
     let _second = hold_lock_as_broker(&tree.path("d2"));
     assert!(!is_reported("preflight") && !is_reported("scan"));
+}
+
+#[test]
+fn an_unknown_stray_is_reported_unless_its_deletion_can_have_expired() {
+    let home = tempfile::tempdir().unwrap();
+    nodes(home.path(), "4.4.0");
+    let node = home.path().join("rolling-after-a-long-stop/node2");
+    let check = |exit| {
+        let config = "config/server.properties";
+        let answer = run(
+            &node,
+            &[
+                "--config",
+                config,
+                "--kafka-version",
+                "4.4.0",
+                "metadata",
+                "check",
+                "--json",
+            ],
+        );
+        assert_eq!(answer.exits(exit).kind("metadata_log")[0]["strays"], 1);
+    };
+    check(0);
+    let stray = node.join("disks/b/data/scratch-1.4b019489f8914505ab7c06a19a550d95-stray");
+    let file = fs::File::open(stray.join("partition.metadata")).unwrap();
+    let now = fs::read_to_string(node.with_file_name("now")).unwrap();
+    // The log covers the topic's whole life, and has no record of it.
+    file.set_modified(UNIX_EPOCH + Duration::from_millis(now.parse().unwrap()))
+        .unwrap();
+    check(3);
+    // The metadata knows nothing from the topic's time.
+    file.set_modified(UNIX_EPOCH).unwrap();
+    check(3);
 }

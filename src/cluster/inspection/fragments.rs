@@ -5,7 +5,9 @@ use super::snapshot::FOOTER_BATCH_BYTES;
 use super::walk::{Item, walk};
 use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::format::control_record::ControlType;
-use crate::format::metadata_record::{MetadataRecord, Voter, decode_voters};
+use crate::format::metadata_record::{
+    MetadataRecord, Voter, decode_snapshot_header, decode_voters,
+};
 use crate::format::record::{Records, plain_records};
 use crate::format::record_batch::Batch;
 use crate::terms::{LeaderEpoch, Offset, Timestamp, limits};
@@ -63,6 +65,27 @@ pub(super) fn read_snapshot<E>(
     })?;
     let is_whole = contents.has_footer && !has_loss;
     Ok((contents, is_whole))
+}
+
+/// Returns the time of the last record in a snapshot that Kafka took. One that a repair wrote gives `None`: it has
+/// the same time in its header and in its batches.
+pub(super) fn snapshot_time<E>(
+    file: &SnapshotFile,
+    read: &mut impl FnMut(&str, u64, usize) -> Result<Vec<u8>, E>,
+) -> Result<Option<Timestamp>, E> {
+    const HEAD_BYTES: u64 = 4096;
+    let mut time = None;
+    let read = |position, count| read(&file.name, position, count);
+    walk(file.bytes.min(HEAD_BYTES), read, |position, item| {
+        if let (0, Item::Batch(batch)) = (position, item) {
+            time = Records::new(batch.header(), batch.payload())
+                .next()
+                .and_then(|it| decode_snapshot_header(it.ok()?.value?).ok())
+                .map(|it| it.last_contained_log_timestamp)
+                .filter(|it| *it != batch.header().max_timestamp);
+        }
+    })?;
+    Ok(time)
 }
 
 /// A valid batch of the log, with the no-ops that directly follow it.

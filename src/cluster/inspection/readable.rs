@@ -8,7 +8,7 @@ use std::convert::Infallible;
 use serde::{Deserialize, Serialize};
 
 use super::files::Files;
-use super::fragments::{Contents, Fragment, Fragments, read_snapshot};
+use super::fragments::{Contents, Fragment, Fragments, read_snapshot, snapshot_time};
 use super::state::State;
 use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::cluster::MetadataImage;
@@ -54,6 +54,9 @@ pub(crate) struct ReadableRecords {
     /// The keys of each topic that were set after the last lost record.
     set_after_loss: BTreeMap<String, BTreeSet<String>>,
     pub(crate) deleted_topics: BTreeSet<Uuid>,
+    /// The time of the oldest snapshot, if the log's beginning has expired. Earlier deletions may have left no record.
+    pub(crate) expired_until: Option<Timestamp>,
+
     /// The topics that were created after the last lost record, so that all their overrides are known.
     pub(crate) complete_topics: BTreeSet<Uuid>,
     /// The voters of a dynamic quorum.
@@ -79,6 +82,18 @@ impl ReadableRecords {
     ) -> Result<Self, E> {
         let files = Files::sort(names_and_sizes);
         let mut records = Self::replay(&files, &[], &mut read)?;
+        if let Some(first) = files
+            .segments
+            .first()
+            .filter(|it| it.base_offset > Offset::ZERO)
+            && let Some(oldest) = files
+                .snapshots
+                .iter()
+                .find(|it| it.end_offset >= first.base_offset)
+        {
+            // A running node may have just deleted it.
+            records.expired_until = snapshot_time(oldest, &mut read).ok().flatten();
+        }
         let deleted = deleted_segments(names_and_sizes);
         if !deleted.is_empty() {
             let all = Self::replay(&files, &deleted, &mut read)?;

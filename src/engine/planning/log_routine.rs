@@ -31,6 +31,12 @@ fn is_routine(target: &LogTarget, finding: &Finding) -> bool {
             let active = target.segments.last().filter(|it| Some(it.0) == base);
             active.is_some_and(|(_, len)| *len == 0 || may_follow) || has(file, SWAP_SUFFIX)
         }
+        // A roll creates the snapshot before it writes it.
+        FindingCode::SnapshotCorrupt => {
+            !target.inputs.is_clean()
+                && base >= target.segments.last().map(|it| it.0)
+                && target.entry(file).is_some_and(|it| it.stamp.len == 0)
+        }
         // Kafka renames the `.log` before its indexes.
         FindingCode::IndexOrphaned => {
             base.is_some_and(|it| has(&segment_file_name(it, FileKind::Log), ".deleted"))

@@ -2,6 +2,7 @@
 
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{DiskError, RealStorage};
+use crate::engine::old_deletions;
 use crate::engine::{read_replica_ends, read_valid_records};
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::offline::gate::check_stopped;
@@ -51,7 +52,11 @@ pub(crate) fn read_node(
         _ => ReadableRecords::default(),
     };
     let properties = inspection.candidate.broker.properties.clone();
-    Ok(LocalNode::new(startup, log, properties, records))
+    let mut node = LocalNode::new(startup, log, properties, records);
+    if node.stray_count() > 0 {
+        node.old_deletions = old_deletions(&RealStorage, &node.records, &inspection.log_dirs);
+    }
+    Ok(node)
 }
 
 /// Reads a node for a plan, and refuses one that is running or that no repair can start from.

@@ -40,6 +40,7 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
         && node
             .replicas
             .iter()
+            .filter(|it| !node.old_deletions.contains(&it.facts.topic_id))
             .any(|it| it.facts.is_stray && known.lacks(&it.facts));
     let small = if !diagnosis.bad_files.is_empty() {
         Advice::RemoveFiles
