@@ -21,6 +21,11 @@ pub struct BootProblem {
 }
 
 impl BootProblem {
+    /// Checks whether the broker's registration with the controller ended in an error.
+    pub(crate) fn is_failed_registration(&self) -> bool {
+        matches!(&self.event, BootEvent::Error(text) if text.contains("Unable to register broker"))
+    }
+
     /// Returns whether records are lost or unserved even though the startup continues. A torn tail is not a loss. Nor
     /// is a partition that failed to load: either its log dir goes offline next, or the startup fails.
     pub fn is_loss(&self) -> bool {

@@ -13,7 +13,7 @@ use crate::ops::deleted::removed_before_stop;
 use crate::ops::diagnosis::flapping_before_stop;
 use crate::ops::{Context, OpError};
 use crate::plan::preflight::{
-    Grace, Problem, check_failed_in, check_stop, failed_verdict, stop_verdict,
+    Grace, Problem, check_failed_in, check_stop, failed_verdict, judge_stop,
 };
 use crate::present::start_verdict::is_unreadable;
 use crate::present::text::first_sentence;
@@ -45,10 +45,11 @@ pub(crate) fn check_shutdown(
         stop.grace = Grace::Seconds { seconds, source };
     }
     let mut problems = check_stop(&facts, &stop);
-    let mut headline = stop_verdict(&facts, &problems);
+    let (mut is_forbidden, mut headline) = judge_stop(&facts, &problems);
     if let Some(flapping) = flapping_before_stop(context, inspection, stop.min_isr) {
         let worse = problems.partition_point(|it| it.finding.severity > Severity::Warning);
         if worse == 0 {
+            is_forbidden = true;
             headline = format!(
                 "DO NOT STOP YET: {}",
                 first_sentence(&flapping.finding.text)
@@ -59,6 +60,7 @@ pub(crate) fn check_shutdown(
     if let Some(removed) = removed_before_stop(context, inspection) {
         "DO NOT STOP: a stop destroys segments that exist only as the broker's open files."
             .clone_into(&mut headline);
+        is_forbidden = true;
         problems.insert(0, removed);
     }
     for edit in other_log_dirs_in_use(inspection)
@@ -67,11 +69,12 @@ pub(crate) fn check_shutdown(
     {
         if edit.finding.severity > Severity::Routine {
             let reason = first_sentence(&edit.finding.text);
-            headline = if headline.starts_with("DO NOT STOP") {
+            headline = if is_forbidden {
                 format!("{headline} {reason}")
             } else {
                 format!("DO NOT STOP YET: {reason}")
             };
+            is_forbidden = true;
         }
         let worse = problems.partition_point(|it| it.finding.severity > edit.finding.severity);
         problems.insert(worse, edit);

@@ -61,6 +61,7 @@ pub(crate) use space::{BLOCKS, SpaceNeed, log_need, missing_inodes};
 pub use startup_time::{
     ASSUMED_RATES, DirReads, StartupRates, StartupTime, dir_reads, estimate_startup_time,
 };
+pub(crate) use stop::judge_stop;
 pub(crate) use stop::min_isr_of;
 pub use stop::{Grace, StopFacts, check_stop, crash_cost, stop_seconds, stop_verdict};
 pub(crate) use stray::MISSING_ID_IS_STRAY;

@@ -93,6 +93,11 @@ pub fn check_stop(facts: &StartupFacts, stop: &StopFacts) -> Vec<Problem> {
 
 /// Returns a one-line verdict for the problems of [`check_stop`].
 pub fn stop_verdict(facts: &StartupFacts, problems: &[Problem]) -> String {
+    judge_stop(facts, problems).1
+}
+
+/// Returns whether the problems forbid a stop, and the verdict.
+pub(crate) fn judge_stop(facts: &StartupFacts, problems: &[Problem]) -> (bool, String) {
     let findings = || problems.iter().map(|problem| &problem.finding);
     let counts = [Severity::Fatal, Severity::Loss, Severity::Warning]
         .map(|severity| findings().filter(|of| of.severity == severity).count());
@@ -102,21 +107,31 @@ pub fn stop_verdict(facts: &StartupFacts, problems: &[Problem]) -> String {
     let unclean = "the broker would not shut down cleanly";
     let offline = |topics: usize| format!("{} would go offline", counted(topics, "topic"));
     match counts {
-        [0, 0, 0] => "SAFE TO STOP: no problems found.".to_owned(),
-        [0, 0, _] if facts.image.is_none() || facts.config.node_id.is_none() => {
+        [0, 0, 0] => (false, "SAFE TO STOP: no problems found.".to_owned()),
+        [0, 0, _] if facts.image.is_none() || facts.config.node_id.is_none() => (
+            false,
             "UNKNOWN: krescue cannot tell whether the other replicas are in sync. Check the \
              cluster before you stop the broker."
-                .to_owned()
-        }
-        [0, 0, _] if below > 0 => format!(
-            "DO NOT STOP YET: {} would fall below min.insync.replicas and reject writes with \
-             acks=all.",
-            counted(below, "topic")
+                .to_owned(),
         ),
-        [0, 0, warnings] => format!("STOP WITH CARE: {}.", counted(warnings, "warning")),
-        [0, topics, _] => format!("DO NOT STOP: {}.", offline(topics)),
-        [_, 0, _] => format!("DO NOT STOP: {unclean}."),
-        [_, topics, _] => format!("DO NOT STOP: {unclean}, and {}.", offline(topics)),
+        [0, 0, _] if below > 0 => (
+            true,
+            format!(
+                "DO NOT STOP YET: {} would fall below min.insync.replicas and reject writes with \
+                 acks=all.",
+                counted(below, "topic")
+            ),
+        ),
+        [0, 0, warnings] => (
+            false,
+            format!("STOP WITH CARE: {}.", counted(warnings, "warning")),
+        ),
+        [0, topics, _] => (true, format!("DO NOT STOP: {}.", offline(topics))),
+        [_, 0, _] => (true, format!("DO NOT STOP: {unclean}.")),
+        [_, topics, _] => (
+            true,
+            format!("DO NOT STOP: {unclean}, and {}.", offline(topics)),
+        ),
     }
 }
 

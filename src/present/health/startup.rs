@@ -1,7 +1,7 @@
 //! What the rules know about a startup besides its progress: what forbids it, and whether earlier failures still count.
 
 use super::{Activity, HealthFacts};
-use crate::observe::server_log::{BootEnd, BootEvent, BootPhase, CauseKind, Signature};
+use crate::observe::server_log::{BootEnd, BootPhase, CauseKind, Signature};
 use crate::observe::{Attempt, BootReport};
 
 /// A reason why the check forbids a startup that is under way.
@@ -92,7 +92,10 @@ pub(super) fn registration_remedy(facts: &HealthFacts<'_>) -> Option<&'static st
     {
         return None;
     }
-    let failed = facts.startup_problems.iter().filter(|it| matches!(&it.event, BootEvent::Error(text) if text.contains("Unable to register broker")));
+    let failed = facts
+        .startup_problems
+        .iter()
+        .filter(|it| it.is_failed_registration());
     let cause = failed.rev().find_map(|it| it.cause.as_deref())?;
     Signature::of(cause)?.next.as_deref()
 }

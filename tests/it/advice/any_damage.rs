@@ -2,6 +2,7 @@
 //!
 //! `KRESCUE_SEED` is the first seed and `KRESCUE_ROUNDS` the number of seeds.
 
+use std::fs::File;
 use std::ops::Range;
 
 use serde_json::Value;
@@ -41,12 +42,25 @@ fn next_commands_lead_from_a_full_disk_to_a_start() {
     check_seeds(seeds(4), |mut random| {
         let (count, free) = (random.below(4), random.below(3) as u64 * 8192);
         Case::new(Broker::sole_on_a_volume(), |broker| {
-            let mut done = damage(broker, random, count);
+            let mut done = keeping_times(broker, || damage(broker, random, count));
             broker.fill_volume(free);
             done.described.push(format!("leave {free} bytes in data1"));
             done
         })
     });
+}
+
+/// Keeps the times of the segments, as a crash does. A later time would mean that the other partitions had gone idle.
+fn keeping_times(broker: &Broker, damage: impl FnOnce() -> Damages) -> Damages {
+    let segments = read_logs(broker).into_values().flat_map(|it| it.segments);
+    let times: Vec<_> = segments
+        .map(|it| (it.path.metadata().unwrap().modified().unwrap(), it.path))
+        .collect();
+    let done = damage();
+    for (time, path) in times.into_iter().filter(|it| it.1.exists()) {
+        File::open(path).unwrap().set_modified(time).unwrap();
+    }
+    done
 }
 
 fn check_seeds(seeds: Range<u64>, make: impl Fn(Random) -> Case) {
