@@ -8,6 +8,7 @@ use std::time::{Duration, SystemTime};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use crate::live::scripted::Scripted;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
@@ -340,4 +341,59 @@ fn a_cleanup_and_a_recovery_do_not_lower_the_rate() {
     touch("a/d/replication-offset-checkpoint", 3605);
     touch("a/d/bulk-0/00000000000000000002.log", 0);
     host.assert_prints("preflight", "Producers last wrote 64.0 KiB/s");
+}
+
+#[test]
+fn a_flood_is_seen_right_after_a_cleanup_and_a_restart() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    host.log("b/d/bulk-0", 2, 16, 0);
+    File::create(host.path("b/d/bulk-0/partition.metadata"))
+        .unwrap()
+        .set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(NOW - 90_000))
+        .unwrap();
+    let index = |ages: [u64; 2]| {
+        let entries = ages.map(|age| [&((NOW - age) * 1000).to_be_bytes()[..], &[0; 4]].concat());
+        let path = host.path("b/d/bulk-0/00000000000000000001.timeindex");
+        fs::write(path, entries.concat()).unwrap();
+    };
+    index([32, 16]);
+    host.assert_prints("status", "Topic bulk grows by 64.0 KiB/s");
+    // A copy of old records shows no rate of the producers.
+    index([9032, 9016]);
+    assert_eq!(host.status()["health"], "running");
+}
+
+#[test]
+fn a_flood_that_the_quota_has_paused_is_seen_in_its_only_segment() {
+    if !inside() {
+        return;
+    }
+    let host = Host::plain();
+    host.log("b/d/bulk-0", 1, 0, 30);
+    // Kafka preallocates the index of the active segment.
+    let index = [&((NOW - 94) * 1000).to_be_bytes()[..], &[0; 28]].concat();
+    fs::write(
+        host.path("b/d/bulk-0/00000000000000000001.timeindex"),
+        index,
+    )
+    .unwrap();
+    let cluster = Scripted::start();
+    let state = cluster.tree.path("kept").display().to_string();
+    let status = || {
+        host.run(&["--state-dir", &state, "status", "--json"])
+            .kind("status")
+            .remove(0)
+    };
+    assert_eq!(status()["health"], "running");
+    cluster
+        .run("--state-dir kept quota --producer-rate 27648 --apply --yes-to-all")
+        .exits(0);
+    let verdict = status()["health_text"].to_string();
+    assert!(
+        verdict.contains("Topic bulk grows by 16.0 KiB/s"),
+        "{verdict}"
+    );
 }

@@ -96,7 +96,7 @@ impl VolumeLoad {
                 (volume.places, volume.replicas, volume.other_rate) =
                     (Vec::new(), Vec::new(), None);
             }
-            volume.estimate(now);
+            volume.estimate(inspection.disk(), now);
             Some(volume)
         };
         by_volume.into_values().filter_map(of).collect()
@@ -143,7 +143,7 @@ impl VolumeLoad {
         Ok(())
     }
 
-    fn estimate(&mut self, now: Timestamp) {
+    fn estimate(&mut self, disk: &dyn Storage, now: Timestamp) {
         let (until, idle_ms) = match self
             .replicas
             .iter()
@@ -153,8 +153,12 @@ impl VolumeLoad {
             Some(last) if !self.is_served => (last, STOPPED_IDLE_MS),
             _ => (now, self.quota.map_or(IDLE_MS, |_| THROTTLED_IDLE_MS)),
         };
-        for replica in &mut self.replicas {
+        for (place, replica) in self.places.iter().zip(&mut self.replicas) {
             replica.until = until.max(replica.written_at().unwrap_or(until));
+            // Many quiet logs have only an active segment, so those are read only in an emergency.
+            if self.is_served && (self.quota.is_some() || replica.segments.len() > 1) {
+                place.date_remainder(disk, replica, idle_ms);
+            }
             replica.bytes_per_s = replica.recent_rate(idle_ms).unwrap_or(0);
         }
     }
@@ -210,7 +214,8 @@ impl VolumeLoad {
 
     /// Takes the rates from the tails at the start and in the middle of a watch. `total` is the rate of the whole volume.
     ///
-    /// Only steady writes replace the estimate. A quota makes them come in rare bursts, and then bounds the estimate.
+    /// Only steady writes replace the estimate. A quota makes them come in rare bursts, so it bounds the estimate,
+    /// and the watch can only raise that.
     fn set_rates(&mut self, earlier: &[Vec<Option<u64>>], elapsed: Duration, total: u64) {
         let [start, middle] = earlier else { return };
         let ms = u64::try_from(elapsed.as_millis())
@@ -237,13 +242,13 @@ impl VolumeLoad {
         for (replica, grown) in self.replicas.iter_mut().zip(&halves) {
             let [first, second, estimate] =
                 by_cause.get(&replica.cause).copied().unwrap_or_default();
-            if first.min(second) > first.max(second) / 4 {
-                replica.bytes_per_s = (grown.0 + grown.1).saturating_mul(1000) / ms;
-            } else if let Some(quota) = self
-                .quota
-                .filter(|it| *it < estimate && !replica.cause.is_copy())
-            {
+            let quota = self.quota.filter(|_| !replica.cause.is_copy());
+            if let Some(quota) = quota.filter(|it| *it < estimate) {
                 replica.bytes_per_s = replica.bytes_per_s.saturating_mul(quota) / estimate;
+            }
+            if first.min(second) > first.max(second) / 4 {
+                let least = quota.map_or(0, |_| replica.bytes_per_s);
+                replica.bytes_per_s = least.max((grown.0 + grown.1).saturating_mul(1000) / ms);
             }
         }
         // A file system allocates ahead of the writes, so only a clear excess counts.
@@ -301,7 +306,28 @@ impl ReplicaDir {
         }
     }
 
-    /// Reads the first and the last entry of a closed segment's time index.
+    /// Dates what a cleanup has left by its records. A startup deletes the snapshot that showed when it began, which
+    /// would spread its bytes over the whole life of the partition.
+    fn date_remainder(&self, disk: &dyn Storage, replica: &mut ReplicaLoad, idle_ms: u64) {
+        let Some(first) = replica.recent_remainder(idle_ms) else {
+            return;
+        };
+        let Some((oldest, newest)) = self.record_times(disk, first.base_offset) else {
+            return;
+        };
+        let is_active = replica.segments.len() == 1;
+        let newest = if is_active { first.written_at } else { newest };
+        let lag = first.written_at.0.saturating_sub(newest.0);
+        if (1..newest.0).contains(&oldest.0) && lag <= CATCH_UP_LAG_MS {
+            let (begun, rate) = (replica.begun, replica.recent_rate(idle_ms));
+            replica.begun = Some(Timestamp(oldest.0.saturating_add(lag)));
+            if replica.recent_rate(idle_ms) < rate {
+                replica.begun = begun;
+            }
+        }
+    }
+
+    /// Reads the first and the last entry of a time index. The last one of an active segment is empty.
     fn record_times(&self, disk: &dyn Storage, base_offset: i64) -> Option<(Timestamp, Timestamp)> {
         let path = self.path.join(format!("{base_offset:020}.timeindex"));
         let last = disk

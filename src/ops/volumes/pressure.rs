@@ -26,7 +26,7 @@ const LEADERS_TIMEOUT: Duration = Duration::from_secs(4);
 /// Which volumes get their settings read and their writes watched for a few seconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Examine {
-    /// Those that are tight by their listings.
+    /// Those that are tight by their listings, and all while an emergency quota is in effect.
     IfTight,
     Always,
 }
@@ -54,9 +54,12 @@ pub(crate) fn read_pressures(
     examine: Examine,
 ) -> Vec<Pressure> {
     inspection.remembered_pressures(|| {
-        let mut volumes = VolumeLoad::list(inspection, context.now, quota(context, inspection));
+        let quota = quota(context, inspection);
+        let mut volumes = VolumeLoad::list(inspection, context.now, quota);
         add_moves(&mut volumes);
-        let is_suspect = |it: &VolumeLoad| examine == Examine::Always || it.pressure().is_tight();
+        let is_suspect = |it: &VolumeLoad| {
+            examine == Examine::Always || quota.is_some() || it.pressure().is_tight()
+        };
         if inspection.topics.image.is_some() || volumes.iter().any(is_suspect) {
             // ZooKeeper is asked only by the commands that always do so.
             let read =

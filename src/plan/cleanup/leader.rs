@@ -36,8 +36,30 @@ impl LeaderCopy {
             .map(|it| flushed.max(it.base_offset.plus(1)));
         let shared = segments.iter().zip(ends.chain(last));
         let shared = shared.filter(|(_, end)| *end > self.local_start);
-        self.bytes
+        self.bytes_from_start_of(segments)
+            .unwrap_or(self.bytes)
             .saturating_sub(shared.map(|(it, _)| it.bytes).sum())
+    }
+
+    /// Estimates the leader's bytes from the first of `segments` on, if it has older ones. A follower never fetches those.
+    ///
+    /// The size of a record is the leader's average or the follower's, whichever is larger.
+    fn bytes_from_start_of(&self, segments: &[SegmentFacts]) -> Option<u64> {
+        let (active, closed) = segments.split_last()?;
+        let start = segments.first()?.base_offset;
+        if start <= self.local_start || start > self.log_end {
+            return None;
+        }
+        let count = |from: Offset, to: Offset| u128::from(to.0.abs_diff(from.0));
+        let scaled = |bytes: u64, offsets: u128| {
+            (u128::from(bytes) * count(start, self.log_end)).checked_div(offsets)
+        };
+        let theirs = scaled(self.bytes, count(self.local_start, self.log_end));
+        let ours = scaled(
+            closed.iter().map(|it| it.bytes).sum(),
+            count(start, active.base_offset),
+        );
+        Some(u64::try_from(theirs.max(ours)?).ok()?.min(self.bytes))
     }
 
     /// Returns `known` with the closed segments that the leader has deleted marked as given up, or `None` if that adds none.
@@ -101,5 +123,8 @@ mod tests {
         assert_eq!(fetched(&segments, 200, 500), 2000);
         assert_eq!(fetched(&segments, 400, 500), 1000);
         assert_eq!(fetched(&[], 0, 300), 3000);
+        // What a cleanup has deleted is not fetched again.
+        assert_eq!(fetched(&segments[1..], 0, 500), 2000);
+        assert_eq!(fetched(&segments[2..], 0, 500), 2000);
     }
 }

@@ -105,6 +105,14 @@ impl ReplicaLoad {
         (ms >= MIN_WRITING_MS).then(|| scale(bytes, 1000, ms))
     }
 
+    /// Returns the oldest segment of a log that has lost older ones, if the recent rate depends on when it began.
+    pub(crate) fn recent_remainder(&self, idle_ms: u64) -> Option<SegmentTimes> {
+        let idle = Some(self.age(self.written_at()?)).filter(|it| *it <= idle_ms)?;
+        let first = *self.segments.first()?;
+        let is_recent = self.age(first.written_at).saturating_sub(idle) < RATE_WINDOW_MS;
+        (first.base_offset > 0 && is_recent).then_some(first)
+    }
+
     /// Returns the bytes of the last `ms`. A segment is assumed to have filled evenly.
     fn written_within(&self, ms: u64) -> u64 {
         let mut newer = (0, 0);
