@@ -89,7 +89,7 @@ pub(crate) use read::metadata_dir::{InspectedDir, inspect_metadata_dir, read_boo
 pub use read::metadata_dir::{follow_metadata_dir, read_metadata_dir};
 pub(crate) use read::metadata_dir::{read_current_files, read_valid_records};
 pub use read::node_files::{NodeFiles, read_node_files};
-pub(crate) use read::old_deletions::old_deletions;
+pub(crate) use read::obsolete_strays::obsolete_strays;
 pub(crate) use read::remote_logs::{RemoteLogsRequest, read_lineage, read_remote_logs};
 pub(crate) use read::replica_ends::read_replica_ends;
 pub(crate) use read::startup_facts::StartupReader;

@@ -141,3 +141,21 @@ fn an_unknown_stray_is_reported_unless_its_deletion_can_have_expired() {
     file.set_modified(UNIX_EPOCH).unwrap();
     check(3);
 }
+
+#[test]
+fn an_assigned_stray_is_restored_unless_it_was_reassigned_after_its_last_write() {
+    let home = tempfile::tempdir().unwrap();
+    nodes(home.path(), "3.9.1");
+    let node = home.path().join("reassigned-back/node2");
+    let repair = || {
+        let words = "--config config/server.properties --kafka-version 3.9.1 metadata check --json";
+        run(&node, &words.split(' ').collect::<Vec<_>>()).kind("metadata_log")[0]["repair"].clone()
+    };
+    assert_eq!(repair(), "none");
+    let stray = node.join("disks/a/data/reassigned-0.2837a5834fca463f9822173385628955-stray");
+    let file = fs::File::open(stray.join("00000000000000000148.log")).unwrap();
+    let now = fs::read_to_string(node.with_file_name("now")).unwrap();
+    file.set_modified(UNIX_EPOCH + Duration::from_millis(now.parse().unwrap()))
+        .unwrap();
+    assert_eq!(repair(), "restore_strays");
+}

@@ -18,12 +18,15 @@ pub(super) struct Contents {
     /// The values of the data records, without no-ops. A record that cannot be parsed has an empty value.
     pub(super) values: Vec<Vec<u8>>,
     pub(super) voters: Option<Vec<Voter>>,
+    /// The time of the last batch.
+    pub(super) time: Option<Timestamp>,
     has_footer: bool,
 }
 
 impl Contents {
     fn add(&mut self, batch: &Batch<'_>) {
         let header = batch.header();
+        self.time = Some(header.max_timestamp);
         let Ok(plain) = plain_records(header, batch.payload(), limits::METADATA_BATCH.len()) else {
             return self.values.push(Vec::new());
         };

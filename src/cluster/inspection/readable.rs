@@ -14,7 +14,9 @@ use super::{BadKind, SegmentFile, SnapshotFile};
 use crate::cluster::MetadataImage;
 use crate::cluster::release_support::{METADATA_VERSION, newest_record_version};
 use crate::format::file_name::DELETED_SUFFIX;
-use crate::format::metadata_record::{ConfigRecord, MetadataRecord, ResourceType, Voter};
+use crate::format::metadata_record::{
+    BrokerIds, ConfigRecord, MetadataRecord, ResourceType, Voter,
+};
 use crate::terms::{KafkaVersion, LeaderEpoch, Offset, Order, Timestamp, Uuid};
 
 /// A position in a log. As in a Raft election, the higher epoch is newer, and then the higher offset.
@@ -56,6 +58,8 @@ pub(crate) struct ReadableRecords {
     pub(crate) deleted_topics: BTreeSet<Uuid>,
     /// The time of the oldest snapshot, if the log's beginning has expired. Earlier deletions may have left no record.
     pub(crate) expired_until: Option<Timestamp>,
+    /// Each change of a partition's replicas that the log still has, by topic id and partition.
+    pub(crate) reassignments: BTreeMap<(Uuid, i32), Vec<(Timestamp, BrokerIds)>>,
 
     /// The topics that were created after the last lost record, so that all their overrides are known.
     pub(crate) complete_topics: BTreeSet<Uuid>,
@@ -126,6 +130,26 @@ impl ReadableRecords {
             .is_some_and(|keys| keys.contains(key))
     }
 
+    /// Notes deletions and reassignments. A snapshot does not name them, but their stray dirs can still be on disk.
+    fn note_history(&mut self, contents: &Contents, is_in_snapshot: bool) {
+        for value in &contents.values {
+            match MetadataRecord::decode(value) {
+                Ok(MetadataRecord::RemoveTopic { topic_id })
+                    if is_in_snapshot && self.image.topic_name(topic_id).is_none() =>
+                {
+                    self.deleted_topics.insert(topic_id);
+                }
+                Ok(MetadataRecord::PartitionChange(change)) => {
+                    if let Some(entry) = contents.time.zip(change.replicas) {
+                        let key = (change.topic_id, change.partition);
+                        self.reassignments.entry(key).or_default().push(entry);
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
     /// Notes that any earlier setting may have been changed.
     fn doubt_settings(&mut self) {
         self.complete_topics.clear();
@@ -161,14 +185,10 @@ impl ReadableRecords {
         let mut log = Fragments::read(&files.segments, &mut read)?;
         let is_after_base =
             |it: &Fragment| it.next_offset > base.offset && it.epoch.0 >= base.epoch;
-        // A snapshot does not name the deleted topics, but their stray dirs can still be on disk.
-        let older = log.all.iter().filter(|it| it.next_offset <= base.offset);
-        for value in older.flat_map(|it| &it.contents.values) {
-            if let Ok(MetadataRecord::RemoveTopic { topic_id }) = MetadataRecord::decode(value)
-                && replay.records.image.topic_name(topic_id).is_none()
-            {
-                replay.records.deleted_topics.insert(topic_id);
-            }
+        for fragment in &log.all {
+            replay
+                .records
+                .note_history(&fragment.contents, fragment.next_offset <= base.offset);
         }
         let mut truncated = Fragments::read(deleted, &mut read)?.all;
         truncated.retain(is_after_base);

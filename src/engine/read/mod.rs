@@ -10,7 +10,7 @@ pub(in crate::engine) mod gaps;
 pub(in crate::engine) mod log_reader;
 pub(in crate::engine) mod metadata_dir;
 pub(in crate::engine) mod node_files;
-pub(in crate::engine) mod old_deletions;
+pub(in crate::engine) mod obsolete_strays;
 pub(in crate::engine) mod patched;
 pub(in crate::engine) mod remote_logs;
 pub(in crate::engine) mod replica_ends;

@@ -2,7 +2,7 @@
 
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{DiskError, RealStorage};
-use crate::engine::old_deletions;
+use crate::engine::obsolete_strays;
 use crate::engine::{read_replica_ends, read_valid_records};
 use crate::ops::broker::{Inspection, ReadWhileRunning, SearchResult, only_candidate};
 use crate::ops::offline::gate::check_stopped;
@@ -54,7 +54,8 @@ pub(crate) fn read_node(
     let properties = inspection.candidate.broker.properties.clone();
     let mut node = LocalNode::new(startup, log, properties, records);
     if node.stray_count() > 0 {
-        node.old_deletions = old_deletions(&RealStorage, &node.records, &inspection.log_dirs);
+        node.obsolete_strays =
+            obsolete_strays(&RealStorage, &node.records, &inspection.log_dirs, node.id());
     }
     Ok(node)
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::catch_up::CatchUpWatch;
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::{RealStorage, Storage as _};
-use crate::engine::{old_deletions, read_valid_records, topic_id};
+use crate::engine::{obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, FileKind, segment_file_name};
 use crate::observe::server_log::StrayFilter;
 use crate::ops::broker::Inspection;
@@ -19,12 +19,16 @@ pub(super) fn filter(inspection: &Inspection) -> Option<StrayFilter> {
     Some(StrayFilter::new(Box::new(
         move |mut strays: Vec<String>| {
             let records = read_valid_records(&RealStorage, &metadata).ok();
-            let Some(mut known) = records.filter(ReadableRecords::is_whole) else {
+            let Some(known) = records.filter(ReadableRecords::is_whole) else {
                 return BTreeSet::new();
             };
-            let deleted = old_deletions(&RealStorage, &known, &log_dirs);
-            known.deleted_topics.extend(deleted);
-            strays.retain(|it| is_harmless(it, &log_dirs, &known, broker) == Some(true));
+            let obsolete = obsolete_strays(&RealStorage, &known, &log_dirs, broker);
+            strays.retain(|it| {
+                it.rsplit('/')
+                    .next()
+                    .is_some_and(|name| obsolete.contains(name))
+                    || is_harmless(it, &log_dirs, &known, broker) == Some(true)
+            });
             strays.into_iter().collect()
         },
     )))

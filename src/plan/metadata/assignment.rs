@@ -77,9 +77,18 @@ impl Assignment {
 
     /// Plans to rename back each stray that is assigned to the node.
     pub(super) fn restore_strays(&self, node: &LocalNode) -> Result<Strays, Refusal> {
+        self.restore_among(node, node.replicas.iter())
+    }
+
+    /// Does the same for some of the node's dirs.
+    pub(super) fn restore_among<'a>(
+        &self,
+        node: &LocalNode,
+        replicas: impl Iterator<Item = &'a LocalReplica>,
+    ) -> Result<Strays, Refusal> {
         let mut by_partition: BTreeMap<(&str, i32), Vec<&LocalReplica>> = BTreeMap::new();
         let mut left: BTreeSet<&str> = BTreeSet::new();
-        for replica in &node.replicas {
+        for replica in replicas {
             let facts = &replica.facts;
             let assigned = self.replicas.get(&(facts.topic_id, facts.partition));
             let topic = match self.topics.get(&facts.topic_id) {

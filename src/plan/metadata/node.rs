@@ -45,8 +45,8 @@ pub(crate) struct LocalNode {
     pub(crate) records: ReadableRecords,
     /// The partition dirs that have a topic id, strays included.
     pub(crate) replicas: Vec<LocalReplica>,
-    /// The topics of strays whose deletion has expired from the log. They need no repair, but a rebuild still adds them.
-    pub(crate) old_deletions: BTreeSet<Uuid>,
+    /// The names of the strays that the cluster gave up. They need no repair, but a repair can still use them.
+    pub(crate) obsolete_strays: BTreeSet<String>,
 }
 
 impl LocalNode {
@@ -64,7 +64,7 @@ impl LocalNode {
         Self {
             diagnosis: diagnose(&startup, &log),
             replicas: replicas.collect(),
-            old_deletions: BTreeSet::new(),
+            obsolete_strays: BTreeSet::new(),
             startup,
             log,
             properties,

@@ -36,16 +36,17 @@ pub(crate) fn advise(node: &LocalNode) -> Advice {
     let known = Assignment::local(node);
     // A record that krescue cannot read may hold any partition.
     let is_understood = node.records.unknown_record.is_none();
-    let lacks_strays = is_understood
-        && node
-            .replicas
+    let wanted = || {
+        node.replicas
             .iter()
-            .filter(|it| !node.old_deletions.contains(&it.facts.topic_id))
-            .any(|it| it.facts.is_stray && known.lacks(&it.facts));
+            .filter(|it| !node.obsolete_strays.contains(&it.dir_name))
+    };
+    let lacks_strays =
+        is_understood && wanted().any(|it| it.facts.is_stray && known.lacks(&it.facts));
     let small = if !diagnosis.bad_files.is_empty() {
         Advice::RemoveFiles
     } else if known
-        .restore_strays(node)
+        .restore_among(node, wanted())
         .is_ok_and(|strays| strays.renames.is_empty())
     {
         Advice::None

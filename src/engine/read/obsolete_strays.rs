@@ -1,4 +1,4 @@
-//! Recognizes the stray dirs of topics whose deletion has expired from the metadata log.
+//! Recognizes the stray dirs that the cluster gave up on purpose, where its current metadata does not show that.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,19 +9,21 @@ use crate::disk::Storage;
 use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
 use crate::terms::Uuid;
 
-/// Returns the ids of those topics.
+/// Returns the names of the strays that were reassigned away from `broker` after their last write, or whose topic's
+/// deletion has expired from the log.
 ///
 /// Such a topic was created before the oldest snapshot, unlike one that was lost with the log's end. And the metadata
 /// knows another partition that was here in the topic's lifetime, unlike metadata that began again from nothing.
-pub(crate) fn old_deletions(
+pub(crate) fn obsolete_strays(
     storage: &dyn Storage,
     records: &ReadableRecords,
     log_dirs: &[PathBuf],
-) -> BTreeSet<Uuid> {
-    let is_reliable = records.is_whole() && records.unknown_record.is_none();
-    let Some(expired_until) = records.expired_until.filter(|_| is_reliable) else {
+    broker: i32,
+) -> BTreeSet<String> {
+    let has_history = records.expired_until.is_some() || !records.reassignments.is_empty();
+    if !has_history || !records.is_whole() || records.unknown_record.is_some() {
         return BTreeSet::new();
-    };
+    }
     let created = |dir: &Path| Some(storage.stat(&dir.join(PARTITION_METADATA)).ok()?.mtime_ns);
     let is_known = |id: Uuid| records.image.topic_name(id).is_some();
     let (mut strays, mut live) = (Vec::new(), BTreeSet::new());
@@ -29,7 +31,7 @@ pub(crate) fn old_deletions(
         for entry in storage.list(log_dir).into_iter().flatten() {
             let dir = log_dir.join(&entry.name);
             match DirName::parse(&entry.name) {
-                DirName::Stray(_) => strays.push(dir),
+                DirName::Stray(it) => strays.push((entry.name, it.partition, dir)),
                 DirName::Normal(_) => live.extend(created(&dir).map(|time| (time, dir))),
                 _ => {}
             }
@@ -38,14 +40,20 @@ pub(crate) fn old_deletions(
     let oldest_known = live
         .iter()
         .find(|(_, dir)| topic_id(storage, dir).is_some_and(is_known));
-    let deleted_id = |dir: &PathBuf| {
-        let id = topic_id(storage, dir).filter(|it| !is_known(*it))?;
-        let (began, files) = (created(dir)?, storage.list(dir).ok()?);
+    let name_if_obsolete = |(name, partition, dir): (String, i32, PathBuf)| {
+        let id = topic_id(storage, &dir)?;
+        let (began, files) = (created(&dir)?, storage.list(&dir).ok()?);
         let segments = files
             .iter()
             .filter(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log());
         let last_write = segments.map(|it| it.stat.mtime_ns).fold(began, i64::max);
-        (began / 1_000_000 < expired_until.0 && oldest_known?.0 <= last_write).then_some(id)
+        let is_obsolete = if is_known(id) {
+            let mut changes = records.reassignments.get(&(id, partition))?.iter();
+            changes.any(|(time, to)| last_write / 1_000_000 < time.0 && !to.contains(&broker))
+        } else {
+            began / 1_000_000 < records.expired_until?.0 && oldest_known?.0 <= last_write
+        };
+        is_obsolete.then_some(name)
     };
-    strays.iter().filter_map(deleted_id).collect()
+    strays.into_iter().filter_map(name_if_obsolete).collect()
 }
