@@ -12,6 +12,10 @@ const ONE_STALL_MS: i64 = 2000;
 pub(crate) struct IsrExits(BTreeMap<i32, Stalls>);
 
 #[derive(Debug, Clone, Default)]
+#[expect(
+    clippy::struct_excessive_bools,
+    reason = "the bools are independent facts"
+)]
 struct Stalls {
     times: Recurrence,
     /// The first partition of the newest stall.

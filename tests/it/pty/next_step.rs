@@ -70,7 +70,10 @@ fn follow(terminal: &mut Terminal) -> Vec<String> {
             let is_step = [START, START_WITH_CARE, "Next: press R"]
                 .iter()
                 .any(|words| step(it).is_some_and(|line| line.contains(words)));
-            is_step && !taken.contains(&step(it))
+            // The freed volume of the full-disk demo holds less than an hour of its growth.
+            let may_refill = shows_whole(it, "At that rate the free space lasts about")
+                && it.contains("Next: read the findings, then start the broker");
+            (is_step || may_refill) && !taken.contains(&step(it))
         });
         if !screen.contains("Next: press R") {
             assert!(!screen.contains("DO NOT START"), "{screen}");
