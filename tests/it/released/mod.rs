@@ -9,3 +9,8 @@ mod scenarios;
 mod stored;
 mod surface;
 mod unnamed;
+
+/// Reruns the calling test where it sees no process of another test, which may have files of the same paths open.
+fn inside_alone() -> bool {
+    crate::support::namespace::inside_with(&["--pid", "--fork", "--mount-proc"])
+}

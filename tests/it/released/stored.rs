@@ -7,7 +7,7 @@ use krescue::engine::LiveStore;
 use serde_json::Value;
 
 use super::archive::{Archive, ROOT};
-use crate::support::namespace::inside;
+use crate::released::inside_alone;
 use crate::support::program::{RunOutput, run};
 
 static ARCHIVE: LazyLock<Archive> = LazyLock::new(|| Archive::open("format-1"));
@@ -35,7 +35,7 @@ fn apply(host: &str) {
 
 #[test]
 fn a_stored_plan_is_applied_by_its_hash() {
-    if inside() {
+    if inside_alone() {
         ARCHIVE.restore("planned");
         apply("planned");
         assert_log_dir("planned", "planned-applied");
@@ -44,7 +44,7 @@ fn a_stored_plan_is_applied_by_its_hash() {
 
 #[test]
 fn a_finished_job_is_listed() {
-    if inside() {
+    if inside_alone() {
         ARCHIVE.restore("finished");
         ARCHIVE.assert_same_lines(&on_host("finished", "jobs"), "job", "finished-jobs");
     }
@@ -52,7 +52,7 @@ fn a_finished_job_is_listed() {
 
 #[test]
 fn a_killed_job_is_listed_and_resumed() {
-    if inside() {
+    if inside_alone() {
         ARCHIVE.restore("killed");
         ARCHIVE.assert_same_lines(&on_host("killed", "jobs"), "job", "killed-jobs");
         apply("killed");
@@ -62,7 +62,7 @@ fn a_killed_job_is_listed_and_resumed() {
 
 #[test]
 fn a_quarantine_is_listed_and_undone() {
-    if inside() {
+    if inside_alone() {
         ARCHIVE.restore("finished");
         let listed = on_host("finished", "quarantine ls");
         ARCHIVE.assert_same_lines(&listed, "kept", "finished-quarantine");

@@ -7,7 +7,7 @@ use super::{
     archives, archives_since, assert_done, assert_history, assert_includes, folder, on_host,
 };
 use crate::released::archive::Archive;
-use crate::support::namespace::inside;
+use crate::released::inside_alone;
 
 #[test]
 fn a_recording_of_a_startup_is_replayed() {
@@ -62,7 +62,7 @@ fn assert_rebuilds(archive: &Archive, option: &str) {
 
 #[test]
 fn metadata_facts_give_the_same_assignment() {
-    if inside() {
+    if inside_alone() {
         for archive in archives("metadata-rebuild") {
             assert_rebuilds(&archive, "--facts facts.json");
         }
@@ -71,7 +71,7 @@ fn metadata_facts_give_the_same_assignment() {
 
 #[test]
 fn a_metadata_backup_gives_the_same_topics() {
-    if inside() {
+    if inside_alone() {
         for archive in archives_since("753c681c", "metadata-backup") {
             assert_rebuilds(&archive, "--backup metadata.backup");
         }
@@ -80,7 +80,7 @@ fn a_metadata_backup_gives_the_same_topics() {
 
 #[test]
 fn an_accepted_loss_stays_accepted() {
-    if inside() {
+    if inside_alone() {
         for archive in archives_since("753c681c", "accept-loss") {
             archive.restore("applied");
             on_host("applied", "accept-loss").exits(0);
@@ -92,7 +92,7 @@ fn an_accepted_loss_stays_accepted() {
 
 #[test]
 fn the_gaps_of_an_evacuated_copy_are_still_reported() {
-    if inside() {
+    if inside_alone() {
         for archive in archives_since("753c681c", "bad-sectors") {
             archive.restore("copied");
             let codes = |lines: Vec<Value>| -> Vec<Value> {
@@ -113,7 +113,7 @@ fn the_gaps_of_an_evacuated_copy_are_still_reported() {
 
 #[test]
 fn a_purge_and_a_refusal_are_listed() {
-    if inside() {
+    if inside_alone() {
         for archive in archives("facts") {
             archive.restore("host");
             assert_history(&archive, "host");
@@ -123,7 +123,7 @@ fn a_purge_and_a_refusal_are_listed() {
 
 #[test]
 fn known_damage_is_still_reported() {
-    if inside() {
+    if inside_alone() {
         for archive in archives("facts") {
             archive.restore("host");
             let mut released = archive.expected_lines("preflight").into_iter();

@@ -8,7 +8,7 @@ use super::{
     on_host, open_whole,
 };
 use crate::released::archive::Archive;
-use crate::support::namespace::inside;
+use crate::released::inside_alone;
 
 fn apply(archive: &Archive, host: &str) {
     let command = archive.text("expected/command.txt").trim();
@@ -28,7 +28,7 @@ fn apply(archive: &Archive, host: &str) {
 }
 
 fn check_planned(first: &str, name: &str, kind: PlanKind) {
-    if inside() {
+    if inside_alone() {
         for archive in archives_since(first, name) {
             archive.restore("planned");
             let plan = open_whole(&archive, "planned", &archive.plan_hash("planned-plan"));
@@ -40,7 +40,7 @@ fn check_planned(first: &str, name: &str, kind: PlanKind) {
 }
 
 fn check_applied(first: &str, name: &str, has_undo: bool) {
-    if inside() {
+    if inside_alone() {
         for archive in archives_since(first, name) {
             archive.restore("applied");
             assert_history(&archive, "applied");
@@ -113,7 +113,7 @@ scenarios! {
 
 #[test]
 fn an_original_with_bad_sectors_is_put_back() {
-    if inside() {
+    if inside_alone() {
         for archive in archives_since("753c681c", "bad-sectors") {
             archive.restore("repaired");
             let undo = format!("undo {} --apply --yes-to-all", archive.plan_hash("fix"));
@@ -125,7 +125,7 @@ fn an_original_with_bad_sectors_is_put_back() {
 
 #[test]
 fn a_killed_rebuild_is_listed_and_resumed() {
-    if inside() {
+    if inside_alone() {
         for archive in archives("metadata-rebuild") {
             archive.restore("killed");
             assert_history(&archive, "killed");
@@ -138,7 +138,7 @@ fn a_killed_rebuild_is_listed_and_resumed() {
 /// Only a running cluster can prove that these two plans are safe, so the released program applied them.
 #[test]
 fn a_refetch_and_a_quarantined_replica_are_listed_and_undone() {
-    if inside() {
+    if inside_alone() {
         for archive in archives("live") {
             archive.restore("follower");
             assert_history(&archive, "follower");
