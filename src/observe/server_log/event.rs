@@ -264,7 +264,7 @@ pub(super) fn capped(text: &str) -> &str {
 
 /// Returns whether an error never ends a startup.
 fn is_noise(line: &LogLine<'_>) -> bool {
-    // log4j logs the first and goes on. The others come from the shutdown of a broker that has not fully started.
+    // log4j logs the first and continues. The others come from the shutdown of a broker that has not fully started.
     const PARTS: [&str; 3] = [
         "Could not determine local host name",
         "Attempted to remove publisher",

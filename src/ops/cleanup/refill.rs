@@ -64,7 +64,7 @@ pub(crate) fn refill_problems(
         let (who, lasts) = (producers(&inflow), lasts_sentence(&inflow, 0));
         let (text, next) = match lasts {
             Some(text) if inflow.is_short(0) => (text, format!("Slow or stop {who}. {limit}")),
-            Some(text) if inflow.growing_topic().is_some() => (
+            Some(text) if inflow.growing_topic().is_some() && inflow.fills_within_goal() => (
                 text,
                 format!("Nothing keeps {who} from filling it. {limit}"),
             ),

@@ -105,6 +105,11 @@ impl Inflow {
         self.lasts(freed).is_some_and(|it| it < SHORT_SECONDS)
     }
 
+    /// Checks whether the free space lasts less than the hour that a cleanup aims for.
+    pub(crate) fn fills_within_goal(&self) -> bool {
+        self.lasts(0).is_some_and(|it| it < GOAL_SECONDS)
+    }
+
     /// Returns the topic that floods the volume. While there is one, no step deletes records of another topic.
     pub(crate) fn topic(&self) -> Option<&str> {
         self.flood.as_ref().map(|it| it.topic.as_str())
@@ -119,7 +124,7 @@ impl Inflow {
     /// Returns the rate at which one client needs an hour for the reserve, or for the free space if that is more.
     pub(crate) fn quota_rate(&self) -> u64 {
         let rate = (self.total / RESERVE_DIVISOR).max(self.free) / GOAL_SECONDS;
-        // A quota above the current rate would slow nobody.
+        // A quota above the current rate would slow no producer.
         rounded(rate.min(self.bytes_per_second / 4))
     }
 

@@ -62,7 +62,7 @@ final class SteadyProducer {
                 acknowledged.incrementAndGet();
                 Thread.sleep(Math.max(0, now + bytes * 1000L / bytesPerSecond - System.currentTimeMillis()));
             } catch (ExecutionException | InterruptedException | KafkaException | IllegalStateException e) {
-                // The ledger shows that this record has no acknowledgement, and the application goes on with the next.
+                // The ledger shows that this record has no acknowledgement, and the application continues with the next.
             }
         }
     }

@@ -26,7 +26,7 @@ drill!(only_broker_down, One, Outage, [dashboard_4_4_0], |scene| {
     scene.crash_loop(&[1]);
 });
 
-// The other brokers have room, so the flood goes on while the victim is down.
+// The other brokers have room, so the flood continues while the victim is down.
 drill!(
     one_of_three_down,
     Three,

@@ -85,7 +85,7 @@ impl Scene {
         self.record(self.victim, &format!("{name} grew to {percent}% in days"));
     }
 
-    /// Fills the volumes to `percent` with a flood that goes on.
+    /// Fills the volumes to `percent` with a flood that continues.
     pub(in crate::drills) fn flood(&mut self, percent: u64) {
         self.fill_an_active_segment();
         self.write_history(FLOOD, FLOOD_RATE, percent);
@@ -148,7 +148,7 @@ impl Scene {
             self.start_producer(FLOOD, FLOOD_RATE);
         }
         let before = self.acknowledged(FLOOD);
-        self.cluster.wait_until("the flood goes on", |it| {
+        self.cluster.wait_until("the flood continues", |it| {
             it.client().run(&format!("acknowledged {FLOOD}")) != before
         });
     }

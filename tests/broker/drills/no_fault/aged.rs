@@ -60,7 +60,7 @@ pub(super) fn configure(kafka: &Arc<Kafka>, folder: &Path) -> Cluster {
     cluster
 }
 
-/// Starts the cluster and its clients, and returns when each kind of work has been done. The work goes on until the
+/// Starts the cluster and its clients, and returns when each kind of work has been done. The work continues until the
 /// result is dropped.
 pub(super) fn age(cluster: &mut Cluster, seed: u64) -> Admin {
     cluster.start_with(&[]);
