@@ -12,7 +12,7 @@ use crate::support::kafka::run;
 pub(crate) struct SlowDisk {
     mount_point: PathBuf,
     /// `MAJOR:MINOR`.
-    device: String,
+    pub(crate) device: String,
     cgroup: PathBuf,
 }
 
@@ -69,7 +69,10 @@ impl SlowDisk {
 impl Drop for SlowDisk {
     fn drop(&mut self) {
         // This also runs during a panic, which a second one would hide.
-        let _ = Command::new("umount").arg(&self.mount_point).status();
+        let _ = Command::new("umount")
+            .arg("--lazy")
+            .arg(&self.mount_point)
+            .status();
         let _ = fs::remove_dir(&self.cgroup);
     }
 }

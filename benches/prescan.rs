@@ -1,0 +1,179 @@
+//! Measures what `prescan` saves after a crash, and what it costs a real broker before one.
+//!
+//! `cargo bench --bench prescan [-- NAME.. ROUNDS RECORD_SIZE]`, such as `-- cost 1 4100B`. `KRESCUE` names another binary.
+//! The benchmark needs root, what the broker tests need, and 9 GiB below the target folder.
+//!
+//! | Name | Figures | A round |
+//! |---|---|---|
+//! | `crash` | Bytes read and time until the logs are loaded | Two crashes, and Kafka's own recovery |
+//! | `cost` | The service's CPU time, memory, disk reads and state | One pass, after 3 GB of writes |
+//! | `latency`, `saturated` | The producer's latency | 10 s with the service and 10 s without |
+#![expect(
+    clippy::unwrap_used,
+    clippy::panic,
+    clippy::print_stdout,
+    clippy::indexing_slicing,
+    clippy::cast_precision_loss,
+    reason = "a bench prints ratios, and fails by panicking"
+)]
+
+#[path = "prescan/latency.rs"]
+mod latency;
+#[expect(dead_code, reason = "a real producer writes these partitions")]
+#[path = "recover/logs.rs"]
+mod logs;
+#[path = "recover/node.rs"]
+mod node;
+#[path = "prescan/processes.rs"]
+mod processes;
+#[path = "recover/slow_disk.rs"]
+mod slow_disk;
+#[expect(dead_code, unused_imports, reason = "the broker tests use the rest")]
+#[path = "../tests/broker/support/mod.rs"]
+mod support;
+
+use std::fs::{self, Metadata};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use logs::forget;
+use node::{Node, in_folder, partition_dirs};
+use processes::{Producer, Service};
+use slow_disk::SlowDisk;
+
+const NAMES: [&str; 4] = ["crash", "cost", "latency", "saturated"];
+const MB: u64 = 1_000_000;
+/// Kafka's default from 4.0 on.
+const RECOVERY_THREADS: u32 = 2;
+
+fn main() {
+    let (mut names, mut rounds, mut record_bytes) = (Vec::new(), None, 16_000);
+    for word in std::env::args().skip(1).filter(|it| it != "--bench") {
+        if let Some(name) = NAMES.iter().find(|it| **it == word) {
+            names.push(*name);
+        } else if let Some(Ok(size @ 1..)) = word.strip_suffix('B').map(str::parse::<u64>) {
+            record_bytes = size;
+        } else if let Ok(number @ 1..) = word.parse::<u64>() {
+            rounds = Some(number);
+        } else {
+            panic!("{word} is no number of rounds, no size such as 4100B, and none of {NAMES:?}");
+        }
+    }
+    if names.is_empty() {
+        names.extend(NAMES);
+    }
+    for name in names {
+        println!("{name}: one record of {record_bytes} B in each batch");
+        in_folder(name, |folder| match name {
+            "crash" => crash(folder, rounds.unwrap_or(1), record_bytes),
+            "cost" => cost(folder, rounds.unwrap_or(1), record_bytes),
+            _ => latency::compare(
+                folder,
+                rounds.unwrap_or(5),
+                record_bytes,
+                name == "saturated",
+            ),
+        });
+    }
+}
+
+/// Kills a broker with 2 GB in its active segments, of which 2 % are newer than the last pass.
+fn crash(folder: &Path, rounds: u64, record_bytes: u64) {
+    let disk = SlowDisk::mount(folder, 6 << 30, 30 * MB);
+    let (mut node, mut broker) = Node::start(folder, 20, RECOVERY_THREADS);
+    (node.cold, node.disk) = (true, Some(&disk));
+    Producer::start(&node, &broker, record_bytes).send(1920 * MB, 200 * MB);
+    let mut kill = || {
+        if broker.process_id().is_none() {
+            broker.start();
+        }
+        drop(Service::caught_up(&node, "1s"));
+        let unscanned = log_bytes(folder) / 49;
+        Producer::start(&node, &broker, record_bytes).send(unscanned, 200 * MB);
+        broker.kill();
+    };
+    let measure = |way: &dyn Fn() -> Duration| {
+        let (before, took, after) = (disk.bytes_read(), way(), disk.bytes_read());
+        (took, after - before)
+    };
+    let recover = node.words("recover --hand-over clean --apply --yes-to-all --json");
+    for _ in 0..rounds {
+        kill();
+        let steps = measure(&|| node.follow_steps());
+        kill();
+        let direct = measure(&|| node.step("recover", &recover).0 + node.load());
+        forget(folder, &partition_dirs(folder), false);
+        let (kafka_took, kafka_read) = measure(&|| node.load());
+        println!(
+            "  Kafka alone: {kafka_took:.2?}, {} MB read",
+            kafka_read / MB
+        );
+        for (label, (took, read)) in [("recover", direct), ("next steps", steps)] {
+            println!(
+                "  {label} and loading: {took:.2?}, {:.1} x as fast (goal: 20 x); {} MB read, {:.2} % (goal: 5 %)",
+                kafka_took.div_duration_f64(took),
+                read / MB,
+                percent(read, kafka_read)
+            );
+        }
+    }
+}
+
+/// Runs the service at its default interval, while 2,000 partitions take 50 MB/s.
+fn cost(folder: &Path, rounds: u64, record_bytes: u64) {
+    let (node, broker) = Node::start(folder, 2000, RECOVERY_THREADS);
+    let mut producer = Producer::start(&node, &broker, record_bytes);
+    producer.send(200 * MB, 50 * MB);
+    let mut service = Service::caught_up(&node, "60s");
+    let state = folder.join("state");
+    let state_bytes = || total(&state, Metadata::len);
+    std::thread::scope(|scope| {
+        scope.spawn(|| producer.send(rounds * 60 * 50 * MB, 50 * MB));
+        for _ in 0..rounds {
+            let (start, before, stored) = (Instant::now(), service.usage(), state_bytes());
+            let scanned = service.next_pass()["scanned_bytes"].as_u64().unwrap();
+            let (took, after) = (start.elapsed(), service.usage());
+            let cpu = after.cpu_seconds - before.cpu_seconds;
+            println!(
+                "  {} MB scanned after {took:.1?}: {cpu:.2} s of CPU, {:.2} % of a core (goal: 5 %); peak {} MiB (goal: 128 MiB)",
+                scanned / MB,
+                100.0 * cpu / 60.0,
+                after.peak_kib >> 10
+            );
+            println!(
+                "    read {} MB, {} B of them from the disk (goal: 0); wrote {} B, and the state grew by {} B",
+                (after.read - before.read) / MB,
+                after.read_from_disk - before.read_from_disk,
+                after.written - before.written,
+                state_bytes().saturating_sub(stored)
+            );
+        }
+    });
+    let unflushed = log_bytes(folder);
+    println!(
+        "  state: {:.3} % of {} MB, and {:.3} % in whole blocks (goal: 0.5 %)",
+        percent(state_bytes(), unflushed),
+        unflushed / MB,
+        percent(total(&state, |stat| 512 * stat.blocks()), unflushed)
+    );
+}
+
+fn percent(part: u64, whole: u64) -> f64 {
+    100.0 * part as f64 / whole as f64
+}
+
+/// Returns the size of the topic. No segment rolls, so all of it is unflushed.
+fn log_bytes(folder: &Path) -> u64 {
+    let dirs = partition_dirs(folder).into_iter();
+    dirs.map(|dir| dir.join(format!("{:020}.log", 0)).metadata().unwrap().len())
+        .sum()
+}
+
+/// Adds up the `size` of the files below `path`.
+fn total(path: &Path, size: fn(&Metadata) -> u64) -> u64 {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.map(|it| total(&it.unwrap().path(), size)).sum(),
+        Err(_) => size(&path.metadata().unwrap()),
+    }
+}

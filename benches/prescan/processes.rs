@@ -1,0 +1,108 @@
+//! The producer and the service that run beside the broker.
+
+use std::fs;
+use std::io::{BufRead as _, BufReader, Lines};
+use std::process::{Child, ChildStdout, Stdio};
+
+use serde_json::Value;
+
+use crate::node::{Node, krescue};
+use crate::support::admin::Admin;
+use crate::support::broker::Broker;
+use crate::support::kafka::JvmExtras;
+
+/// Kafka's Java producer, which writes to each partition in turn.
+pub(crate) struct Producer(Admin);
+
+impl Producer {
+    pub(crate) fn start(node: &Node<'_>, broker: &Broker, record_bytes: u64) -> Self {
+        let jar = node
+            .kafka
+            .jar_from("PacedProducer", include_str!("PacedProducer.java"));
+        let extras = JvmExtras {
+            jars: vec![jar],
+            ..JvmExtras::default()
+        };
+        let mut command = node.kafka.java_with("512m", "PacedProducer", &extras);
+        command.args([
+            broker.bootstrap(),
+            node.partitions.to_string(),
+            record_bytes.to_string(),
+        ]);
+        Self(Admin::spawn(command))
+    }
+
+    /// Sends `bytes` at `rate` bytes per second, and returns each record's latency in milliseconds.
+    pub(crate) fn send(&mut self, bytes: u64, rate: u64) -> Vec<f64> {
+        let answer = self.0.run(&format!("{bytes} {rate}"));
+        let micros = answer.split_whitespace();
+        micros
+            .map(|it| it.parse::<f64>().unwrap() / 1000.0)
+            .collect()
+    }
+}
+
+/// The kernel's counters for a process.
+pub(crate) struct Usage {
+    pub(crate) cpu_seconds: f64,
+    pub(crate) peak_kib: u64,
+    pub(crate) read: u64,
+    pub(crate) read_from_disk: u64,
+    pub(crate) written: u64,
+}
+
+/// A running `krescue prescan`, which is killed when dropped.
+pub(crate) struct Service {
+    child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Service {
+    /// Starts the service, and waits for a pass that leaves nothing but the newest metadata records.
+    pub(crate) fn caught_up(node: &Node<'_>, interval: &str) -> Self {
+        let words = node.words(&format!("prescan --json --interval {interval}"));
+        let mut child = krescue(&words).stdout(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        let mut service = Self { child, lines };
+        let is_done = |_| service.next_pass()["unscanned_bytes"].as_u64().unwrap() < 1 << 20;
+        assert!((0..100).any(is_done), "the service does not catch up");
+        service
+    }
+
+    pub(crate) fn next_pass(&mut self) -> Value {
+        let lines = self.lines.by_ref();
+        let mut values = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
+        values.find(|it| it["kind"] == "pass").unwrap()
+    }
+
+    /// Kills the service, and returns the bytes that it scanned after the last [`Self::next_pass`].
+    pub(crate) fn stop(mut self) -> u64 {
+        self.child.kill().unwrap();
+        let lines = self.lines.by_ref();
+        let values = lines.map(|it| serde_json::from_str::<Value>(&it.unwrap()).unwrap());
+        values.filter_map(|it| it["scanned_bytes"].as_u64()).sum()
+    }
+
+    pub(crate) fn usage(&self) -> Usage {
+        let number = |file: &str, after: &str, field: usize| -> u64 {
+            let text = fs::read_to_string(format!("/proc/{}/{file}", self.child.id())).unwrap();
+            let mut fields = text.split_once(after).unwrap().1.split_whitespace();
+            fields.nth(field).unwrap().parse().unwrap()
+        };
+        let ticks = number("stat", ") ", 11) + number("stat", ") ", 12);
+        Usage {
+            cpu_seconds: ticks as f64 / rustix::param::clock_ticks_per_second() as f64,
+            peak_kib: number("status", "VmHWM:", 0),
+            read: number("io", "rchar:", 0),
+            read_from_disk: number("io", "read_bytes:", 0),
+            written: number("io", "wchar:", 0),
+        }
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
