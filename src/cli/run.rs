@@ -289,6 +289,7 @@ fn dispatch(command: &Command, global: &GlobalArgs, out: &mut dyn Write) -> Resu
         Command::Preflight(args) => {
             command::preflight(&with_quarantine(args.quarantine.clone())?, args, out)
         }
+        Command::Prescan(args) => command::prescan(&with_rate(args.rate, None)?, args, out),
         Command::Undo(args) => command::undo(&plain()?, args, out),
         Command::Metadata(args) => {
             command::metadata(&with_quarantine(args.quarantine())?, args, out)

@@ -38,6 +38,7 @@ mod unpack;
 mod user;
 mod view;
 mod volume;
+mod volume_sync;
 mod watchdog;
 
 pub(crate) use allocator::release_free_memory;
@@ -64,6 +65,7 @@ pub(crate) use private_dir::PrivateDir;
 pub(crate) use private_mount::{enter_user_namespace, remount_read_only};
 pub use private_mount::{mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs};
 pub use rate_limit::ReadRateLimiter;
+pub(crate) use rate_limit::sleep_unless_stopped;
 pub use reclaimable::reclaimable_files;
 pub(crate) use reclaimable::{MIN_RECLAIMABLE_BYTES, OtherFile, other_files};
 pub use segment_bytes::{ReadOptions, SegmentBytes, WINDOW, WindowBuffer};
@@ -72,11 +74,12 @@ pub(crate) use snapshot::Snapshot;
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
 pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};
-pub(crate) use unchanged::{FileVersion, mount_identity};
+pub(crate) use unchanged::{FileVersion, IdentifiedFile, mount_identity};
 pub use unpack::{UnpackError, unpack};
 pub(crate) use view::DiskView;
 pub(crate) use volume::is_on_parents_mount;
 pub use volume::{Volume, VolumeSpace};
+pub(crate) use volume_sync::VolumeSync;
 
 #[doc(hidden)]
 pub use compat::*;

@@ -1,6 +1,7 @@
 //! Limits the read rate, so that krescue does not slow down a running broker.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 /// A limit in bytes per second, shared by all threads that use it.
@@ -9,10 +10,25 @@ pub struct ReadRateLimiter {
     bytes_per_second: Option<u64>,
     /// The time at which the rate covers all bytes read so far.
     next_free: Mutex<Instant>,
+    /// Ends all waiting when it is set.
+    stop: Option<Arc<AtomicBool>>,
 }
 
 /// The maximum idle time that is credited to later reads.
 const BURST: Duration = Duration::from_millis(100);
+
+/// Sleeps for `time`, or until `stop` is set. Returns whether it is set.
+pub(crate) fn sleep_unless_stopped(time: Duration, stop: &AtomicBool) -> bool {
+    const POLL: Duration = Duration::from_millis(100);
+    let started = Instant::now();
+    while !stop.load(Ordering::Relaxed) {
+        match time.saturating_sub(started.elapsed()) {
+            Duration::ZERO => return false,
+            left => std::thread::sleep(left.min(POLL)),
+        }
+    }
+    true
+}
 
 impl ReadRateLimiter {
     /// Returns a limiter that never waits.
@@ -25,13 +41,31 @@ impl ReadRateLimiter {
         Self {
             bytes_per_second: bytes_per_second.map(|rate| rate.max(1)),
             next_free: Mutex::new(Instant::now()),
+            stop: None,
         }
+    }
+
+    /// Makes the limiter wait only until `stop` is set.
+    pub(crate) fn until(mut self, stop: Arc<AtomicBool>) -> Self {
+        self.stop = Some(stop);
+        self
+    }
+
+    /// Checks whether the flag of [`Self::until`] is set.
+    pub(crate) fn is_stopped(&self) -> bool {
+        self.stop
+            .as_ref()
+            .is_some_and(|it| it.load(Ordering::Relaxed))
     }
 
     /// Accounts for `bytes`, and sleeps until the rate allows them.
     pub fn acquire(&self, bytes: u64) {
         if self.bytes_per_second.is_some() {
-            std::thread::sleep(self.delay(bytes, Instant::now()));
+            let never = AtomicBool::new(false);
+            sleep_unless_stopped(
+                self.delay(bytes, Instant::now()),
+                self.stop.as_deref().unwrap_or(&never),
+            );
         }
     }
 
@@ -66,6 +100,14 @@ mod tests {
         let now = Instant::now() + Duration::from_secs(1);
         let delays = [(); 3].map(|()| pace.delay(1 << 20, now).as_millis());
         assert_eq!(delays, [150, 400, 650]);
+    }
+
+    #[test]
+    fn a_stop_ends_the_wait() {
+        let pace = ReadRateLimiter::limited(Some(1)).until(Arc::new(AtomicBool::new(true)));
+        let started = Instant::now();
+        pace.acquire(100);
+        assert!(started.elapsed().as_secs() < 50);
     }
 
     #[test]

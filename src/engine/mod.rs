@@ -21,6 +21,7 @@ mod export;
 mod job;
 mod mirror_facts;
 mod planning;
+mod prescan;
 mod read;
 mod segments;
 mod store;
@@ -31,7 +32,7 @@ pub use apply::run::apply_here;
 pub use audit::audit_file::{
     AUDIT_FILE, AuditAction, AuditContents, AuditEntry, AuditStep, AuditWho, read_audit,
 };
-pub(crate) use audit::audit_file::{AuditRecord, read_audit_records};
+pub(crate) use audit::audit_file::{AuditRecord, read_audit_records, read_standing_records};
 pub use audit::job_audit::audit_refusal;
 pub use backup::kept_plans::{PlanBackup, list_backups, purge_backup};
 pub(crate) use backup::saves::Save;
@@ -80,6 +81,7 @@ pub(crate) use planning::{
     reuse::EarlierScan,
     scan_cache::ScanCache,
 };
+pub(crate) use prescan::{PassDir, PassFailure, Prescanner};
 pub(crate) use read::dir_facts::read_accepted_losses;
 pub(crate) use read::file_stamp::stamps_of;
 pub use read::follower_logs::{ReplicaOnDisk, read_follower_logs};
@@ -103,7 +105,9 @@ pub use store::live_store::{ActiveChange, LiveStore, audit_live};
 pub(crate) use store::live_store::{audit_admin, audit_change, audit_confirmed};
 pub use store::plan_store::{DraftPlan, PlanStore, StoredPlan};
 pub(crate) use store::prune::prune_history;
-pub(crate) use store::scans::{ScanStore, StoredScan, release_scan_space};
+pub(crate) use store::scans::{
+    SavedFolders, SavedScans, ScanStore, StoredScan, release_scan_space,
+};
 pub(crate) use store::throttle_store::{BalanceLock, SavedThrottle, saved_throttles};
 pub use store::verify_store::{VerifiedLog, VerifyStore, verify_stamp};
 pub use survey::volume_facts::volume_facts;

@@ -25,6 +25,7 @@ pub mod mirror;
 pub(crate) mod next_step;
 pub(crate) mod offline;
 pub mod preflight;
+pub(crate) mod prescan;
 pub mod recording;
 pub(crate) mod records;
 pub(crate) mod rescue_pod;

@@ -75,9 +75,9 @@ pub fn state_dir_warning(state: &Path) -> Option<String> {
     let absolute = std::path::absolute(state).ok()?;
     let existing = absolute.ancestors().find(|dir| dir.exists())?;
     let place = match file_system(existing)? {
-        TMPFS_MAGIC => "a tmpfs: plans, jobs and the quarantine are lost at a reboot",
+        TMPFS_MAGIC => "a tmpfs: plans, jobs, saved scans and the quarantine are lost at a reboot",
         OVERLAYFS_MAGIC => {
-            "a container's writable layer: plans, jobs and the quarantine are lost with the container"
+            "a container's writable layer: plans, jobs, saved scans and the quarantine are lost with the container"
         }
         _ => return None,
     };

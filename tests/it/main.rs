@@ -46,6 +46,7 @@ mod ownership;
 mod plan_job;
 mod power_cut;
 mod preflight_host;
+mod prescan;
 mod pressure;
 #[cfg(feature = "tui")]
 mod pty;

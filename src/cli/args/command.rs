@@ -8,10 +8,10 @@ use super::demo::DemoArgs;
 use super::{
     AcceptLossArgs, AuditArgs, BalanceArgs, CleanupArgs, CleanupChoiceArgs, CompletionsArgs,
     CordonArgs, DeleteRecordsArgs, DumpArgs, ElectArgs, EvacuateArgs, ExportArgs, GroupsArgs,
-    JobArgs, JobsArgs, MetadataArgs, MirrorArgs, MoveArgs, PreflightArgs, QuarantineAction,
-    QuotaArgs, ReassignmentArgs, RecoverArgs, RecoverDonorArgs, ReplayArgs, ReplicasArgs,
-    RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs, StopArgs,
-    TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
+    JobArgs, JobsArgs, MetadataArgs, MirrorArgs, MoveArgs, PreflightArgs, PrescanArgs,
+    QuarantineAction, QuotaArgs, ReassignmentArgs, RecoverArgs, RecoverDonorArgs, ReplayArgs,
+    ReplicasArgs, RescuePodArgs, RetentionArgs, SalvageArgs, ScanArgs, SegmentsArgs, StatusArgs,
+    StopArgs, TransactionsArgs, TruncateArgs, UndoArgs, VerifyArgs, VolumesArgs, WatchArgs,
 };
 use crate::terms::TopicPartition;
 
@@ -33,6 +33,8 @@ pub(in crate::cli) enum Command {
     },
     /// Check whether it is safe to start or stop the broker
     Preflight(PreflightArgs),
+    /// Keep scanning a running broker, so that recovery takes seconds
+    Prescan(PrescanArgs),
     /// Truncate one partition of a stopped broker
     Truncate(TruncateArgs),
     /// Check, show, repair or rebuild the KRaft metadata log

@@ -131,7 +131,11 @@ impl Invocation {
             _ if self.console() == Console::Dashboard => None,
             // These wait for input or for time to pass, or have no reader.
             Some(
-                Command::Demo(_) | Command::Job(_) | Command::Replay(_) | Command::RescuePod(_),
+                Command::Demo(_)
+                | Command::Job(_)
+                | Command::Prescan(_)
+                | Command::Replay(_)
+                | Command::RescuePod(_),
             ) => None,
             Some(Command::Balance(args)) if args.as_guard => None,
             // Its JSON report goes to standard error, and its records bypass the status line.

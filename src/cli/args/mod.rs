@@ -24,6 +24,7 @@ mod mirror;
 mod mirror_sources;
 mod output;
 mod preflight;
+mod prescan;
 mod quarantine;
 mod recover;
 mod replay;
@@ -66,6 +67,7 @@ pub use mirror::{
 };
 pub(super) use output::OutputArgs;
 pub use preflight::{FailOn, PreflightArgs};
+pub(super) use prescan::PrescanArgs;
 pub use quarantine::{LsArgs, PurgeArgs, QuarantineArgs, QuarantineCommand};
 pub(super) use quarantine::{QuarantineAction, SaveArgs};
 pub use recover::RecoverArgs;

@@ -22,6 +22,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         "Recover:",
         &[
             "recover",
+            "prescan",
             "salvage",
             "evacuate",
             "accept-loss",
@@ -65,7 +66,6 @@ const OPTION_WIDTH: usize = 22;
 pub(super) fn overview(root: &Command) -> StyledStr {
     let mut lines = vec![
         plain(root.get_about()),
-        String::new(),
         format!("{} krescue [OPTIONS] [COMMAND]", heading("Usage:")),
         "Without a command, opens the dashboard. Plans change nothing without --apply.".to_owned(),
     ];

@@ -56,6 +56,8 @@ pub(crate) enum Line<'a> {
     /// A log dir and its volume.
     Volume(Box<super::volume::VolumeLine>),
     Progress(ProgressLine),
+    /// A pass of `prescan`.
+    Pass(&'a crate::present::prescan::PassReport),
     Job(JobLine),
     /// The backup of an applied plan.
     Kept(BackupLine),
@@ -377,6 +379,9 @@ pub(crate) struct Advice {
     health_text: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     diagnoses: Vec<DiagnosisFields>,
+    /// The bytes that were not read, because `prescan` had checked them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) skipped_bytes: Option<std::num::NonZeroU64>,
     #[serde(flatten)]
     next: NextFields,
 }
@@ -396,6 +401,7 @@ impl Advice {
             health: report.health.as_ref().map(|it| it.label.name()),
             health_text: report.health.as_ref().map(Health::headline),
             diagnoses: report.diagnoses.iter().map(Diagnosis::fields).collect(),
+            skipped_bytes: report.skipped_bytes.try_into().ok(),
             ..Self::of(report.next_step(), Some(&report.loss))
         }
     }

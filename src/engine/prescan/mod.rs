@@ -1,0 +1,283 @@
+//! One pass of `prescan`: read the new bytes, sync their volumes, and only then save the scans.
+//!
+//! In any other order, a saved scan could cover bytes that a power cut loses.
+
+mod volumes;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use volumes::SyncedVolumes;
+
+use super::read::dir_facts::DirFacts;
+use super::{SavedScans, TopicConfigs};
+use crate::disk::{DiskError, ReadRateLimiter, RealStorage};
+use crate::format::file_name::DirName;
+use crate::terms::Offset;
+
+/// A long pass saves its work whenever this much of it is in memory, or after this time.
+const MAX_PENDING_BYTES: u64 = 16 << 20;
+const MAX_PENDING_TIME: Duration = Duration::from_mins(1);
+
+/// The reason why a pass left out a log dir, or a part of it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum PassFailure {
+    /// A file or directory cannot be read, for this cause.
+    Unreadable(String),
+    /// The file system cannot show that a file is unchanged.
+    Unsupported,
+    /// The disk had this error, so the saved scans were deleted.
+    Disk(String),
+    /// The saved scans take all the space that they may.
+    StateFull,
+    /// The state dir cannot be written, for this cause.
+    StateUnwritable(String),
+}
+
+/// The result of a pass.
+#[derive(Debug, Default)]
+pub(crate) struct PassOutcome {
+    pub(crate) partitions: u64,
+    pub(crate) scanned_bytes: u64,
+    /// The unflushed bytes that no saved scan covers; `None` if some could not be measured.
+    pub(crate) unscanned_bytes: Option<u64>,
+    pub(crate) sync_time: Duration,
+    /// At most one failure for each log dir.
+    pub(crate) failures: Vec<(PathBuf, PassFailure)>,
+}
+
+#[derive(Debug)]
+struct PassPartition {
+    dir_name: String,
+    topic: String,
+    recovery_point: Offset,
+}
+
+/// A log dir during one pass.
+#[derive(Debug, Default)]
+pub(crate) struct PassDir {
+    path: PathBuf,
+    partitions: Vec<PassPartition>,
+    /// The device, once its volume is open.
+    device: Option<u64>,
+    failure: Option<PassFailure>,
+}
+
+impl PassDir {
+    /// Lists the partitions that Kafka would recover.
+    pub(crate) fn list(path: &Path) -> Self {
+        let mut dir = Self {
+            path: path.to_owned(),
+            ..Self::default()
+        };
+        match DirFacts::read(&RealStorage, path) {
+            Err(error) => dir.failure = Some(PassFailure::Unreadable(error.message())),
+            Ok(DirFacts {
+                unreadable: Some(cause),
+                ..
+            }) => dir.failure = Some(PassFailure::Unreadable(cause)),
+            Ok(facts) => {
+                for it in facts
+                    .listing
+                    .sub_dirs()
+                    .filter(|it| !it.parsed.is_cluster_metadata())
+                {
+                    if let DirName::Normal(partition) | DirName::Future(partition) = it.parsed {
+                        dir.partitions.push(PassPartition {
+                            dir_name: it.name,
+                            recovery_point: facts
+                                .recovery_points
+                                .get(&partition)
+                                .unwrap_or(Offset(0)),
+                            topic: partition.topic,
+                        });
+                    }
+                }
+            }
+        }
+        dir
+    }
+
+    /// Returns the topic of each partition.
+    pub(crate) fn topics(&self) -> impl Iterator<Item = &str> {
+        self.partitions.iter().map(|it| it.topic.as_str())
+    }
+}
+
+/// Extends the saved scans, pass by pass.
+pub(crate) struct Prescanner {
+    state_dir: PathBuf,
+    scans: SavedScans,
+    volumes: SyncedVolumes,
+    /// Limits the reads that miss the page cache, and carries the request to stop.
+    rate_limit: ReadRateLimiter,
+    /// Checks whether the kernel has reported errors on the disk of a directory.
+    has_disk_errors: fn(&Path) -> bool,
+}
+
+impl Prescanner {
+    /// Takes over the saved scans in `state_dir`. Fails with `WouldBlock` if another process has them.
+    pub(crate) fn new(
+        state_dir: &Path,
+        rate_limit: ReadRateLimiter,
+        has_disk_errors: fn(&Path) -> bool,
+    ) -> io::Result<Self> {
+        Ok(Self {
+            state_dir: state_dir.to_owned(),
+            scans: SavedScans::create(state_dir)?,
+            volumes: SyncedVolumes::new(state_dir),
+            rate_limit,
+            has_disk_errors,
+        })
+    }
+
+    /// Makes one pass. If it is stopped, it saves what it has read and returns `None`.
+    pub(crate) fn pass(
+        &mut self,
+        mut dirs: Vec<PassDir>,
+        configs: &TopicConfigs,
+    ) -> Option<PassOutcome> {
+        let mut outcome = PassOutcome::default();
+        let mut saved_at = Instant::now();
+        for index in 0..dirs.len() {
+            for partition in self.begin(dirs.get_mut(index)?) {
+                let dir = dirs.get_mut(index)?;
+                if self.rate_limit.is_stopped() {
+                    break;
+                }
+                match self.read(dir, &partition, configs) {
+                    Ok(None) => break,
+                    Ok(Some(bytes)) => {
+                        outcome.partitions += 1;
+                        outcome.scanned_bytes += bytes;
+                    }
+                    Err(error) => {
+                        dir.failure
+                            .get_or_insert_with(|| PassFailure::Unreadable(error.message()));
+                    }
+                }
+                if self.scans.pending_bytes() > MAX_PENDING_BYTES
+                    || saved_at.elapsed() > MAX_PENDING_TIME
+                {
+                    outcome.sync_time += self.save(&mut dirs);
+                    saved_at = Instant::now();
+                }
+            }
+        }
+        outcome.sync_time += self.save(&mut dirs);
+        if self.rate_limit.is_stopped() {
+            return None;
+        }
+        self.scans.end_pass();
+        let unscanned = dirs.iter().map(|dir| {
+            matches!(
+                dir.failure,
+                None | Some(PassFailure::StateFull | PassFailure::StateUnwritable(_))
+            )
+            .then(|| self.scans.unscanned_bytes(&dir.path))
+        });
+        outcome.unscanned_bytes = unscanned.sum();
+        outcome.failures = dirs
+            .into_iter()
+            .filter_map(|it| Some((it.path, it.failure?)))
+            .collect();
+        Some(outcome)
+    }
+
+    /// Opens the volume of a log dir, and returns the partitions to read.
+    fn begin(&mut self, dir: &mut PassDir) -> Vec<PassPartition> {
+        if dir.failure.is_none() && !self.scans.supports(&dir.path) {
+            dir.failure = Some(PassFailure::Unsupported);
+        }
+        if dir.failure.is_none() {
+            match self.volumes.open(&dir.path) {
+                Ok(device) => {
+                    if (self.has_disk_errors)(&dir.path) {
+                        self.volumes
+                            .fail(device, "the kernel has reported I/O errors".to_owned());
+                    }
+                    dir.device = Some(device);
+                }
+                Err(error) => dir.failure = Some(PassFailure::Unreadable(error.message())),
+            }
+        }
+        std::mem::take(&mut dir.partitions)
+    }
+
+    /// Returns the device of a log dir if it is open and has had no error.
+    fn healthy_device(&self, dir: &PassDir) -> Option<u64> {
+        dir.device.filter(|it| self.volumes.error_of(*it).is_none())
+    }
+
+    /// Returns the newly scanned bytes of a partition; `None` if the rest of its log dir is skipped.
+    fn read(
+        &mut self,
+        dir: &PassDir,
+        partition: &PassPartition,
+        configs: &TopicConfigs,
+    ) -> Result<Option<u64>, DiskError> {
+        let Some(device) = self.healthy_device(dir) else {
+            return Ok(None);
+        };
+        let path = dir.path.join(&partition.dir_name);
+        let limits = configs(&partition.topic).limits();
+        let rate_limit = &self.rate_limit;
+        match self
+            .scans
+            .read(&path, partition.recovery_point, limits, rate_limit, &|| {
+                rate_limit.is_stopped()
+            }) {
+            // A saturated disk can be slow enough to count as hung, and has lost nothing.
+            Err(error) if error.is_disk_failure() && !error.is_hang() => {
+                self.volumes.fail(device, error.message());
+                Ok(None)
+            }
+            read => read.map(Some),
+        }
+    }
+
+    /// Syncs each volume that was read, and saves the scans. Returns the time that those syncs took.
+    fn save(&mut self, dirs: &mut [PassDir]) -> Duration {
+        let started = Instant::now();
+        let devices: BTreeSet<u64> = dirs
+            .iter()
+            .filter_map(|it| self.healthy_device(it))
+            .collect();
+        for device in devices {
+            self.volumes.sync(device);
+        }
+        let sync_time = started.elapsed();
+        let mut has_changed = self.scans.pending_bytes() > 0;
+        for dir in dirs.iter_mut().filter(|it| it.device.is_some()) {
+            if self.discard_after_error(dir) {
+                has_changed = true;
+            } else if let Err(error) = self.scans.commit(&dir.path) {
+                dir.failure.get_or_insert_with(|| match error.kind() {
+                    io::ErrorKind::StorageFull => PassFailure::StateFull,
+                    _ => PassFailure::StateUnwritable(error.to_string()),
+                });
+            }
+        }
+        // A record that a power cut loses costs only a scan. But the state dir may share its volume with a log dir.
+        if has_changed && let Ok(device) = self.volumes.open(&self.state_dir) {
+            self.volumes.sync(device);
+            for dir in dirs.iter_mut().filter(|it| it.device == Some(device)) {
+                self.discard_after_error(dir);
+            }
+        }
+        self.volumes.store_errors();
+        sync_time
+    }
+
+    /// Deletes the saved scans of a log dir if its volume has had an error, and returns whether it did.
+    fn discard_after_error(&mut self, dir: &mut PassDir) -> bool {
+        let Some(cause) = dir.device.and_then(|it| self.volumes.error_of(it)) else {
+            return false;
+        };
+        dir.failure = Some(PassFailure::Disk(cause.to_owned()));
+        self.scans.discard(&dir.path);
+        true
+    }
+}

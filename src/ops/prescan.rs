@@ -1,0 +1,192 @@
+//! `prescan`: follows one broker through its restarts, and makes a pass over its log dirs in each interval.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::{Duration, Instant};
+
+use super::broker::{
+    Candidate, Inspection, ReadWhileRunning, cluster_topic_settings, find_candidates, presence_of,
+};
+use super::volumes::usage::has_disk_errors;
+use super::{Context, ErrorCode, OpError, clock};
+use crate::disk::{ReadRateLimiter, VolumeSync, release_free_memory, sleep_unless_stopped};
+use crate::engine::{PassDir, PassFailure, Prescanner, TopicConfigs};
+use crate::present::prescan::{PassProblem, PassReport};
+
+/// The settings are read again after this many passes. That can cost more than a pass.
+const PASSES_PER_REFRESH: u64 = 10;
+
+/// What the service remembers of its broker, also while that is stopped.
+struct FollowedBroker {
+    candidate: Candidate,
+    configs: TopicConfigs,
+    /// The topics that were on disk when `configs` was read.
+    topics: BTreeSet<String>,
+}
+
+impl FollowedBroker {
+    fn new(context: &Context, candidate: Candidate) -> Result<Self, OpError> {
+        let inspection = Inspection::of(context, candidate, ReadWhileRunning::StructureOnly)?;
+        Ok(Self {
+            configs: inspection.topics.lookup(),
+            candidate: inspection.candidate,
+            topics: BTreeSet::new(),
+        })
+    }
+
+    fn log_dirs(&self) -> &[PathBuf] {
+        &self.candidate.broker.log_dirs.value
+    }
+
+    /// Takes the configuration with which the broker runs now. That of a stopped broker may lack its overrides.
+    fn find_again(&mut self, context: &Context) -> Option<()> {
+        let known = &self.candidate.broker;
+        let candidate = find_candidates(context)
+            .ok()?
+            .candidates
+            .into_iter()
+            .find(|it| {
+                let dirs = &it.broker.log_dirs.value;
+                let is_same = dirs.iter().any(|dir| known.log_dirs.value.contains(dir))
+                    || (known.path.is_some() && it.broker.path == known.path);
+                is_same && presence_of(it, dirs).is_running()
+            })?;
+        if candidate.broker.log_dirs.value == self.log_dirs() {
+            self.candidate = candidate;
+        } else {
+            self.candidate = Self::new(context, candidate).ok()?.candidate;
+        }
+        Some(())
+    }
+
+    /// Lists the log dirs. Reads the topic settings if `refresh` is set or a topic is new.
+    fn list(&mut self, context: &Context, refresh: bool) -> Vec<PassDir> {
+        if refresh {
+            self.find_again(context);
+        }
+        let dirs: Vec<_> = self.log_dirs().iter().map(|it| PassDir::list(it)).collect();
+        let topics = || dirs.iter().flat_map(PassDir::topics);
+        if refresh || topics().any(|it| !self.topics.contains(it)) {
+            // Without the metadata the known settings stay, because other index settings would restart the scans.
+            if let Ok(read) =
+                cluster_topic_settings(&context.settings, &self.candidate, self.log_dirs())
+                && (read.image.is_some() || read.file.is_some())
+            {
+                self.configs = read.lookup();
+            }
+            self.topics = topics().map(str::to_owned).collect();
+        }
+        dirs
+    }
+}
+
+/// Makes a pass at once and then in each `interval`, until `stop` is set. No failure of a pass ends it.
+pub(crate) fn run_prescan(
+    context: &Context,
+    candidate: Candidate,
+    interval: Duration,
+    stop: &Arc<AtomicBool>,
+    on_pass: &mut dyn FnMut(PassReport),
+) -> Result<(), OpError> {
+    check_host(context)?;
+    let mut broker = FollowedBroker::new(context, candidate)?;
+    let state_dir = &context.state_dir()?.value;
+    let rate_limit = ReadRateLimiter::limited(Some(context.settings.live_read_rate.value))
+        .until(Arc::clone(stop));
+    let mut scanner = Prescanner::new(state_dir, rate_limit, has_disk_errors)
+        .map_err(|error| unusable_state(state_dir, &error))?;
+    let millis = |time: Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+    for number in 1_u64.. {
+        let started = Instant::now();
+        let dirs = broker.list(context, number.is_multiple_of(PASSES_PER_REFRESH));
+        let Some(outcome) = scanner.pass(dirs, &broker.configs) else {
+            break;
+        };
+        release_free_memory();
+        on_pass(PassReport {
+            time: clock::now().rfc3339(),
+            partitions: outcome.partitions,
+            scanned_bytes: outcome.scanned_bytes,
+            unscanned_bytes: outcome.unscanned_bytes,
+            duration_ms: millis(started.elapsed()),
+            sync_ms: millis(outcome.sync_time),
+            problems: outcome
+                .failures
+                .iter()
+                .map(|(dir, failure)| problem(dir, failure, state_dir))
+                .collect(),
+        });
+        // A pass that outlasts the interval means a busy disk, which must not be synced without a pause.
+        let pause = interval.saturating_sub(started.elapsed()).max(interval / 2);
+        if sleep_unless_stopped(pause, stop) {
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn check_host(context: &Context) -> Result<(), OpError> {
+    if let Some(why) = context.forbidden() {
+        return Err(
+            OpError::refused(format!("prescan writes to the state dir, but {why}"))
+                .code(ErrorCode::ReadOnly),
+        );
+    }
+    VolumeSync::outdated_kernel().map_or(Ok(()), |release| {
+        Err(OpError::refused(format!(
+            "prescan needs Linux 5.8 or later to notice failed writes, and this host runs {release}"
+        ))
+        .hint("A smaller segment.bytes also shortens Kafka's recovery."))
+    })
+}
+
+fn unusable_state(state_dir: &Path, error: &io::Error) -> OpError {
+    let dir = state_dir.display();
+    let refusal = if error.kind() == io::ErrorKind::WouldBlock {
+        OpError::refused(format!("another prescan is using the state dir {dir}"))
+            .hint("One is enough for a broker. Give each broker its own --state-dir DIR.")
+    } else {
+        OpError::refused(format!("cannot save scans in the state dir {dir}"))
+            .because(error)
+            .hint("Choose another with --state-dir DIR, on a volume that survives a reboot.")
+    };
+    refusal.code(ErrorCode::StateDirUnusable)
+}
+
+fn problem(log_dir: &Path, failure: &PassFailure, state_dir: &Path) -> PassProblem {
+    let (dir, state) = (log_dir.display().to_string(), state_dir.display());
+    let (reason, text) = match failure {
+        PassFailure::Unreadable(cause) => (
+            "unreadable",
+            format!("The log dir {dir} was not fully scanned: {cause}."),
+        ),
+        PassFailure::Unsupported => (
+            "unsupported",
+            format!(
+                "The log dir {dir} is skipped: its file system cannot prove that a file is unchanged."
+            ),
+        ),
+        PassFailure::Disk(cause) => (
+            "disk_error",
+            format!(
+                "The disk of {dir} had an error: {cause}. Its saved scan is deleted, and it is skipped until the host \
+             restarts. Check the disk, then run: krescue verify"
+            ),
+        ),
+        PassFailure::StateFull => (
+            "state_full",
+            format!(
+                "A part of the scan of {dir} was not saved: the saved scans in {state} have reached their size limit. \
+             Free space on that volume, or lower segment.bytes."
+            ),
+        ),
+        PassFailure::StateUnwritable(cause) => (
+            "state_unwritable",
+            format!("The scan of {dir} cannot be saved in {state}: {cause}."),
+        ),
+    };
+    PassProblem { dir, reason, text }
+}

@@ -1,0 +1,360 @@
+//! The `prescan` service: its passes, its syncs, and what it survives. `stored_scan` tests the use of its scans.
+
+use std::fs::{self, File};
+use std::io::{BufRead as _, BufReader, Lines, Write as _};
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use serde_json::{Value, json};
+
+use crate::support::fixture::{BatchSpec, Tree, segment};
+use crate::support::namespace::{inside, mount, mount_tmpfs, needs_root};
+use crate::support::program::{RunOutput, copy_program, program, run};
+use crate::support::skip::skip;
+use crate::support::volumes::{on_another_volume, remount_tmpfs};
+
+const GLOBAL: &str = "--state-dir state --kafka-version 4.4.0 --json";
+const OFTEN: &str = "--log-dirs d1 --interval 20ms";
+const ONCE: &str = "--log-dirs d1 --interval 1h";
+
+/// A running service, in a process group of its own.
+struct Service {
+    child: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Service {
+    fn spawn(mut command: Command, tree: &Tree, options: &str) -> Self {
+        command
+            .arg("prescan")
+            .args(GLOBAL.split(' '))
+            .args(options.split(' '));
+        command
+            .current_dir(tree.path("."))
+            .process_group(0)
+            .stdout(Stdio::piped());
+        let mut child = command
+            .stderr(File::create(tree.path("stderr")).unwrap())
+            .spawn()
+            .unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        Self { child, lines }
+    }
+
+    fn start(tree: &Tree, options: &str) -> Self {
+        Self::spawn(program(&tree.path(".")), tree, options)
+    }
+
+    /// Starts it under `strace`, which writes to the file `calls`.
+    fn traced(tree: &Tree, tracing: &str, options: &str) -> Option<Self> {
+        if !Command::new("strace")
+            .arg("true")
+            .output()
+            .is_ok_and(|it| it.status.success())
+        {
+            skip("strace");
+            return None;
+        }
+        let mut command = Command::new("strace");
+        command
+            .args(["-y", "-s0", "-o", "calls"])
+            .args(tracing.split(' '));
+        command.arg(env!("CARGO_BIN_EXE_krescue"));
+        Some(Self::spawn(command, tree, options))
+    }
+
+    fn pass(&mut self) -> Value {
+        let line: Value = serde_json::from_str(&self.lines.next().unwrap().unwrap()).unwrap();
+        assert_eq!(line["kind"], "pass", "{line}");
+        line
+    }
+
+    #[track_caller]
+    fn pass_with(&mut self, is_wanted: impl Fn(&Value) -> bool) -> Value {
+        (0..500).map(|_| self.pass()).find(is_wanted).unwrap()
+    }
+
+    fn signal(&self, signal: Signal) {
+        killpg(Pid::from_raw(self.child.id().cast_signed()), signal).unwrap();
+    }
+
+    #[track_caller]
+    fn stop(mut self) {
+        self.signal(Signal::SIGTERM);
+        assert_eq!(self.child.wait().unwrap().code(), Some(0));
+    }
+}
+
+impl Drop for Service {
+    fn drop(&mut self) {
+        if self.child.try_wait().unwrap().is_none() {
+            self.signal(Signal::SIGKILL);
+            self.child.wait().unwrap();
+        }
+    }
+}
+
+fn command(tree: &Tree, words: &str) -> RunOutput {
+    let line = format!("{words} {GLOBAL}");
+    run(&tree.path("."), &line.split(' ').collect::<Vec<_>>())
+}
+
+fn skipped_bytes(tree: &Tree) -> u64 {
+    command(tree, "preflight --log-dirs d1").summary()["skipped_bytes"]
+        .as_u64()
+        .unwrap_or(0)
+}
+
+fn bytes(pass: &Value) -> Value {
+    json!([pass["scanned_bytes"], pass["unscanned_bytes"]])
+}
+
+fn reason(pass: &Value) -> Option<&str> {
+    pass["problems"][0]["reason"].as_str()
+}
+
+fn append(tree: &Tree, bytes: &[u8]) {
+    let mut file = File::options()
+        .append(true)
+        .open(tree.t0(3000, "log"))
+        .unwrap();
+    file.write_all(bytes).unwrap();
+}
+
+#[test]
+fn each_byte_is_scanned_once_across_passes_and_a_kill() {
+    let tree = Tree::t4();
+    let mut service = Service::start(&tree, OFTEN);
+    assert_eq!(bytes(&service.pass()), json!([segment(3000).len(), 0]));
+    assert_eq!(bytes(&service.pass()), json!([0, 0]));
+    let batch = BatchSpec::new(4000).encode();
+    append(&tree, &batch[..100]);
+    let torn = service.pass_with(|it| it["unscanned_bytes"] == 100);
+    assert_eq!((bytes(&torn), reason(&torn)), (json!([0, 100]), None));
+    drop(service);
+    append(&tree, &batch[100..]);
+    let before = tree.fingerprint("d1");
+    let mut service = Service::start(&tree, ONCE);
+    assert_eq!(bytes(&service.pass()), json!([batch.len(), 0]));
+    assert_eq!(tree.fingerprint("d1"), before);
+    // The service does not count as a broker.
+    command(&tree, "recover --log-dirs d1 --apply --yes-to-all").exits(0);
+    service.stop();
+}
+
+#[test]
+fn a_pass_reads_then_syncs_each_volume_once_then_saves() {
+    let (tree, Some(other)) = (Tree::t4(), on_another_volume()) else {
+        return;
+    };
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "u-0", 1);
+    std::os::unix::fs::symlink(other.path(), tree.path("d2/v-0")).unwrap();
+    tree.add_partition("d2", "v-0", 1);
+    let tracing = "-e trace=pread64,pwrite64,write,syncfs,fsync,fdatasync";
+    let Some(mut service) = Service::traced(&tree, tracing, "--log-dirs d1,d2 --interval 1h")
+    else {
+        return;
+    };
+    // The linked partition is on a volume that is not synced.
+    assert_eq!(
+        bytes(&service.pass()),
+        json!([2 * segment(0).len(), segment(0).len()])
+    );
+    service.stop();
+    let calls = fs::read_to_string(tree.path("calls")).unwrap();
+    let before: Vec<_> = calls
+        .lines()
+        .take_while(|it| !(it.contains("write") && it.contains("/state/")))
+        .collect();
+    assert_eq!(
+        before.iter().filter(|it| it.starts_with("syncfs(")).count(),
+        1,
+        "{calls}"
+    );
+    let reads = before
+        .iter()
+        .take_while(|it| !it.starts_with("syncfs("))
+        .filter(|it| it.contains(".log>"));
+    let read: usize = reads
+        .map(|it| it.rsplit_once("= ").unwrap().1.parse::<usize>().unwrap())
+        .sum();
+    assert!(read >= 2 * segment(0).len(), "{calls}");
+    assert!(!calls.contains("sync("), "{calls}");
+}
+
+#[test]
+fn a_disk_error_deletes_the_scans_and_outlasts_the_service() {
+    // The second sync is that of the state dir, on the same volume.
+    for (call, number) in [("syncfs", 1), ("syncfs", 2), ("pread64", 1)] {
+        let tree = Tree::t4();
+        Service::start(&tree, ONCE).pass();
+        assert!(skipped_bytes(&tree) > 0);
+        append(&tree, &BatchSpec::new(4000).encode());
+        let tracing = match call {
+            "syncfs" => format!("-e inject=syncfs:error=EIO:when={number}"),
+            _ => format!(
+                "-f -e inject={call}:error=EIO -P {}",
+                tree.t0(3000, "log").display()
+            ),
+        };
+        let Some(mut service) = Service::traced(&tree, &tracing, OFTEN) else {
+            return;
+        };
+        for pass in [service.pass(), service.pass()] {
+            assert_eq!(reason(&pass), Some("disk_error"), "{tracing}: {pass}");
+        }
+        service.stop();
+        assert_eq!(
+            fs::read_to_string(tree.path("stderr"))
+                .unwrap()
+                .matches("os error 5")
+                .count(),
+            1
+        );
+        let pass = Service::start(&tree, ONCE).pass();
+        assert_eq!(
+            (bytes(&pass), reason(&pass)),
+            (json!([0, null]), Some("disk_error"))
+        );
+        assert_eq!(skipped_bytes(&tree), 0);
+    }
+}
+
+#[test]
+fn a_missing_log_dir_holds_up_no_other_and_is_scanned_when_it_appears() {
+    let tree = Tree::t4();
+    let mut service = Service::start(&tree, "--log-dirs d2,d1 --interval 20ms");
+    let pass = service.pass();
+    assert_eq!(
+        (bytes(&pass), reason(&pass)),
+        (json!([segment(3000).len(), null]), Some("unreadable"))
+    );
+    tree.add_log_dir("new", 2);
+    tree.add_partition("new", "u-0", 1);
+    fs::rename(tree.path("new"), tree.path("d2")).unwrap();
+    let pass = service.pass_with(|it| reason(it).is_none());
+    assert_eq!(bytes(&pass), json!([segment(0).len(), 0]));
+}
+
+#[test]
+fn a_broker_that_restarts_with_another_log_dir_is_followed() {
+    let tree = Tree::t4();
+    tree.add_log_dir("d2", 2);
+    tree.add_partition("d2", "u-0", 1);
+    let [first, second] = ["d1", "d2"].map(|it| tree.path(it).display().to_string());
+    tree.write("server.properties", format!("log.dirs={first}\n"));
+    let mut service = Service::start(&tree, "--config server.properties --interval 20ms");
+    assert_eq!(service.pass()["partitions"], 1);
+    tree.write("server.properties", format!("log.dirs={first},{second}\n"));
+    let _broker =
+        krescue::disk::LogDirLock::acquire(&krescue::disk::RealStorage, &tree.path("d1")).unwrap();
+    let pass = service.pass_with(|it| it["partitions"] == 2);
+    assert_eq!(bytes(&pass), json!([segment(0).len(), 0]));
+}
+
+#[test]
+fn the_rate_limits_only_reads_from_the_disk() {
+    let tree = Tree::t4();
+    // At this rate the segment would take two minutes.
+    let cached = Service::start(&tree, &format!("{ONCE} --rate 1KiB/s")).pass();
+    assert!(cached["duration_ms"].as_u64().unwrap() < 60_000, "{cached}");
+    if krescue::settings::is_tmpfs(&tree.path(".")) {
+        return skip("a temporary directory on a disk");
+    }
+    fs::remove_dir_all(tree.path("state")).unwrap();
+    let file = File::open(tree.t0(3000, "log")).unwrap();
+    rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
+    let cold = Service::start(&tree, &format!("{ONCE} --rate {}", segment(3000).len())).pass();
+    assert!(cold["duration_ms"].as_u64().unwrap() >= 800, "{cold}");
+}
+
+#[test]
+fn a_full_or_deleted_state_dir_is_survived() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    mount_tmpfs(&tree.path("state"), "size=100m");
+    let mut service = Service::start(&tree, OFTEN);
+    let pass = service.pass();
+    assert_eq!(reason(&pass), Some("state_full"), "{pass}");
+    assert_eq!(pass["unscanned_bytes"], segment(3000).len());
+    // What cannot be saved is not read again and again.
+    let pass = service.pass();
+    assert_eq!(
+        (bytes(&pass), reason(&pass)),
+        (json!([0, segment(3000).len()]), Some("state_full"))
+    );
+    remount_tmpfs(&tree.path("state"), "size=200m");
+    service.pass_with(|it| it["unscanned_bytes"] == 0);
+    let folder = tree.path(&format!("state/prescan-{}", nix::unistd::geteuid()));
+    fs::rename(folder, tree.path("state/old")).unwrap();
+    service.pass_with(|it| bytes(it) == json!([segment(3000).len(), 0]));
+    assert!(skipped_bytes(&tree) > 0);
+}
+
+#[test]
+fn it_needs_neither_root_nor_write_access_to_the_log_dirs() {
+    if !needs_root() {
+        return;
+    }
+    let tree = Tree::t4();
+    copy_program(&tree.path("krescue"));
+    fs::create_dir_all(tree.path("state")).unwrap();
+    for dir in [".", "state"] {
+        std::os::unix::fs::chown(tree.path(dir), Some(65534), None).unwrap();
+    }
+    let mut command = Command::new(tree.path("krescue"));
+    command.env_clear().uid(65534).gid(65534);
+    let pass = Service::spawn(command, &tree, ONCE).pass();
+    assert_eq!(bytes(&pass), json!([segment(3000).len(), 0]));
+}
+
+#[test]
+fn bad_input_a_read_only_session_and_a_second_service_are_refused() {
+    let tree = Tree::t4();
+    let prescan = |option: &str| command(&tree, &format!("prescan --log-dirs d1 {option}"));
+    for option in [
+        "--interval=0s",
+        "--interval=-1",
+        "--interval=soon",
+        "--rate=0",
+    ] {
+        prescan(option).exits(2);
+    }
+    assert_eq!(
+        prescan("--read-only").exits(4).summary()["error_code"],
+        "read_only"
+    );
+    let mut service = Service::start(&tree, ONCE);
+    service.pass();
+    assert_eq!(
+        prescan("--interval=5").exits(4).summary()["error_code"],
+        "state_dir_unusable"
+    );
+}
+
+#[test]
+fn a_kernel_that_reports_no_write_errors_is_refused() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    tree.write("release", "5.7.19-generic\n");
+    mount(
+        &["--bind", tree.path("release").to_str().unwrap()],
+        Path::new("/proc/sys/kernel/osrelease"),
+    );
+    assert!(
+        command(&tree, "prescan --log-dirs d1")
+            .exits(4)
+            .err
+            .contains("5.7.19")
+    );
+    tree.write("release", "5.10.0\n");
+    Service::start(&tree, ONCE).pass();
+}
