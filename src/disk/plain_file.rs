@@ -21,7 +21,7 @@ const MIN_HOLE: u64 = 64 << 10;
 /// An open regular file.
 #[derive(Debug)]
 pub(super) struct PlainFile {
-    file: Arc<File>,
+    pub(super) file: Arc<File>,
     /// Its path and the care of its log dir, if that is watched for hangs.
     watched: Option<(PathBuf, Care)>,
     /// Its length when it was opened.

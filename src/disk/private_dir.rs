@@ -1,4 +1,4 @@
-//! A directory whose files only this user can have written, even if another user controls its parent.
+//! A directory whose files only one user can have written, even if another user controls its parent.
 
 use std::fs::File;
 use std::io;
@@ -12,44 +12,72 @@ use nix::unistd::{UnlinkatFlags, geteuid, unlinkat};
 
 use super::links::{Place, path_of};
 
-/// An open directory that belongs to this user, and that no other may write to. A rename does not affect it.
+/// An open directory that belongs to one user, and that no other may write to. A rename does not affect it.
 #[derive(Debug)]
-pub(crate) struct PrivateDir(File);
+pub(crate) struct PrivateDir {
+    dir: File,
+    owner: u32,
+}
 
 impl PrivateDir {
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        Self::of_user(path, geteuid().as_raw())
+    }
+
+    /// Opens a directory of any user. The files of another user can only be read and deleted.
+    pub(crate) fn of_user(path: &Path, owner: u32) -> io::Result<Self> {
         let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW;
-        private(Place::of(path)?.open(flags, 0)?).map(Self)
+        let dir = private(Place::of(path)?.open(flags, 0)?, owner)?;
+        Ok(Self { dir, owner })
+    }
+
+    /// Locks the directory until it is closed. Fails with `WouldBlock` if another process has done so.
+    pub(crate) fn try_lock(&self) -> io::Result<()> {
+        Ok(self.dir.try_lock()?)
+    }
+
+    pub(crate) fn read(&self, name: &str) -> io::Result<File> {
+        self.open_file(name, OFlag::O_RDONLY, self.owner)
     }
 
     /// Opens a file for reading and writing.
     pub(crate) fn edit(&self, name: &str) -> io::Result<File> {
-        self.open_file(name, OFlag::empty())
+        self.open_file(name, OFlag::O_RDWR, geteuid().as_raw())
     }
 
     /// Creates a file that must not exist yet.
     pub(crate) fn create(&self, name: &str) -> io::Result<File> {
-        self.open_file(name, OFlag::O_CREAT | OFlag::O_EXCL)
+        self.open_file(
+            name,
+            OFlag::O_RDWR | OFlag::O_CREAT | OFlag::O_EXCL,
+            geteuid().as_raw(),
+        )
     }
 
-    fn open_file(&self, name: &str, flags: OFlag) -> io::Result<File> {
-        let flags =
-            flags | OFlag::O_RDWR | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
-        private(openat(&self.0, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into())
+    fn open_file(&self, name: &str, flags: OFlag, owner: u32) -> io::Result<File> {
+        let flags = flags | OFlag::O_NOFOLLOW | OFlag::O_NONBLOCK | OFlag::O_CLOEXEC;
+        private(
+            openat(&self.dir, name, flags, Mode::S_IRUSR | Mode::S_IWUSR)?.into(),
+            owner,
+        )
+    }
+
+    pub(crate) fn rename(&self, from: &str, to: &str) -> io::Result<()> {
+        Ok(rustix::fs::renameat(&self.dir, from, &self.dir, to)?)
     }
 
     pub(crate) fn remove(&self, name: &str) -> io::Result<()> {
-        Ok(unlinkat(&self.0, name, UnlinkatFlags::NoRemoveDir)?)
+        Ok(unlinkat(&self.dir, name, UnlinkatFlags::NoRemoveDir)?)
     }
 
     pub(crate) fn entries(&self) -> io::Result<std::fs::ReadDir> {
-        std::fs::read_dir(path_of(self.0.as_fd()))
+        std::fs::read_dir(path_of(self.dir.as_fd()))
     }
 }
 
-fn private(file: File) -> io::Result<File> {
+fn private(file: File, owner: u32) -> io::Result<File> {
     let stat = file.metadata()?;
-    if stat.uid() != geteuid().as_raw() || stat.mode() & 0o022 != 0 {
+    if stat.uid() != owner || stat.mode() & 0o022 != 0 {
         return Err(io::Error::other("another user can write to it"));
     }
     Ok(file)

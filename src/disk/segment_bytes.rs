@@ -151,6 +151,11 @@ impl<'a> SegmentBytes<'a> {
         end.unwrap_or(position).min(self.len)
     }
 
+    /// Returns the file, for a read that must not come from the buffer.
+    pub(crate) fn file(&self) -> &dyn ReadAt {
+        self.file.as_ref()
+    }
+
     /// Returns whether the file ended before its `len` bytes.
     pub fn shrank(&self) -> bool {
         self.shrank

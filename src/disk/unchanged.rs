@@ -2,14 +2,17 @@
 //!
 //! While a local file system stays mounted, the kernel sets a file's change time on every write, and no user can set it back.
 
-use std::fs::read_to_string;
+use std::fs::{File, read_to_string};
+use std::io;
+use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rustix::fs::{AtFlags, CWD, StatxFlags, statx};
 
-use super::storage::{RealStorage, Storage as _};
+use super::plain_file::PlainFile;
+use super::storage::{FileStat, ReadAt, RealStorage, Storage as _};
 use super::volume::Volume;
 
 /// The kernel's clock for file times advances at least this often.
@@ -29,14 +32,22 @@ pub(crate) struct FileVersion {
 
 impl FileVersion {
     pub(crate) fn of(path: &Path) -> Option<Self> {
-        let stat = RealStorage.stat(path).ok()?;
-        Some(Self {
+        RealStorage.stat(path).ok().as_ref().map(Self::in_stat)
+    }
+
+    pub(crate) fn of_open(file: &File) -> Option<Self> {
+        let stat = rustix::fs::fstat(file).ok()?;
+        Some(Self::in_stat(&super::listing::file_stat(&stat)))
+    }
+
+    fn in_stat(stat: &FileStat) -> Self {
+        Self {
             device: stat.device,
             inode: stat.inode,
             len: stat.len,
             mtime_ns: stat.mtime_ns,
             changed_ns: stat.changed_ns,
-        })
+        }
     }
 
     /// Waits until any further write would get another change time. Returns `None` if that time is in the future.
@@ -54,6 +65,47 @@ impl FileVersion {
         std::thread::sleep(step.saturating_sub(age));
         Some(self)
     }
+}
+
+/// An open file, and what tells it from every other file of its volume, also after a reboot.
+pub(crate) struct IdentifiedFile {
+    pub(crate) file: Box<dyn ReadAt>,
+    pub(crate) version: FileVersion,
+    pub(crate) owner: u32,
+    /// `None` if the file system cannot show that an inode number was reused.
+    pub(crate) identity: Option<String>,
+}
+
+impl IdentifiedFile {
+    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+        let plain = PlainFile::open(path)?;
+        let stat = super::listing::file_stat(&rustix::fs::fstat(&*plain.file)?);
+        let birth = statx(&*plain.file, "", AtFlags::EMPTY_PATH, StatxFlags::BTIME)
+            .ok()
+            .filter(|it| it.stx_mask & StatxFlags::BTIME.bits() != 0)
+            .map(|it| (it.stx_btime.tv_sec, it.stx_btime.tv_nsec));
+        let marks = (generation(&plain.file), birth);
+        Ok(Self {
+            identity: (marks != (None, None)).then(|| format!("{} {marks:?}", stat.inode)),
+            version: FileVersion::in_stat(&stat),
+            owner: stat.uid,
+            file: Box::new(plain),
+        })
+    }
+}
+
+#[expect(unsafe_code, reason = "no crate in use wraps this ioctl")]
+fn generation(file: &File) -> Option<nix::libc::c_long> {
+    let mut generation: nix::libc::c_long = 0;
+    // SAFETY: the call writes at most one `long` to `generation`, which outlives it, and `file` keeps the descriptor open.
+    let answer = unsafe {
+        nix::libc::ioctl(
+            file.as_raw_fd(),
+            nix::libc::FS_IOC_GETVERSION,
+            &raw mut generation,
+        )
+    };
+    (answer == 0).then_some(generation)
 }
 
 /// Returns a text that changes when the host restarts or the volume of `dir` is mounted again.
@@ -75,7 +127,7 @@ pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
 
 /// Identifies the directory that the driver creates in sysfs for each mount. Unlike a mount id, it is the same in every
 /// container. Linux before 4.14 reuses its number.
-fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
+pub(super) fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
     let release = read_to_string("/proc/sys/kernel/osrelease").ok()?;
     let numbers = release.split('.').map_while(|it| it.parse::<u32>().ok());
     let path = Path::new("/sys/fs")

@@ -138,6 +138,15 @@ impl SegmentScan {
             || !order.misplaced.is_empty()
     }
 
+    /// Checks whether the first `len` bytes are valid batches, and no header of the segment is suspect.
+    pub(crate) fn is_regular_up_to(&self, len: u64) -> bool {
+        let order = &self.signs.order;
+        self.valid_up_to.0 >= len
+            && order.gaps == 0
+            && order.misplaced.is_empty()
+            && !self.signs.has_odd_header
+    }
+
     /// Drops the producer events, and keeps only the aborted transactions.
     pub(crate) fn keep_only_aborts(&mut self) {
         let mut open = HashMap::new();

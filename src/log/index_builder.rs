@@ -52,6 +52,18 @@ impl IndexBuilder {
         }
     }
 
+    /// Returns an empty builder that is full after as many entries as this one still takes.
+    pub(super) fn with_space_left(&self) -> Self {
+        let offsets = self.offset_entries.len() / offset_index::ENTRY_LEN;
+        let times = self.time_entries.len() / time_index::ENTRY_LEN;
+        Self {
+            interval: self.interval,
+            max_offset_entries: self.max_offset_entries.saturating_sub(offsets),
+            max_time_entries: self.max_time_entries.saturating_sub(times),
+            ..Self::new(self.base_offset, SegmentLimits::NONE)
+        }
+    }
+
     /// Verifies these entries against the following batches.
     pub(crate) fn check(&mut self, entries: Vec<offset_index::OffsetEntry>) {
         self.check = Some(IndexCheck::new(self.base_offset, entries));

@@ -74,7 +74,7 @@ impl OffsetOrder {
         match previous.filter(|it| it.position + it.size == jump.position) {
             Some(raised) if raised.is_gap() => {
                 if !jump.is_gap() && raised.fits_before(jump.stored) {
-                    self.gaps -= 1;
+                    self.gaps = self.gaps.saturating_sub(1);
                     return self.add(raised, Some(jump.stored));
                 }
             }

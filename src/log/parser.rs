@@ -11,6 +11,14 @@ pub struct SegmentLimits {
     pub segment_index_bytes: i32,
 }
 
+impl SegmentLimits {
+    /// The limits of a scanner that adds no index entry.
+    pub(crate) const NONE: Self = Self {
+        index_interval_bytes: 0,
+        segment_index_bytes: 0,
+    };
+}
+
 /// A parser's request after it has consumed a window of bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Feed {

@@ -36,16 +36,30 @@ impl ProducerEvents {
         }
     }
 
-    /// Finds the open runs among events that were restored.
-    pub(super) fn reopen_runs(&mut self) {
-        if self.overflowed {
-            self.events = Vec::new();
+    /// Adds saved events. A run that was saved in pieces becomes one again.
+    pub(super) fn restore(&mut self, events: Vec<ProducerEvent>) {
+        for event in events {
+            let id = event.producer_id();
+            if let ProducerEvent::Data(piece) = event {
+                if let Some(ProducerEvent::Data(run)) =
+                    self.runs.get(&id).and_then(|at| self.events.get_mut(*at))
+                    && (run.producer_epoch, run.transactional)
+                        == (piece.producer_epoch, piece.transactional)
+                {
+                    *run = DataRun {
+                        first_base_offset: run.first_base_offset,
+                        ..piece
+                    };
+                    continue;
+                }
+                self.runs.insert(id, self.events.len());
+            } else {
+                self.runs.remove(&id);
+            }
+            self.push(event);
         }
-        for (index, event) in self.events.iter().enumerate() {
-            match event {
-                ProducerEvent::Data(run) => self.runs.insert(run.producer_id, index),
-                _ => self.runs.remove(&event.producer_id()),
-            };
+        if self.overflowed {
+            (self.events, self.runs) = Default::default();
         }
     }
 

@@ -4,11 +4,18 @@
 //! numbers are varints. Only valid batches are described: whatever ended a scan is read again.
 
 use super::offset_order::{Jump, Misplaced, OffsetOrder};
+use super::parser::SegmentLimits;
 use super::producer_event::{DataRun, EpochStart, Marker, ProducerEvent};
+use super::producer_events::MAX_EVENTS;
 use super::segment_scan::ScanStop;
 use super::segment_scanner::SegmentScanner;
 use crate::format::cursor::{Cursor, put_varlong};
+use crate::format::offset_index;
+use crate::format::time_index;
 use crate::terms::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
+
+const OFFSET_WORDS: usize = offset_index::ENTRY_LEN / 4;
+const TIME_WORDS: usize = time_index::ENTRY_LEN / 4;
 
 /// How much of a scanner's state has been saved.
 #[derive(Debug, Default)]
@@ -93,14 +100,9 @@ impl SegmentScanner {
     pub(crate) fn increment_since(&self, mark: &SavedMark) -> Vec<u8> {
         let mut out = Vec::new();
         self.put_whole(&mut out);
-        for (entries, saved) in [
-            (&self.index.offset_entries, mark.offset_bytes),
-            (&self.index.time_entries, mark.time_bytes),
-        ] {
-            let new = entries.get(saved..).unwrap_or_default();
-            new.len().put(&mut out);
-            out.extend_from_slice(new);
-        }
+        let (offsets, times) = (&self.index.offset_entries, &self.index.time_entries);
+        put_entries::<OFFSET_WORDS>(offsets, mark.offset_bytes, &mut out);
+        put_entries::<TIME_WORDS>(times, mark.time_bytes, &mut out);
         let events = &self.producers.events;
         put_from(&self.epochs, mark.epochs, &mut out);
         put_from(&self.signs.before_epochs, mark.epochs, &mut out);
@@ -120,23 +122,65 @@ impl SegmentScanner {
     ) -> Option<Self> {
         for increment in increments {
             let from = &mut Cursor::new(increment);
+            let had_overflowed = self.producers.overflowed;
             self.read_whole(from)?;
-            for entries in [&mut self.index.offset_entries, &mut self.index.time_entries] {
-                let len = Field::read(from)?;
-                entries.extend_from_slice(from.bytes(len).ok()?);
-            }
+            self.producers.overflowed |= had_overflowed;
+            read_entries::<OFFSET_WORDS>(from, &mut self.index.offset_entries)?;
+            read_entries::<TIME_WORDS>(from, &mut self.index.time_entries)?;
             self.epochs.append(&mut Field::read(from)?);
             self.signs.before_epochs.append(&mut Field::read(from)?);
-            self.producers.events.append(&mut Field::read(from)?);
+            self.producers.restore(Field::read(from)?);
             for (at, event) in Vec::<(usize, ProducerEvent)>::read(from)? {
                 *self.producers.events.get_mut(at)? = event;
             }
             from.is_empty().then_some(())?;
         }
-        self.producers.reopen_runs();
         let is_inside = (self.index.last_indexed_position..=self.len).contains(&self.position);
-        is_inside.then_some(self)
+        (is_inside && self.epochs.len() == self.signs.before_epochs.len()).then_some(self)
     }
+
+    /// Returns a scanner that continues after the valid batches, in a file that now has `len` bytes. It holds none of the
+    /// entries and events so far, so it is only good for further increments.
+    pub(crate) fn continued(&self, len: u64) -> Option<Self> {
+        self.resumable_position().filter(|it| *it <= len)?;
+        let mut next = Self::new(self.base_offset, len, SegmentLimits::NONE);
+        next.index = self.index.with_space_left();
+        let mut whole = Vec::new();
+        self.put_whole(&mut whole);
+        next.read_whole(&mut Cursor::new(&whole))?;
+        Some(next)
+    }
+
+    /// Checks whether the valid batches are followed by zeros, as in a preallocated segment.
+    pub(crate) fn has_met_zeros(&self) -> bool {
+        self.stop == ScanStop::LengthTooSmall { size: 0 }
+    }
+}
+
+/// Encodes the index entries from byte `start` on. Each 32-bit word is its difference from that of the entry before.
+fn put_entries<const WORDS: usize>(entries: &[u8], start: usize, out: &mut Vec<u8>) {
+    let (words, _) = entries.get(start..).unwrap_or_default().as_chunks::<4>();
+    let (entries, _) = words.as_chunks::<WORDS>();
+    entries.len().put(out);
+    let mut previous = [0_i32; WORDS];
+    for entry in entries {
+        for (word, previous) in entry.iter().zip(&mut previous) {
+            let word = i32::from_be_bytes(*word);
+            word.wrapping_sub(std::mem::replace(previous, word))
+                .put(out);
+        }
+    }
+}
+
+fn read_entries<const WORDS: usize>(from: &mut Cursor<'_>, entries: &mut Vec<u8>) -> Option<()> {
+    let mut entry = [0_i32; WORDS];
+    for _ in 0..usize::read(from)? {
+        for word in &mut entry {
+            *word = word.wrapping_add(i32::read(from)?);
+            entries.extend_from_slice(&word.to_be_bytes());
+        }
+    }
+    Some(())
 }
 
 /// A value in an increment.
@@ -233,7 +277,8 @@ impl<T: Field> Field for Vec<T> {
     }
 
     fn read(from: &mut Cursor<'_>) -> Option<Self> {
-        (0..usize::read(from)?).map(|_| T::read(from)).collect()
+        let len = usize::read(from).filter(|it| *it <= MAX_EVENTS)?;
+        (0..len).map(|_| T::read(from)).collect()
     }
 }
 

@@ -34,7 +34,7 @@ enum Phase {
 /// Scans one segment; feed it from byte 0. `scan_state.rs` must save every field that a valid batch changes.
 #[derive(Debug)]
 pub struct SegmentScanner {
-    base_offset: Offset,
+    pub(super) base_offset: Offset,
     pub(super) len: u64,
     file_len: u64,
     /// The start of the next batch. Everything before it is valid.

@@ -7,11 +7,19 @@ use super::health::{Health, Label};
 use super::next_step::NextStep;
 use super::start_verdict::{Assessment, Impact, StartVerdict};
 use super::startup::last_stop::LastStop;
-use super::text::plural;
+use super::text::{bytes, plural};
 use crate::log::{FindingCode, Severity};
 use crate::plan::loss::{LossAccount, has_lost_tail};
 use crate::plan::preflight::Problem;
 use crate::plan::volumes::Pressure;
+
+/// Says how much the saved scan spared, if anything. `full_scan` says how to read it.
+pub(crate) fn skipped_text(skipped_bytes: u64, full_scan: &str) -> Option<String> {
+    let skipped = (skipped_bytes > 0).then(|| bytes(skipped_bytes))?;
+    Some(format!(
+        "Skipped {skipped} that prescan had checked. For a full scan, {full_scan}"
+    ))
+}
 
 /// How far a check has come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -76,6 +84,8 @@ pub(crate) struct HostReport {
     pub(crate) last_stop: Option<LastStop>,
     /// The log dirs whose clean shutdown marker is krescue's.
     pub(crate) recovered_dirs: Vec<PathBuf>,
+    /// The bytes that the scan did not read, because `prescan` had.
+    pub(crate) skipped_bytes: u64,
     /// Before [`Stage::Complete`], this is set only to a step that is needed whatever the scan finds.
     pub(crate) next: Option<NextStep>,
 }

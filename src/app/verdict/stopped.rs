@@ -8,7 +8,7 @@ use crate::app::state::forms::service::START_KEY;
 use crate::app::state::{Logs, State, Subject, WorkKind, World};
 use crate::plan::loss::{LossAccount, LossEntry};
 use crate::plan::preflight::StartupEffect;
-use crate::present::host_report::{Stage, StartRisk};
+use crate::present::host_report::{Stage, StartRisk, skipped_text};
 use crate::present::pressure::{cause_text, filled_text};
 use crate::present::start_verdict::{Assessment, Impact, LOG_RULE, REFILLS, StartVerdict};
 use crate::present::startup::last_stop::LAST_STOP;
@@ -48,6 +48,10 @@ fn of_disk(state: &State) -> HostVerdict {
             second_problem(&world.logs),
             filled_volume(&world.logs),
             last_stop,
+            world
+                .logs
+                .report()
+                .and_then(|it| skipped_text(it.skipped_bytes, "type :scan.")),
         ]
         .into_iter()
         .flatten();

@@ -109,6 +109,7 @@ fn start(
     )?;
     if !run.json {
         write_account(run.out, &report.loss)?;
+        run.print_skipped(report.skipped_bytes)?;
         let settings = &context.settings;
         if settings.config.is_none()
             && settings.log_dirs.is_none()

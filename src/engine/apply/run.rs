@@ -37,7 +37,7 @@ use crate::engine::job::volumes::threads_or_default;
 use crate::engine::job::worker_pool::Work;
 use crate::engine::planning::plan_job::panic_text;
 use crate::engine::store::plan_store::{PlanStore, StoredPlan};
-use crate::engine::store::scans::{Trims, discard_scans};
+use crate::engine::store::scans::{Trims, discard_after_job};
 use crate::engine::{JobEvent, JobOutcome, LogState, Phase};
 use crate::plan::{
     LogDirPlan, PartitionPlan, PlanKind, Policy, PolicyRequest, RecoveryPlan, Verdict,
@@ -187,7 +187,7 @@ impl<'a> ApplyJob<'a> {
                 cause: format!("nothing was changed: {cause}"),
             },
             Err(ApplyFailure::Damaged(cause) | ApplyFailure::Failed(cause)) => {
-                discard_scans(self.state_dir);
+                discard_after_job(self.state_dir, self.plan(), &cause);
                 JobOutcome::Failed { cause }
             }
         }

@@ -99,6 +99,20 @@ impl JobContext {
         self.steps_done.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// Sets the counters of the log dirs back to zero, before a scan is repeated.
+    pub(in crate::engine) fn restart_counters(&self) {
+        for dir in &self.dirs {
+            for counter in [
+                &dir.bytes_done,
+                &dir.bytes_total,
+                &dir.logs_done,
+                &dir.logs_total,
+            ] {
+                counter.store(0, Ordering::Relaxed);
+            }
+        }
+    }
+
     /// Lowers the estimated totals to the bytes actually read, at the end of a scan.
     pub(in crate::engine) fn settle_totals(&self) {
         for dir in &self.dirs {

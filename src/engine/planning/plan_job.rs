@@ -131,10 +131,17 @@ pub(crate) fn start_plan_from(
                 scope.spawn(move || forward_events(&buffered, &sender, &ended));
                 let _end = end;
                 let made = scan_job::run(&*sources.storage, &spec, &shared, &sources)?;
-                if let Some(stored) = &sources.stored {
-                    stored.check_disk(&made.plan);
+                if !sources
+                    .stored
+                    .as_ref()
+                    .is_some_and(|it| it.check_disk(&made.plan))
+                {
+                    return Ok(made);
                 }
-                Ok(made)
+                drop(made);
+                shared.restart_counters();
+                (sources.cache, sources.earlier) = (Arc::default(), None);
+                scan_job::run(&*sources.storage, &spec, &shared, &sources)
             })
         })
         .map_err(|error| DiskError::new(DiskAction::Create, &PathBuf::from("a thread"), error))?;

@@ -178,6 +178,7 @@ impl LogReader<'_> {
                 source.counter.fetch_add(skipped, Ordering::Relaxed);
             }
         };
+        let is_whole = scanner.position().0 == 0;
         let fed = self.feed(source, log, &mut scanner, buffer, before_read);
         if let (Some(writer), Ok(()) | Err(ReadFailure::Cancelled)) = (&mut writer, &fed) {
             writer.save(&scanner);
@@ -185,8 +186,8 @@ impl LogReader<'_> {
         fed?;
         let scan = scanner.finish();
         let is_suspect = scan.is_irregular() || scan.signs.has_odd_header;
-        if let Some(scans) = self.scans.filter(|_| is_suspect && writer.is_none()) {
-            scans.forget(&source.dir.join(&log.file));
+        if let Some(scans) = self.scans.filter(|_| is_suspect && is_whole) {
+            scans.forget(&source.dir.join(&log.file), &scan, writer.is_some());
         }
         Ok(scan)
     }

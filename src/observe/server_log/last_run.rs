@@ -48,6 +48,16 @@ pub(crate) struct LastRun {
 }
 
 impl LastRun {
+    /// Checks whether the broker stopped because a disk failed a call.
+    pub(crate) fn ended_with_disk_error(&self) -> bool {
+        const ERRORS: [&str; 3] = [
+            "Input/output error",
+            "I/O error",
+            "Structure needs cleaning",
+        ];
+        matches!(&self.end, RunEnd::Error(text) if ERRORS.iter().any(|it| text.contains(it)))
+    }
+
     /// Reads the end of the log at `path` and of its rotated files. Returns `None` if that has no line of a broker.
     pub(crate) fn read(path: &Path) -> io::Result<Option<Self>> {
         let (texts, written_at) = log_end(path, limits::LAST_RUN.bytes())?;

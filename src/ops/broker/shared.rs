@@ -6,12 +6,15 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use super::config_edits::{self, ConfigEdits};
 use super::{Inspection, TopicSettings, cluster_topic_settings};
 use crate::disk::Snapshot;
+use crate::engine::Reading;
+use crate::engine::SavedFolders;
 use crate::engine::{
     CommitReach, EngineError, FactsRequest, GroupsLookup, PlanHandle, PlanSources, PlanSpec,
     PlanUse, ScanCache, ScanStore, StoredScan, read_commits, start_plan_from,
 };
 use crate::mirror::{GROUPS_TOPIC, Thinning};
 use crate::ops::metadata::substitute_settings;
+use crate::ops::startup::last_stop::stopped_with_disk_error;
 use crate::ops::volumes::usage::has_disk_errors;
 use crate::ops::{Context, OpError};
 use crate::plan::cleanup::GroupCommits;
@@ -22,6 +25,7 @@ use crate::settings::check_state_dir;
 pub(super) struct SharedFacts {
     disk: Snapshot,
     skips_batches: AtomicBool,
+    skipped_by_plans: AtomicU64,
     /// The store that the latest check scanned with.
     checked_with: Mutex<Option<Arc<ScanStore>>>,
     /// This is `None` while no snapshot is taken.
@@ -32,6 +36,7 @@ pub(super) struct SharedFacts {
 #[derive(Debug, Default)]
 struct Decoded {
     scans: Arc<ScanCache>,
+    doubts_saved_scans: OnceLock<bool>,
     topics: Mutex<Option<TopicSettings>>,
     substitute: OnceLock<Option<TopicSettings>>,
     all_commits: OnceLock<GroupCommits>,
@@ -85,15 +90,35 @@ impl Inspection {
     }
 
     /// Returns the stored scans for one plan, unless this session may not write to the state dir.
-    pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<Arc<ScanStore>> {
+    pub(crate) fn scan_store(&self, context: &Context, spec: &PlanSpec) -> Option<ScanStore> {
         let dir = context.settings.state_dir.as_ref()?;
         let is_usable =
             context.forbidden().is_none() && check_state_dir(dir, &self.log_dirs).is_ok();
-        is_usable.then(|| {
-            Arc::new(ScanStore::new(&dir.value, spec.reading, |it| {
-                !has_disk_errors(it)
-            }))
-        })
+        let mut store = is_usable
+            .then(|| ScanStore::new(&dir.value, spec.reading, |it| !has_disk_errors(it)))?;
+        let is_in_doubt = || {
+            let mut saved = self
+                .log_dirs
+                .iter()
+                .map(|it| SavedFolders::find(&dir.value, it));
+            saved.any(|it| !it.is_empty()) && stopped_with_disk_error(self)
+        };
+        let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
+        if spec.reading == Reading::AsBoot && *decoded.doubts_saved_scans.get_or_init(is_in_doubt) {
+            store.ignore_saved();
+        }
+        Some(store)
+    }
+
+    /// Returns the bytes that the plans of this inspection did not read, because `prescan` had.
+    pub(crate) fn skipped_by_plans(&self) -> u64 {
+        self.shared.skipped_by_plans.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn on_planned_with(&self, store: &ScanStore) {
+        self.shared
+            .skipped_by_plans
+            .fetch_max(store.stored().skipped_bytes, Ordering::Relaxed);
     }
 
     /// Starts the scan of a check, which continues the stored scans, or of a verification, which renews them.
@@ -103,7 +128,7 @@ impl Inspection {
         spec: PlanSpec,
     ) -> Result<PlanHandle, EngineError> {
         let mut sources = self.plan_sources(PlanUse::Report);
-        sources.stored = self.scan_store(context, &spec);
+        sources.stored = self.scan_store(context, &spec).map(Arc::new);
         lock(&self.shared.checked_with).clone_from(&sources.stored);
         start_plan_from(spec, sources)
     }

@@ -178,6 +178,7 @@ pub(crate) fn check_rules(facts: &HostFacts<'_>) -> HostReport {
         start_risk: None,
         last_stop,
         recovered_dirs: recovered.map(|it| it.path.clone()).collect(),
+        skipped_bytes: 0,
         health: None,
         diagnoses: Vec::new(),
         pressure: Vec::new(),
@@ -232,6 +233,7 @@ pub(crate) fn check(
     let mut spec = inspection.spec(context);
     spec.reading = reading;
     let plan = observer.scan(inspection.start_check(context, spec)?)?.plan;
+    checked.report.skipped_bytes = inspection.stored_scan().skipped_bytes;
     let starting = starting_process(inspection).ok();
     let startup = starting.map(|_| startup::check_startup(facts, &checked.by_rules, None));
     checked.probe = probe_startup(

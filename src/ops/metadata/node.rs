@@ -123,7 +123,7 @@ pub(super) fn read_facts(
 ) -> Result<NodeFacts, OpError> {
     node.check_partitions_known()?;
     let stored = inspection.scan_store(context, &inspection.spec(context));
-    read_replica_ends(&RealStorage, stored.as_deref(), node).map_err(|error| unreadable(&error))?;
+    read_replica_ends(&RealStorage, stored.as_ref(), node).map_err(|error| unreadable(&error))?;
     Ok(node.facts(&context.host))
 }
 

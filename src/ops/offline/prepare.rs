@@ -429,10 +429,23 @@ impl Planner<'_> {
         let mut sources = self.inspection.plan_sources(usage);
         sources.earlier = self.earlier.take();
         // A usage error tries truncations for its list of choices, and must write nothing.
-        if usage != PlanUse::Trial || spec.truncation.is_none() {
-            sources.stored = self.inspection.scan_store(self.context, &spec);
+        if (usage != PlanUse::Trial || spec.truncation.is_none())
+            && let Some(mut store) = self.inspection.scan_store(self.context, &spec)
+        {
+            // Kafka would read every unflushed byte.
+            if usage == PlanUse::Apply
+                && (spec.decisions.others == OnLoss::LikeKafka || spec.distrusts_marker)
+            {
+                store.ignore_saved();
+            }
+            sources.stored = Some(store.into());
         }
-        self.observer.follow(start_plan_from(spec, sources)?)
+        let stored = sources.stored.clone().filter(|_| usage == PlanUse::Apply);
+        let made = self.observer.follow(start_plan_from(spec, sources)?)?;
+        if let Some(store) = stored {
+            self.inspection.on_planned_with(&store);
+        }
+        Ok(made)
     }
 }
 

@@ -138,6 +138,11 @@ fn last_run(
     Ok(failed.map(|it| (it.run, journal_of(unit))).or(logged))
 }
 
+/// Checks whether the broker's last run ended with a disk error. Unlike the kernel log, its own log outlasts a reboot.
+pub(crate) fn stopped_with_disk_error(inspection: &Inspection) -> bool {
+    matches!(last_logged_run(inspection), Ok(Some((run, _))) if run.ended_with_disk_error())
+}
+
 pub(super) fn journal_of(unit: &str) -> String {
     format!("the journal of {unit}")
 }

@@ -1,6 +1,11 @@
 //! A scan is paid for once. `strace` counts the bytes that each command reads of the segments.
 
 mod equality;
+mod interleaved;
+mod model;
+mod mutated;
+mod node;
+mod saved;
 mod space;
 mod trust;
 

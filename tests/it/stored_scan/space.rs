@@ -29,8 +29,8 @@ fn a_small_state_volume_costs_a_scan_and_a_full_one_gives_up_its_records() {
 
 #[test]
 fn the_limit_stops_a_record_and_outdated_ones_make_room() {
-    // A tenth of what exceeds 128 MiB is three pages, which hold one checkpoint.
-    let Some(host) = with_state_volume("size=131200k") else {
+    // A tenth of what exceeds 128 MiB is one page, which holds one checkpoint.
+    let Some(host) = with_state_volume("size=131132k") else {
         return;
     };
     assert_eq!(host.passes("preflight"), 1);

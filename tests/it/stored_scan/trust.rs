@@ -39,7 +39,7 @@ impl Host {
         assert!(!self.tree.path("d1/.kafka_cleanshutdown").exists());
     }
 
-    fn finds_damage(&self, words: &str) -> bool {
+    pub(super) fn finds_damage(&self, words: &str) -> bool {
         self.run(words)
             .1
             .codes()
@@ -48,7 +48,7 @@ impl Host {
     }
 
     /// Returns a host whose log dir is on an ext4 with whole-second timestamps, in a mount namespace.
-    fn on_image() -> Option<Self> {
+    pub(super) fn on_image() -> Option<Self> {
         let host = (needs_root() && inside()).then(Self::new)??;
         let path = |name| host.tree.path(name);
         File::create(path("image"))
@@ -60,7 +60,7 @@ impl Host {
         Some(host)
     }
 
-    fn shell(&self, script: &str) {
+    pub(super) fn shell(&self, script: &str) {
         let output = Command::new("sh")
             .args(["-c", script])
             .current_dir(self.tree.path("."))
@@ -69,7 +69,7 @@ impl Host {
     }
 
     /// Changes a byte of the segment on the device, where the file system does not notice it.
-    fn damage_image(&self) {
+    pub(super) fn damage_image(&self) {
         let image = self.tree.path("image");
         let batch =
             &fs::read(self.tree.path("source/t-0/00000000000000003000.log")).unwrap()[..4096];
@@ -181,7 +181,7 @@ fn a_record_of_another_version_or_of_other_index_settings_is_replaced() {
         "node.id=1\nlog.index.interval.bytes=50000\n",
     );
     assert_eq!(host.passes("recover --config server.properties"), 1);
-    assert!(len_of(&host.records()[0]) < 5000);
+    assert!(len_of(&host.records()[0]) < 2500);
 }
 
 #[test]

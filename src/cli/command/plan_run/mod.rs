@@ -424,6 +424,7 @@ impl<'a> PlanRun<'a> {
     ) -> Result<Exit, OpError> {
         summary.plan = Some(shown.hash.to_owned());
         summary.advice = Advice::of(next, Some(shown.loss));
+        summary.advice.skipped_bytes = shown.inspection.skipped_by_plans().try_into().ok();
         if self.end_evacuation(shown, &mut summary)? {
             return Ok(summary.exit);
         }

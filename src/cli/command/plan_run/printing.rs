@@ -13,8 +13,11 @@ use crate::log::Severity;
 use crate::observe::UnitCommands;
 use crate::ops::OpError;
 use crate::ops::broker::Inspection;
+use crate::ops::offline::repeated_options;
 use crate::ops::offline::request::Request;
+use crate::ops::service::is_unattended;
 use crate::plan::{LogDirPlan, PartitionPlan, PlanKind, RecoveryPlan};
+use crate::present::host_report::skipped_text;
 use crate::present::offline::has_work;
 use crate::settings::state_dir_warning;
 
@@ -70,8 +73,11 @@ impl PlanRun<'_> {
         if !self.json {
             self.with_text(shown, |text| text.review())?;
         }
+        self.print_skipped(inspection.skipped_by_plans())?;
         let unit = inspection.candidate.unit.as_ref();
-        if let Some(unit) = unit.filter(|_| has_work(plan) && !plan.beside_broker) {
+        if let Some(unit) =
+            unit.filter(|_| has_work(plan) && !plan.beside_broker && !is_unattended())
+        {
             let hold = UnitCommands::of(unit).hold;
             self.note(&format!(
                 "Warning: systemd could start the broker during the apply. Prevent that: {hold}"
@@ -80,6 +86,17 @@ impl PlanRun<'_> {
         let state_dir = self.context.settings.state_dir.as_ref();
         if let Some(warning) = state_dir.and_then(|dir| state_dir_warning(&dir.value)) {
             self.note(&format!("warning: {warning}"))?;
+        }
+        Ok(())
+    }
+
+    /// Says how much the saved scan spared, and offers a full scan. JSON has the number in its summary.
+    pub(in crate::cli::command) fn print_skipped(&mut self, bytes: u64) -> Result<(), OpError> {
+        if let Some(text) = skipped_text(bytes, "run:").filter(|_| !self.json) {
+            writeln!(self.out)?;
+            output::paragraph(self.out, 0, text.as_str())?;
+            let scan = format!("krescue{} scan", repeated_options(self.context));
+            writeln!(self.out, "  {}", output::command(scan))?;
         }
         Ok(())
     }

@@ -14,7 +14,7 @@ const RESERVED_BYTES: u64 = 128 << 20;
 const RESERVED_INODES: u64 = 10_000;
 /// An older record is deleted when a new one is written.
 const MAX_AGE: Duration = Duration::from_hours(7 * 24);
-const SUFFIX: &str = ".scan";
+pub(super) const SUFFIX: &str = ".scan";
 
 /// Returns the name of a segment's record.
 pub(super) fn record_name(version: FileVersion) -> String {
@@ -51,7 +51,7 @@ impl ScanFolder {
         Self::open(state_dir)
     }
 
-    fn records(&self) -> impl Iterator<Item = (String, Metadata)> {
+    pub(super) fn records(&self) -> impl Iterator<Item = (String, Metadata)> {
         let entries = self.dir.entries().into_iter().flatten().flatten();
         let named = entries
             .filter_map(|it| Some((it.file_name().into_string().ok()?, it.metadata().ok()?)));
@@ -98,7 +98,7 @@ impl ScanFolder {
 }
 
 /// Returns the most that the records may take, of which `used` bytes are on the volume already.
-fn limit(state_dir: &Path, used: u64) -> u64 {
+pub(super) fn limit(state_dir: &Path, used: u64) -> u64 {
     let absolute = std::path::absolute(state_dir).unwrap_or_default();
     let Some(space) = absolute.ancestors().find_map(|it| VolumeSpace::of(it).ok()) else {
         return 0;
@@ -129,7 +129,7 @@ pub(crate) fn release_scan_space(state_dir: &Path) {
 }
 
 /// Deletes the stored scans, after an error that puts the disk in doubt.
-pub(in crate::engine) fn discard_scans(state_dir: &Path) {
+pub(super) fn discard_scans(state_dir: &Path) {
     if let Some(folder) = ScanFolder::open(state_dir) {
         folder.clear();
     }

@@ -2,9 +2,16 @@
 //!
 //! A record counts for one version of the file, on one mount, with one release of krescue and one pair of index settings.
 //! Whatever fails here costs a scan and is no error. Nothing is synced, because no record counts after a reboot.
+//!
+//! A saved scan is a record that `prescan` wrote after a sync. It outlasts appends and reboots while its proof holds.
 
 mod folder;
+mod followed;
+mod growth;
+mod proof;
 mod record;
+mod saved;
+mod saver;
 mod trims;
 
 use std::collections::HashMap;
@@ -12,19 +19,23 @@ use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Instant;
 
+pub(in crate::engine) use folder::ScanFolder;
 pub(crate) use folder::release_scan_space;
-pub(in crate::engine) use folder::{ScanFolder, discard_scans};
-use folder::{allocated, record_name};
+use folder::{allocated, discard_scans, record_name};
 use record::{Checkpoint, MAX_RECORD_BYTES, RecordEnd, ScanRecord, read_record};
+pub(crate) use saved::SavedFolders;
+pub(crate) use saver::SavedScans;
 pub(in crate::engine) use trims::Trims;
 
 use crate::disk::{FileVersion, mount_identity};
 use crate::engine::Reading;
 use crate::engine::planning::scan_cache::lock;
+use crate::log::SegmentScan;
 use crate::log::{Finding, SavedMark, SegmentLimits, SegmentScanner};
+use crate::plan::LogDirPlan;
 use crate::plan::RecoveryPlan;
 use crate::plan::recovery::ScanRequest;
 use crate::terms::{Offset, reports_disk_failure};
@@ -38,6 +49,8 @@ const CHECKPOINT_BYTES: u64 = 4 << 20;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct StoredScan {
     pub(crate) bytes: u64,
+    /// The part of them that only `prescan` has read.
+    pub(crate) skipped_bytes: u64,
     /// The speed of the runs that read those bytes.
     pub(crate) bytes_per_second: Option<u64>,
 }
@@ -53,6 +66,11 @@ pub(crate) struct ScanStore {
     /// The identity of each device's mount; `None` if it is not trusted.
     mounts: Mutex<HashMap<u64, Option<String>>>,
     folder: OnceLock<Option<ScanFolder>>,
+    uses_saved: bool,
+    /// The folders of `prescan`, by log dir.
+    saved: Mutex<HashMap<PathBuf, Arc<SavedFolders>>>,
+    /// The bytes that only `prescan` has read, by device and inode.
+    skipped: Mutex<HashMap<(u64, u64), u64>>,
     /// The bytes that may still be written; `None` before the first write.
     budget: Mutex<Option<u64>>,
     /// The time up to which checkpoints account for the scan. All threads share it, so their shares add up to wall time.
@@ -70,6 +88,9 @@ impl ScanStore {
             is_trusted,
             mounts: Mutex::default(),
             folder: OnceLock::new(),
+            uses_saved: reading != Reading::Everything,
+            saved: Mutex::default(),
+            skipped: Mutex::default(),
             budget: Mutex::default(),
             accounted: Mutex::default(),
             bytes: AtomicU64::new(0),
@@ -82,16 +103,23 @@ impl ScanStore {
         Self::new(state_dir, Reading::Everything, |_| false)
     }
 
+    /// Makes the plan read the bytes that only `prescan` has read.
+    pub(crate) fn ignore_saved(&mut self) {
+        self.uses_saved = false;
+    }
+
     /// Returns what the plan has reused or stored.
     pub(crate) fn stored(&self) -> StoredScan {
         let bytes = self.bytes.load(Ordering::Relaxed);
         let nanos = u128::from(self.nanos.load(Ordering::Relaxed));
         let rate = (u128::from(bytes) * 1_000_000_000).checked_div(nanos);
+        let skipped_bytes: u64 = lock(&self.skipped).values().sum();
         StoredScan {
             bytes,
+            skipped_bytes,
             bytes_per_second: rate
                 .and_then(|it| u64::try_from(it).ok())
-                .filter(|it| *it > 0),
+                .filter(|it| *it > 0 && skipped_bytes == 0),
         }
     }
 
@@ -112,51 +140,99 @@ impl ScanStore {
         let folder = self
             .folder
             .get_or_init(|| ScanFolder::create(&self.state_dir));
-        let mut writer = ScanWriter {
-            store: self,
-            folder: folder.as_ref()?,
-            conditions: format!(
-                "{origin}{} {}",
-                request.limits.index_interval_bytes, request.limits.segment_index_bytes
-            ),
-            segment,
-            version: version.settled()?,
-            file: None,
-            end: RecordEnd::default(),
-            mark: SavedMark::default(),
-            has_failed: false,
-        };
-        if self.reading == Reading::Everything {
-            writer.folder.remove(&record_name(version));
-        } else if let Some(resumed) = writer.load(request) {
+        let mut writer = folder.as_ref().and_then(|folder| {
+            Some(ScanWriter {
+                store: self,
+                folder,
+                conditions: format!(
+                    "{origin}{} {}",
+                    request.limits.index_interval_bytes, request.limits.segment_index_bytes
+                ),
+                segment: segment.clone(),
+                version: version.settled()?,
+                file: None,
+                end: RecordEnd::default(),
+                mark: SavedMark::default(),
+                skipped: 0,
+                has_failed: false,
+            })
+        });
+        if let Some(resumed) = writer.as_mut().and_then(|it| it.load(request)) {
             *scanner = resumed;
+        } else if self.uses_saved
+            && let Some(mount) = self.mount(&segment, version)
+            && let Some(prefix) = self
+                .saved_of(&segment)
+                .proved(&segment, version, request, &mount)
+        {
+            *scanner = prefix.scanner;
+            self.count(prefix.position, 0);
+            self.count_skipped(version, prefix.position);
+            writer.as_mut()?.skipped = prefix.position;
         }
-        if writer.mark.position < log.len {
+        if writer.as_ref()?.mark.position < log.len {
             lock(&self.accounted).get_or_insert_with(Instant::now);
         }
-        Some(writer)
+        writer
     }
 
-    /// Deletes the record of a segment in which a full read found damage. A disk can change bytes without a write.
-    pub(in crate::engine) fn forget(&self, segment: &Path) {
-        if let Some(folder) = ScanFolder::open(&self.state_dir)
-            && let Some(version) = FileVersion::of(segment)
-        {
+    fn saved_of(&self, segment: &Path) -> Arc<SavedFolders> {
+        let log_dir = segment.ancestors().nth(2).unwrap_or(segment);
+        let find = || Arc::new(SavedFolders::find(&self.state_dir, log_dir));
+        Arc::clone(
+            lock(&self.saved)
+                .entry(log_dir.to_owned())
+                .or_insert_with(find),
+        )
+    }
+
+    /// Deletes the records that a full read of a segment puts in doubt. A disk can change bytes without a write.
+    pub(in crate::engine) fn forget(&self, segment: &Path, scan: &SegmentScan, is_stored: bool) {
+        let Some(version) = FileVersion::of(segment) else {
+            return;
+        };
+        self.saved_of(segment).compare(segment, version, scan);
+        if !is_stored && let Some(folder) = ScanFolder::open(&self.state_dir) {
             folder.remove(&record_name(version));
         }
     }
 
-    /// Deletes all records if the disk failed a call while `plan` was made.
-    pub(in crate::engine) fn check_disk(&self, plan: &RecoveryPlan) {
-        let of_dirs = plan.log_dirs.iter().flat_map(|it| &it.findings);
-        let findings = of_dirs.chain(plan.partitions().flat_map(|it| &it.findings));
-        if findings
-            .filter_map(Finding::error_text)
-            .any(reports_disk_failure)
-        {
-            discard_scans(&self.state_dir);
-            self.bytes.store(0, Ordering::Relaxed);
+    /// Deletes the records if a disk failed a call while `plan` was made. Returns whether the plan must be made again,
+    /// because it skipped bytes on that disk.
+    pub(in crate::engine) fn check_disk(&self, plan: &RecoveryPlan) -> bool {
+        let has_failed = |dir: &&LogDirPlan| {
+            let of_logs = dir.partitions.iter().flat_map(|it| &it.findings);
+            dir.findings
+                .iter()
+                .chain(of_logs)
+                .filter_map(Finding::error_text)
+                .any(reports_disk_failure)
+        };
+        let device = |dir: &LogDirPlan| FileVersion::of(&dir.path).map(|it| it.device);
+        let failed: Vec<_> = plan
+            .log_dirs
+            .iter()
+            .filter(has_failed)
+            .map(device)
+            .collect();
+        if failed.is_empty() {
+            return false;
         }
+        discard_scans(&self.state_dir);
+        self.bytes.store(0, Ordering::Relaxed);
+        for dir in plan
+            .log_dirs
+            .iter()
+            .filter(|it| failed.contains(&device(it)))
+        {
+            SavedFolders::discard(&self.state_dir, dir);
+        }
+        lock(&self.mounts).extend(failed.iter().flatten().map(|it| (*it, None)));
+        let mut skipped = lock(&self.skipped);
+        skipped
+            .extract_if(|(device, _), _| failed.contains(&Some(*device)))
+            .count()
+            > 0
     }
 
     /// Returns the stored state of a segment, whatever its index settings were. It is only for reading its fields.
@@ -175,22 +251,24 @@ impl ScanStore {
         let record =
             ScanRecord::decode(&bytes).filter(|it| it.conditions.starts_with(origin.as_bytes()))?;
         record.position_in(version)?;
-        let limits = SegmentLimits {
-            index_interval_bytes: 0,
-            segment_index_bytes: 0,
-        };
-        let increments = record.checkpoints.iter().map(|it| it.increment);
-        SegmentScanner::new(base_offset, version.len, limits)
-            .resumed(increments.filter(|it| !it.is_empty()))
+        record.resume(SegmentScanner::new(
+            base_offset,
+            version.len,
+            SegmentLimits::NONE,
+        ))
+    }
+
+    fn mount(&self, segment: &Path, version: FileVersion) -> Option<String> {
+        let identify = || (self.is_trusted)(segment).then(|| mount_identity(segment))?;
+        lock(&self.mounts)
+            .entry(version.device)
+            .or_insert_with(identify)
+            .clone()
     }
 
     /// Returns the conditions of a record up to its index settings; `None` if the volume is not trusted.
     fn origin(&self, segment: &Path, version: FileVersion, base_offset: Offset) -> Option<String> {
-        let identify = || (self.is_trusted)(segment).then(|| mount_identity(segment))?;
-        let mount = lock(&self.mounts)
-            .entry(version.device)
-            .or_insert_with(identify)
-            .clone()?;
+        let mount = self.mount(segment, version)?;
         Some(format!(
             "{} {mount} {base_offset} ",
             env!("CARGO_PKG_VERSION")
@@ -202,12 +280,26 @@ impl ScanStore {
         self.nanos.fetch_add(nanos, Ordering::Relaxed);
     }
 
+    fn count_skipped(&self, version: FileVersion, bytes: u64) {
+        if bytes > 0 {
+            lock(&self.skipped).insert((version.device, version.inode), bytes);
+        }
+    }
+
     /// Takes `bytes` from the budget, if it has them.
     fn reserve(&self, folder: &ScanFolder, bytes: u64) -> Option<()> {
         let mut budget = lock(&self.budget);
         let left = budget.get_or_insert_with(|| folder.prune(&self.state_dir));
         *left = left.checked_sub(bytes)?;
         Some(())
+    }
+}
+
+/// Deletes the scans that a failed job puts in doubt.
+pub(in crate::engine) fn discard_after_job(state_dir: &Path, plan: &RecoveryPlan, cause: &str) {
+    discard_scans(state_dir);
+    for dir in plan.log_dirs.iter().filter(|_| reports_disk_failure(cause)) {
+        SavedFolders::discard(state_dir, dir);
     }
 }
 
@@ -223,11 +315,17 @@ pub(in crate::engine) struct ScanWriter<'a> {
     file: Option<File>,
     end: RecordEnd,
     mark: SavedMark,
+    /// The bytes at the start of the segment that only `prescan` has read.
+    skipped: u64,
     has_failed: bool,
 }
 
 impl ScanWriter<'_> {
     fn load(&mut self, request: &ScanRequest) -> Option<SegmentScanner> {
+        if self.store.reading == Reading::Everything {
+            self.folder.remove(&record_name(self.version));
+            return None;
+        }
         let file = self.folder.dir.edit(&record_name(self.version)).ok()?;
         // Another process is scanning the segment, and will store the rest.
         self.has_failed = file.try_lock().is_err();
@@ -235,9 +333,18 @@ impl ScanWriter<'_> {
         let record =
             ScanRecord::decode(&bytes).filter(|it| it.conditions == self.conditions.as_bytes())?;
         let position = record.position_in(self.version)?;
-        let increments = record.checkpoints.iter().map(|it| it.increment);
-        let scanner = SegmentScanner::new(request.base_offset, request.log.len, request.limits)
-            .resumed(increments.filter(|it| !it.is_empty()))?;
+        let skipped = record.checkpoints.first()?.skipped;
+        if skipped > 0 && !self.store.uses_saved {
+            self.folder.remove(&record_name(self.version));
+            return None;
+        }
+        let scanner = record.resume(SegmentScanner::new(
+            request.base_offset,
+            request.log.len,
+            request.limits,
+        ))?;
+        self.skipped = skipped;
+        self.store.count_skipped(self.version, skipped);
         let nanos = record.checkpoints.iter().map(|it| it.nanos);
         self.store
             .count(position, nanos.fold(0, u64::saturating_add));
@@ -269,6 +376,8 @@ impl ScanWriter<'_> {
             version: FileVersion::of(&self.segment).filter(|it| *it == self.version)?,
             position: mark.position,
             nanos: u64::try_from(since.elapsed().as_nanos()).ok()?,
+            skipped: self.skipped,
+            evidence: &[],
             increment: &scanner.increment_since(&self.mark),
         };
         let mut bytes = match self.file {
@@ -290,8 +399,10 @@ impl ScanWriter<'_> {
                 .ok()?;
         }
         self.file.as_ref()?.write_all_at(&bytes, at).ok()?;
-        self.store
-            .count(mark.position - self.mark.position, checkpoint.nanos);
+        self.store.count(
+            mark.position - self.mark.position.max(self.skipped),
+            checkpoint.nanos,
+        );
         self.mark = mark;
         Some(())
     }

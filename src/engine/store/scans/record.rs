@@ -4,8 +4,11 @@
 //! file        "KRSCAN", u16 version, a head frame, checkpoint frames
 //! frame       u32 length, payload, u32 CRC-32C of this payload and all before it
 //! head        the conditions of the scan as text, a zero byte, the segment's path
-//! checkpoint  64 bits each: device, inode, length, mtime, ctime, position, ns of scanning;
-//!             then an increment of the scanner's state, or nothing if only the file's version is new
+//! checkpoint  64 bits each: device, inode, length, mtime, ctime, ns of scanning, skipped bytes, length of the evidence;
+//!             the evidence; an increment of the scanner's state, or nothing if only the file's version is new;
+//!             u32 position, and its complement
+//! evidence    u32 CRC-32C of the mount's identity, the last batch's header, i64 offset and i64 mtime of each snapshot;
+//!             or nothing if the checkpoint holds only for its version of the file
 //! ```
 
 use std::ffi::OsStr;
@@ -17,10 +20,44 @@ use std::path::Path;
 use crate::disk::FileVersion;
 use crate::format::checksum::crc32c_append;
 use crate::format::cursor::Cursor;
+use crate::format::record_batch::HEADER_LEN;
+use crate::log::SegmentScanner;
+use crate::terms::Offset;
 
-const MAGIC: &[u8; 8] = b"KRSCAN\x00\x01";
+const MAGIC: &[u8; 8] = b"KRSCAN\x00\x02";
 /// The largest file. It has room for two full indexes of the default size and the most events that a scan keeps.
 pub(super) const MAX_RECORD_BYTES: u64 = 40 << 20;
+
+/// What shows that a segment which has grown still begins with the scanned batches.
+#[derive(Debug, Clone)]
+pub(super) struct Evidence {
+    pub(super) mount: u32,
+    pub(super) last_header: [u8; HEADER_LEN],
+    /// The offsets and modification times of the producer snapshots in the segment, from before it was read.
+    pub(super) snapshots: Vec<(Offset, i64)>,
+}
+
+impl Evidence {
+    pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
+        let mut from = Cursor::new(bytes);
+        Some(Self {
+            mount: from.u32().ok()?,
+            last_header: from.array().ok()?,
+            snapshots: std::iter::from_fn(|| Some((Offset(from.i64().ok()?), from.i64().ok()?)))
+                .collect(),
+        })
+    }
+
+    pub(super) fn encode(&self) -> Vec<u8> {
+        let mut bytes = [self.mount.to_be_bytes().as_slice(), &self.last_header].concat();
+        let numbers = self
+            .snapshots
+            .iter()
+            .flat_map(|(offset, time)| [offset.0, *time]);
+        bytes.extend(numbers.flat_map(i64::to_be_bytes));
+        bytes
+    }
+}
 
 /// A point from which a scan can continue.
 #[derive(Debug, Clone, Copy)]
@@ -30,23 +67,31 @@ pub(super) struct Checkpoint<'a> {
     pub(super) position: u64,
     /// Its share of the time that the whole scan took.
     pub(super) nanos: u64,
+    /// The bytes that the scan took over from `prescan` without reading them.
+    pub(super) skipped: u64,
+    pub(super) evidence: &'a [u8],
     pub(super) increment: &'a [u8],
 }
 
 impl<'a> Checkpoint<'a> {
     fn decode(payload: &'a [u8]) -> Option<Self> {
+        let (payload, position) = payload.split_last_chunk::<8>()?;
         let mut from = Cursor::new(payload);
         let mut number = || from.array().ok().map(u64::from_be_bytes);
+        let version = FileVersion {
+            device: number()?,
+            inode: number()?,
+            len: number()?,
+            mtime_ns: number()?.cast_signed(),
+            changed_ns: number()?.cast_signed(),
+        };
+        let (nanos, skipped, evidence_len) = (number()?, number()?, number()?);
         Some(Self {
-            version: FileVersion {
-                device: number()?,
-                inode: number()?,
-                len: number()?,
-                mtime_ns: number()?.cast_signed(),
-                changed_ns: number()?.cast_signed(),
-            },
-            position: number()?,
-            nanos: number()?,
+            version,
+            position: decode_position(*position)?,
+            nanos,
+            skipped,
+            evidence: from.bytes(usize::try_from(evidence_len).ok()?).ok()?,
             increment: from.rest(),
         })
     }
@@ -58,11 +103,33 @@ impl<'a> Checkpoint<'a> {
             self.version.len,
             self.version.mtime_ns.cast_unsigned(),
             self.version.changed_ns.cast_unsigned(),
-            self.position,
             self.nanos,
+            self.skipped,
+            self.evidence.len() as u64,
         ];
-        [numbers.map(u64::to_be_bytes).as_flattened(), self.increment].concat()
+        let position = u32::try_from(self.position).unwrap_or(u32::MAX);
+        [
+            numbers.map(u64::to_be_bytes).as_flattened(),
+            self.evidence,
+            self.increment,
+            [position, !position].map(u32::to_be_bytes).as_flattened(),
+        ]
+        .concat()
     }
+}
+
+fn decode_position(bytes: [u8; 8]) -> Option<u64> {
+    let mut from = Cursor::new(&bytes);
+    let position = from.u32().ok()?;
+    (from.u32().ok()? == !position).then_some(position.into())
+}
+
+/// Reads the position at the end of a file. No checksum is verified, so it is only an estimate.
+pub(super) fn last_position(file: &File) -> Option<u64> {
+    let mut bytes = [0; 8];
+    let at = file.metadata().ok()?.len().checked_sub(12)?;
+    file.read_exact_at(&mut bytes, at).ok()?;
+    decode_position(bytes)
 }
 
 /// The end of the valid frames, where the next one is appended.
@@ -138,6 +205,13 @@ impl<'a> ScanRecord<'a> {
             checkpoints,
             end,
         })
+    }
+
+    /// Moves a new scanner to the last checkpoint.
+    pub(super) fn resume(&self, scanner: SegmentScanner) -> Option<SegmentScanner> {
+        let increments = self.checkpoints.iter().map(|it| it.increment);
+        let scanner = scanner.resumed(increments.filter(|it| !it.is_empty()))?;
+        (scanner.resumable_position()? == self.checkpoints.last()?.position).then_some(scanner)
     }
 
     /// Returns how far this version of the segment was scanned; `None` if the record is of another.

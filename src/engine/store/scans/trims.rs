@@ -49,6 +49,8 @@ fn carry_over(folder: &ScanFolder, before: FileVersion, after: FileVersion) -> O
         position: record.position_in(before).filter(|it| *it <= after.len)?,
         version: after.settled()?,
         nanos: 0,
+        skipped: 0,
+        evidence: &[],
         increment: &[],
     };
     let at = record.end.len;

@@ -1,0 +1,180 @@
+//! Scans the batches that a running broker has appended to a segment.
+
+use std::cell::Cell;
+use std::sync::atomic::AtomicU64;
+
+use nix::sys::resource::{UsageWho, getrusage};
+
+use super::proof::{OpenSegment, ScannedPrefix};
+use super::record::Evidence;
+use crate::disk::{
+    DiskAction, DiskError, ReadOptions, ReadRateLimiter, SegmentBytes, WindowBuffer,
+};
+use crate::format::record_batch::{BatchHeader, HEADER_LEN, MAGIC};
+use crate::log::{Feed, SegmentParser as _, SegmentScanner};
+
+/// A longer read leaves the page cache as it was. For a shorter one, finding that out costs more than it saves.
+const LONG_READ_BYTES: u64 = 32 << 20;
+
+/// The limits on a read beside the broker.
+pub(super) struct ReadLimits<'a> {
+    pace: &'a ReadRateLimiter,
+    charged: Cell<u64>,
+    pub(super) stop: &'a dyn Fn() -> bool,
+}
+
+impl<'a> ReadLimits<'a> {
+    pub(super) fn new(pace: &'a ReadRateLimiter, stop: &'a dyn Fn() -> bool) -> Self {
+        Self {
+            pace,
+            charged: Cell::new(disk_read_bytes()),
+            stop,
+        }
+    }
+
+    /// Waits until the rate allows the reads that have missed the page cache.
+    fn wait(&self) {
+        let total = disk_read_bytes();
+        self.pace
+            .acquire(total.saturating_sub(self.charged.replace(total)));
+    }
+}
+
+/// The result of a read.
+pub(super) enum Growth {
+    /// The scanner holds only what is new.
+    Batches(Box<ScannedPrefix>),
+    /// No valid batch follows. Only zeros do in a preallocated segment.
+    Nothing { is_preallocated: bool },
+    /// The broker truncated the segment during the read.
+    Truncated,
+    /// A batch follows after which no scan can be saved, such as one of an old message format.
+    Unsupported,
+}
+
+/// A batch's header and its place in the file.
+#[derive(Clone, Copy)]
+struct Anchor {
+    start: u64,
+    end: u64,
+    header: [u8; HEADER_LEN],
+}
+
+impl Anchor {
+    fn at(start: u64, bytes: &[u8]) -> Option<Self> {
+        let size = BatchHeader::decode(bytes)
+            .filter(|it| it.magic == MAGIC)?
+            .size();
+        Some(Self {
+            start,
+            end: start + size,
+            header: *bytes.first_chunk()?,
+        })
+    }
+
+    fn ending(prefix: &ScannedPrefix) -> Option<Self> {
+        let header = &prefix.evidence.last_header;
+        Self::at(
+            prefix
+                .position
+                .checked_sub(BatchHeader::decode(header)?.size())?,
+            header,
+        )
+    }
+}
+
+/// The last two batches that the scanner has begun. The newer one may be incomplete.
+struct Anchors {
+    older: Option<Anchor>,
+    newer: Option<Anchor>,
+}
+
+impl Anchors {
+    /// Notes the batches that start before `until` in a window that starts at `at`.
+    fn advance(&mut self, window: &[u8], at: u64, until: u64) -> Option<()> {
+        while let Some(next) = Some(self.newer.map_or(0, |it| it.end)).filter(|it| *it < until) {
+            let bytes = window.get(usize::try_from(next.checked_sub(at)?).ok()?..)?;
+            self.older = self.newer.replace(Anchor::at(next, bytes)?);
+        }
+        Some(())
+    }
+}
+
+/// Returns the bytes that the disks have read for this process, including readahead.
+fn disk_read_bytes() -> u64 {
+    let blocks = getrusage(UsageWho::RUSAGE_SELF).map_or(0, |it| it.block_reads());
+    u64::try_from(blocks).unwrap_or(0).saturating_mul(512)
+}
+
+/// Reads on from a proved prefix, or from the start, up to the first invalid batch.
+pub(super) fn read_growth(
+    segment: OpenSegment<'_>,
+    prefix: Option<&ScannedPrefix>,
+    limits: &ReadLimits<'_>,
+) -> Result<Growth, DiskError> {
+    let (place, len) = (segment.place, segment.data_len);
+    let from = prefix.map_or(0, |it| it.position);
+    let fresh = || Some(SegmentScanner::new(place.base_offset, len, place.limits));
+    let Some(mut scanner) = prefix.map_or_else(fresh, |it| it.scanner.continued(len)) else {
+        return Ok(Growth::Truncated);
+    };
+    let options = ReadOptions {
+        pace: &ReadRateLimiter::unlimited(),
+        keeps_cache: len - from > LONG_READ_BYTES,
+        counter: &AtomicU64::new(0),
+    };
+    let mut buffer = WindowBuffer::default();
+    let mut bytes = SegmentBytes::new(segment.opened.file, &place.path, len, &mut buffer, options);
+    let mut anchors = Anchors {
+        older: None,
+        newer: prefix.and_then(Anchor::ending),
+    };
+    let mut needed = 0;
+    while !(limits.stop)() {
+        let (at, before) = (scanner.position().0, anchors.newer);
+        let window = bytes.window(at, needed)?;
+        let feed = scanner.feed(window);
+        let is_followed = anchors.advance(window, at, scanner.position().0).is_some();
+        // If the batch before a window is still there, the window does not continue another history of the log.
+        if let Some(before) = before {
+            let mut header = [0; HEADER_LEN];
+            bytes
+                .file()
+                .fill(&mut header, before.start)
+                .map_err(DiskError::of(DiskAction::Read, &place.path))?;
+            if header != before.header {
+                return Ok(Growth::Truncated);
+            }
+        }
+        if bytes.shrank() {
+            return Ok(Growth::Truncated);
+        } else if !is_followed {
+            return Ok(Growth::Unsupported);
+        }
+        limits.wait();
+        match feed {
+            Feed::More { needed: more } if scanner.tail_search().is_none() => needed = more,
+            _ => break,
+        }
+    }
+    let position = scanner.resumable_position();
+    if position == Some(from) {
+        return Ok(Growth::Nothing {
+            is_preallocated: scanner.has_met_zeros(),
+        });
+    }
+    let mut begun = [anchors.newer, anchors.older].into_iter().flatten();
+    let Some(last) = begun.find(|it| Some(it.end) == position) else {
+        return Ok(Growth::Unsupported);
+    };
+    Ok(Growth::Batches(Box::new(ScannedPrefix {
+        scanner,
+        position: last.end,
+        version: segment.opened.version,
+        evidence: Evidence {
+            mount: place.mount,
+            last_header: last.header,
+            snapshots: place.snapshots.clone(),
+        },
+    })))
+}

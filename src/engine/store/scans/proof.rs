@@ -1,0 +1,183 @@
+//! Decides whether a segment still begins with the batches that `prescan` read and synced.
+//!
+//! Kafka appends to a segment, truncates it or replaces it. A replacement has another identity. Batches that follow a
+//! truncation have another leader epoch, unless they are the same batches again. Those may not be on disk yet, and show in
+//! the producer snapshot that Kafka writes where it truncates.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::record::{Evidence, ScanRecord};
+use crate::disk::{FileVersion, IdentifiedFile, RealStorage, WINDOW};
+use crate::engine::read::dir_facts::read_whole;
+use crate::format::checksum::{crc32c, crc32c_append};
+use crate::format::file_name::{FileKind, PARTITION_METADATA, PartitionFile, segment_file_name};
+use crate::format::record_batch::{BatchHeader, MAGIC};
+use crate::log::{SegmentLimits, SegmentScanner};
+use crate::terms::Offset;
+
+/// The bytes of a batch that its CRC does not cover.
+const UNCHECKED_BYTES: usize = 21;
+const MAX_PARTITION_METADATA_BYTES: u64 = 4096;
+
+/// The base offsets of a partition's segments in ascending order, and the offsets of its producer snapshots.
+#[derive(Debug, Default)]
+pub(super) struct PartitionNames {
+    pub(super) segments: Vec<Offset>,
+    snapshots: Vec<Offset>,
+}
+
+impl PartitionNames {
+    /// Reads only the names, because most files of a partition are flushed and of no interest.
+    pub(super) fn read(dir: &Path) -> io::Result<Self> {
+        let mut names = Self::default();
+        for entry in dir.read_dir()? {
+            match PartitionFile::parse(&entry?.file_name().to_string_lossy()) {
+                PartitionFile::Segment {
+                    offset,
+                    kind: FileKind::Log,
+                } => names.segments.push(offset),
+                PartitionFile::Segment {
+                    offset,
+                    kind: FileKind::Snapshot,
+                } => names.snapshots.push(offset),
+                _ => {}
+            }
+        }
+        names.segments.sort_unstable();
+        Ok(names)
+    }
+
+    /// Returns the snapshots within a segment, with their modification times.
+    pub(super) fn snapshots_in(&self, dir: &Path, base_offset: Offset) -> Vec<(Offset, i64)> {
+        let next = self.segments.iter().find(|it| **it > base_offset);
+        let timed = |offset: &Offset| {
+            let version =
+                FileVersion::of(&dir.join(segment_file_name(*offset, FileKind::Snapshot)));
+            (*offset, version.map_or(0, |it| it.mtime_ns))
+        };
+        let is_inside = |it: &&Offset| **it >= base_offset && next.is_none_or(|next| *it < next);
+        self.snapshots.iter().filter(is_inside).map(timed).collect()
+    }
+}
+
+/// How far a segment was read, with the evidence for it.
+#[derive(Debug)]
+pub(super) struct ScannedPrefix {
+    pub(super) scanner: SegmentScanner,
+    pub(super) position: u64,
+    /// The version from before the read.
+    pub(super) version: FileVersion,
+    pub(super) evidence: Evidence,
+}
+
+/// A segment that a saved scan may describe.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct SegmentPlace {
+    pub(super) path: PathBuf,
+    pub(super) base_offset: Offset,
+    pub(super) limits: SegmentLimits,
+    /// The checksum of the mount's identity.
+    pub(super) mount: u32,
+    pub(super) snapshots: Vec<(Offset, i64)>,
+}
+
+/// A segment as it is now.
+pub(super) struct OpenSegment<'a> {
+    pub(super) place: &'a SegmentPlace,
+    pub(super) opened: IdentifiedFile,
+    /// What a record must have in its head. It has no path and no device number, which differ between containers.
+    pub(super) conditions: String,
+    /// The length of the file up to its first hole.
+    pub(super) data_len: u64,
+}
+
+impl<'a> OpenSegment<'a> {
+    /// Returns `None` if the file has no lasting identity.
+    pub(super) fn open(place: &'a SegmentPlace) -> io::Result<Option<Self>> {
+        let opened = IdentifiedFile::open(&place.path)?;
+        let Some(identity) = &opened.identity else {
+            return Ok(None);
+        };
+        // With ZooKeeper, a partition may have no topic id.
+        let topic = place.path.with_file_name(PARTITION_METADATA);
+        let topic =
+            read_whole(&RealStorage, &topic, MAX_PARTITION_METADATA_BYTES).unwrap_or_default();
+        let conditions = format!(
+            "{} {identity} {:08x} {} {} {}",
+            env!("CARGO_PKG_VERSION"),
+            crc32c(&topic),
+            place.base_offset,
+            place.limits.index_interval_bytes,
+            place.limits.segment_index_bytes
+        );
+        let data_len = opened.file.data_end(0)?.min(opened.version.len);
+        Ok(Some(Self {
+            place,
+            opened,
+            conditions,
+            data_len,
+        }))
+    }
+
+    /// Returns what a record claims about this file. It counts only after [`Self::begins_with`].
+    pub(super) fn claimed_by(&self, record: &ScanRecord<'_>) -> Option<ScannedPrefix> {
+        let last = record
+            .checkpoints
+            .last()
+            .filter(|_| record.conditions == self.conditions.as_bytes())?;
+        // The scanner rejects a longer file only at its first byte.
+        let len = Some(self.opened.version.len).filter(|it| i32::try_from(*it).is_ok())?;
+        Some(ScannedPrefix {
+            scanner: record.resume(SegmentScanner::new(
+                self.place.base_offset,
+                len,
+                self.place.limits,
+            ))?,
+            position: last.position,
+            version: last.version,
+            evidence: Evidence::decode(last.evidence)?,
+        })
+    }
+
+    pub(super) fn begins_with(&self, prefix: &ScannedPrefix) -> io::Result<bool> {
+        let (then, now, evidence) = (prefix.version, self.opened.version, &prefix.evidence);
+        let Some(header) =
+            BatchHeader::decode(&evidence.last_header).filter(|it| it.magic == MAGIC)
+        else {
+            return Ok(false);
+        };
+        // After a power cut, a newer time with the same length only means that an append was lost.
+        let is_rewritten = evidence.mount == self.place.mount
+            && [then.len, now.len] == [prefix.position; 2]
+            && now.mtime_ns != then.mtime_ns;
+        let is_rolled_back = now.mtime_ns < then.mtime_ns;
+        let is_new =
+            |it: &(Offset, i64)| it.0 <= header.last_offset() && !evidence.snapshots.contains(it);
+        let is_truncated =
+            self.data_len < prefix.position || self.place.snapshots.iter().any(is_new);
+        if is_rewritten || is_rolled_back || is_truncated {
+            return Ok(false);
+        }
+        self.has_last_batch(prefix, &header)
+    }
+
+    fn has_last_batch(&self, prefix: &ScannedPrefix, header: &BatchHeader) -> io::Result<bool> {
+        let end = prefix.position;
+        let Some(start) = end.checked_sub(header.size()).filter(|it| *it < end) else {
+            return Ok(false);
+        };
+        let (mut crc, mut piece) = (0, Vec::new());
+        for at in (start..end).step_by(WINDOW) {
+            piece.resize(usize::try_from(end - at).unwrap_or(WINDOW).min(WINDOW), 0);
+            let read = self.opened.file.fill(&mut piece, at)?;
+            if read < piece.len() || at == start && !piece.starts_with(&prefix.evidence.last_header)
+            {
+                return Ok(false);
+            }
+            let unchecked = if at == start { UNCHECKED_BYTES } else { 0 };
+            crc = crc32c_append(crc, piece.get(unchecked..).unwrap_or_default());
+        }
+        Ok(crc == header.crc)
+    }
+}

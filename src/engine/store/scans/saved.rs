@@ -1,0 +1,190 @@
+//! Finds and reads the scans that `prescan` has saved, also those of the broker's user.
+//!
+//! Another user's record counts only for a segment of that user, who could as well write the partition's files.
+
+use std::collections::{BTreeSet, HashSet};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use nix::unistd::{Uid, User, geteuid};
+
+use super::folder::{SUFFIX, ScanFolder};
+use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
+use super::record::{ScanRecord, last_position, read_record};
+use crate::disk::{FileVersion, PrivateDir, RealStorage, Storage as _, changes_forbidden};
+use crate::format::checksum::crc32c;
+use crate::format::file_name::RECOVERY_POINT_CHECKPOINT;
+use crate::log::SegmentScan;
+use crate::plan::LogDirPlan;
+use crate::plan::recovery::ScanRequest;
+
+/// The state dir of the packaged service, and the host-wide one.
+const SYSTEM_STATE_DIRS: [&str; 2] = ["/var/lib/krescue-prescan", "/var/lib/krescue"];
+const STATE_DIR_IN_HOME: &str = ".local/state/krescue";
+
+pub(super) fn folder_path(state_dir: &Path, user: u32) -> PathBuf {
+    state_dir.join(format!("prescan-{user}"))
+}
+
+fn partition_key(dir: &Path) -> String {
+    format!(
+        "{:08x}",
+        crc32c(dir.file_name().unwrap_or_default().as_bytes())
+    )
+}
+
+/// Returns the name of a segment's record, which is the same after a reboot and in every container.
+pub(super) fn saved_name(segment: &Path, version: FileVersion) -> String {
+    format!(
+        "{}-{}{SUFFIX}",
+        partition_key(segment.parent().unwrap_or(segment)),
+        version.inode
+    )
+}
+
+/// Returns the name of the empty file that each pass over a log dir renews.
+pub(super) fn stamp_name(log_dir: &Path) -> Option<String> {
+    FileVersion::of(log_dir).map(|it| format!("{}-{}.pass", it.device, it.inode))
+}
+
+/// The folders in which `prescan` may have saved the scans of one log dir.
+#[derive(Debug)]
+pub(crate) struct SavedFolders(Vec<ScanFolder>);
+
+impl SavedFolders {
+    pub(crate) fn find(state_dir: &Path, log_dir: &Path) -> Self {
+        // The root of a volume may belong to root, but the broker writes the checkpoint.
+        let owned = [log_dir.to_owned(), log_dir.join(RECOVERY_POINT_CHECKPOINT)];
+        let owners = owned
+            .iter()
+            .filter_map(|it| Some(RealStorage.stat(it).ok()?.uid));
+        let users: BTreeSet<u32> = owners.chain([geteuid().as_raw()]).collect();
+        let mut folders = Vec::new();
+        for user in users {
+            let account = User::from_uid(Uid::from_raw(user)).ok().flatten();
+            let mut dirs = BTreeSet::from(SYSTEM_STATE_DIRS.map(PathBuf::from));
+            dirs.insert(state_dir.to_owned());
+            dirs.extend(account.map(|it| it.dir.join(STATE_DIR_IN_HOME)));
+            let opened = dirs
+                .iter()
+                .filter_map(|it| PrivateDir::of_user(&folder_path(it, user), user).ok());
+            folders.extend(opened.map(|dir| ScanFolder { dir }));
+        }
+        Self(folders)
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Estimates how much of a segment a recovery would skip. It reads a few bytes of the record and none of the segment.
+    pub(crate) fn covered_bytes(&self, segment: &Path) -> u64 {
+        let covered = |folder: &ScanFolder| {
+            let version = FileVersion::of(segment)?;
+            last_position(&folder.dir.read(&saved_name(segment, version)).ok()?)
+                .filter(|it| *it <= version.len)
+        };
+        self.0.iter().filter_map(covered).max().unwrap_or(0)
+    }
+
+    /// Returns when `prescan` last saved the scans of a log dir.
+    pub(crate) fn last_pass(&self, log_dir: &Path) -> Option<SystemTime> {
+        let time = |it: &ScanFolder| {
+            it.dir
+                .read(&stamp_name(log_dir)?)
+                .ok()?
+                .metadata()
+                .ok()?
+                .modified()
+                .ok()
+        };
+        self.0.iter().filter_map(time).max()
+    }
+
+    /// Returns the longest saved scan that is proved for this version of a segment.
+    pub(super) fn proved(
+        &self,
+        segment: &Path,
+        version: FileVersion,
+        request: &ScanRequest,
+        mount: &str,
+    ) -> Option<ScannedPrefix> {
+        let dir = segment.parent()?;
+        let prove = |folder: &ScanFolder| {
+            let file = folder.dir.read(&saved_name(segment, version)).ok()?;
+            let author = file.metadata().ok()?.uid();
+            let place = SegmentPlace {
+                path: segment.to_owned(),
+                base_offset: request.base_offset,
+                limits: request.limits,
+                mount: crc32c(mount.as_bytes()),
+                snapshots: PartitionNames::read(dir)
+                    .ok()?
+                    .snapshots_in(dir, request.base_offset),
+            };
+            let open = OpenSegment::open(&place).ok()??;
+            if open.opened.version != version
+                || ![open.opened.owner, geteuid().as_raw()].contains(&author)
+            {
+                return None;
+            }
+            let bytes = read_record(&file)?;
+            let prefix = open.claimed_by(&ScanRecord::decode(&bytes)?)?;
+            open.begins_with(&prefix).ok()?.then_some(prefix)
+        };
+        self.0.iter().filter_map(prove).max_by_key(|it| it.position)
+    }
+
+    /// Deletes the records of a segment that a full read contradicts.
+    pub(super) fn compare(&self, segment: &Path, version: FileVersion, scan: &SegmentScan) {
+        let name = saved_name(segment, version);
+        for folder in self.changeable() {
+            let position = folder.dir.read(&name).ok().as_ref().and_then(last_position);
+            if !position.is_some_and(|it| scan.is_regular_up_to(it)) {
+                folder.remove(&name);
+            }
+        }
+    }
+
+    /// Deletes the records of a log dir whose disk is in doubt.
+    pub(super) fn discard(state_dir: &Path, log_dir: &LogDirPlan) {
+        for folder in Self::find(state_dir, &log_dir.path).changeable() {
+            let planned = log_dir
+                .partitions
+                .iter()
+                .map(|it| PathBuf::from(&it.dir_name));
+            remove_log_dir(folder, &log_dir.path, planned);
+        }
+    }
+
+    fn changeable(&self) -> impl Iterator<Item = &ScanFolder> {
+        self.0.iter().filter(|_| changes_forbidden().is_none())
+    }
+}
+
+/// Deletes the records of a log dir's partitions, and of the `known` ones, which a failed disk may no longer list.
+pub(super) fn remove_log_dir(
+    folder: &ScanFolder,
+    log_dir: &Path,
+    known: impl Iterator<Item = PathBuf>,
+) {
+    let listed = RealStorage.list(log_dir).unwrap_or_default();
+    let dirs = listed
+        .into_iter()
+        .map(|it| PathBuf::from(it.name))
+        .chain(known);
+    let keys: HashSet<_> = dirs.map(|it| partition_key(&it)).collect();
+    for (name, _) in folder.records() {
+        if name
+            .split_once('-')
+            .is_some_and(|(key, _)| keys.contains(key))
+        {
+            folder.remove(&name);
+        }
+    }
+    if let Some(stamp) = stamp_name(log_dir) {
+        folder.remove(&stamp);
+    }
+}

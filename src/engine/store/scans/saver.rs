@@ -1,0 +1,245 @@
+//! The saved scans as `prescan` extends them: it reads partitions, syncs their volume, and then commits.
+
+use std::collections::{HashMap, HashSet};
+use std::io;
+use std::path::{Path, PathBuf};
+
+use super::folder::{ScanFolder, allocated, limit};
+use super::followed::FollowedSegment;
+use super::growth::ReadLimits;
+use super::proof::{PartitionNames, SegmentPlace};
+use super::saved::{folder_path, remove_log_dir, saved_name, stamp_name};
+use crate::disk::{
+    DiskAction, DiskError, FileVersion, PrivateDir, ReadRateLimiter, files, mount_identity,
+};
+use crate::format::checksum::crc32c;
+use crate::format::file_name::{FileKind, segment_file_name};
+use crate::log::SegmentLimits;
+use crate::terms::Offset;
+
+/// With less space than this fraction of a segment, its scan would probably not fit and is not begun.
+const SPACE_RATIO: u64 = 200;
+
+/// The only writer of one user's saved scans in a state dir.
+#[derive(Debug)]
+pub(crate) struct SavedScans {
+    state_dir: PathBuf,
+    folder: ScanFolder,
+    /// The segments by the names of their records.
+    segments: HashMap<String, FollowedSegment>,
+    /// The records that this pass has come by.
+    visited: HashSet<String>,
+    /// The checksum of the identity of each log dir's mount in this pass.
+    mounts: HashMap<PathBuf, Option<u32>>,
+    /// The space of each record that no segment has claimed yet.
+    unclaimed: HashMap<String, u64>,
+    /// The bytes by which the records may still grow.
+    space: u64,
+    /// The log dirs in which a segment was left out for lack of space.
+    lacks_space: HashSet<PathBuf>,
+    pending_bytes: u64,
+}
+
+impl SavedScans {
+    /// Opens or creates the folder. Fails with `WouldBlock` if another process is writing to it.
+    pub(crate) fn create(state_dir: &Path) -> io::Result<Self> {
+        let mut scans = Self {
+            state_dir: state_dir.to_owned(),
+            folder: locked_folder(state_dir)?,
+            segments: HashMap::new(),
+            visited: HashSet::new(),
+            mounts: HashMap::new(),
+            unclaimed: HashMap::new(),
+            space: 0,
+            lacks_space: HashSet::new(),
+            pending_bytes: 0,
+        };
+        scans.unclaimed = scans
+            .folder
+            .records()
+            .map(|(name, it)| (name, allocated(it.len())))
+            .collect();
+        scans.measure_space();
+        Ok(scans)
+    }
+
+    fn measure_space(&mut self) {
+        let used = self.folder.used_bytes();
+        self.space = limit(&self.state_dir, used).saturating_sub(used);
+    }
+
+    /// Checks whether a recovery would trust a saved scan on the file system of a log dir.
+    pub(crate) fn supports(&mut self, log_dir: &Path) -> bool {
+        self.mount(log_dir).is_some()
+    }
+
+    fn mount(&mut self, log_dir: &Path) -> Option<u32> {
+        let identify = || mount_identity(log_dir).map(|it| crc32c(it.as_bytes()));
+        *self
+            .mounts
+            .entry(log_dir.to_owned())
+            .or_insert_with(identify)
+    }
+
+    /// Scans what is new in the unflushed segments of a partition, and returns its size. Nothing is saved yet.
+    pub(crate) fn read(
+        &mut self,
+        dir: &Path,
+        recovery_point: Offset,
+        limits: SegmentLimits,
+        pace: &ReadRateLimiter,
+        stop: &dyn Fn() -> bool,
+    ) -> Result<u64, DiskError> {
+        let names = match PartitionNames::read(dir) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(0),
+            names => names.map_err(DiskError::of(DiskAction::List, dir))?,
+        };
+        let log_dir = dir.parent().unwrap_or(dir);
+        let mount = self.mount(log_dir);
+        let device = |path: &Path| FileVersion::of(path).map(|it| it.device);
+        let is_savable = mount.is_some() && device(dir) == device(log_dir);
+        let read_limits = ReadLimits::new(pace, stop);
+        let flushed = names
+            .segments
+            .partition_point(|it| *it <= recovery_point)
+            .saturating_sub(1);
+        let mut scanned = 0;
+        for &base_offset in names.segments.iter().skip(flushed) {
+            let place = SegmentPlace {
+                path: dir.join(segment_file_name(base_offset, FileKind::Log)),
+                base_offset,
+                limits,
+                mount: mount.unwrap_or(0),
+                snapshots: names.snapshots_in(dir, base_offset),
+            };
+            // A link can lead to a volume that the pass does not sync.
+            let is_savable = is_savable && !place.path.is_symlink();
+            match self.read_segment(&place, is_savable, &read_limits) {
+                Err(error) if error.is_not_found() => {}
+                read => scanned += read?,
+            }
+        }
+        Ok(scanned)
+    }
+
+    fn read_segment(
+        &mut self,
+        place: &SegmentPlace,
+        is_savable: bool,
+        limits: &ReadLimits<'_>,
+    ) -> Result<u64, DiskError> {
+        let Some(version) = FileVersion::of(&place.path).filter(|it| it.len > 0) else {
+            return Ok(0);
+        };
+        let name = saved_name(&place.path, version);
+        self.visited.insert(name.clone());
+        let unclaimed = self.unclaimed.remove(&name).unwrap_or(0);
+        let follow = |name: &String| FollowedSegment::new(name.clone(), place.clone());
+        let segment = self.segments.entry(name).or_insert_with_key(follow);
+        let has_space = self.space > allocated(version.len / SPACE_RATIO + 1);
+        let space = if has_space && is_savable {
+            self.space
+        } else {
+            0
+        };
+        let (used, pending) = (
+            segment.record_bytes() + unclaimed,
+            segment.pending.len() as u64,
+        );
+        let scanned = segment.read(&self.folder, place, version, space, limits);
+        if !has_space && segment.unscanned_bytes() > 0 {
+            self.lacks_space
+                .extend(place.path.ancestors().nth(2).map(Path::to_owned));
+        }
+        self.space = (self.space + used).saturating_sub(segment.record_bytes());
+        self.pending_bytes =
+            (self.pending_bytes + segment.pending.len() as u64).saturating_sub(pending);
+        scanned
+    }
+
+    /// Returns the size of what waits in memory for [`Self::commit`].
+    pub(crate) fn pending_bytes(&self) -> u64 {
+        self.pending_bytes
+    }
+
+    fn count_pending(&mut self) {
+        self.pending_bytes = self
+            .segments
+            .values()
+            .map(|it| it.pending.len() as u64)
+            .sum();
+    }
+
+    /// Saves what was read of a log dir, whose volume must have been synced since. Fails with `StorageFull` at the cap.
+    pub(crate) fn commit(&mut self, log_dir: &Path) -> io::Result<()> {
+        let mut result = Ok(());
+        for segment in self.segments.values_mut().filter(|it| is_in(it, log_dir)) {
+            result = result.and(segment.commit(&self.folder));
+        }
+        self.count_pending();
+        result?;
+        if self.lacks_space.remove(log_dir) {
+            return Err(io::ErrorKind::StorageFull.into());
+        }
+        match stamp_name(log_dir) {
+            Some(name) => self
+                .folder
+                .dir
+                .edit(&name)
+                .or_else(|_| self.folder.dir.create(&name))?
+                .set_len(0),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns the unflushed bytes of a log dir that this pass has seen and no scan covers.
+    pub(crate) fn unscanned_bytes(&self, log_dir: &Path) -> u64 {
+        let is_current = |name: &String| self.visited.is_empty() || self.visited.contains(name);
+        let current = self
+            .segments
+            .iter()
+            .filter(|(name, it)| is_current(name) && is_in(it, log_dir));
+        current.map(|(_, it)| it.unscanned_bytes()).sum()
+    }
+
+    /// Deletes the scans of a log dir.
+    pub(crate) fn discard(&mut self, log_dir: &Path) {
+        let followed = self.segments.extract_if(|_, it| is_in(it, log_dir));
+        let dirs = followed.filter_map(|(_, it)| it.place.path.parent().map(Path::to_owned));
+        remove_log_dir(&self.folder, log_dir, dirs);
+        self.count_pending();
+    }
+
+    /// Deletes the records of the segments that a complete pass has not come by: they are flushed or gone.
+    pub(crate) fn end_pass(&mut self) {
+        // This succeeds only if the locked folder was deleted or replaced.
+        if let Ok(folder) = locked_folder(&self.state_dir) {
+            self.folder = folder;
+        }
+        let visited = std::mem::take(&mut self.visited);
+        self.segments.retain(|name, _| visited.contains(name));
+        for (name, _) in self
+            .folder
+            .records()
+            .filter(|(name, _)| !visited.contains(name))
+        {
+            self.folder.remove(&name);
+        }
+        self.mounts.clear();
+        self.unclaimed.clear();
+        self.count_pending();
+        self.measure_space();
+    }
+}
+
+fn locked_folder(state_dir: &Path) -> io::Result<ScanFolder> {
+    let path = folder_path(state_dir, nix::unistd::geteuid().as_raw());
+    files::create_dir_all(&path, 0o700)?;
+    let dir = PrivateDir::open(&path)?;
+    dir.try_lock()?;
+    Ok(ScanFolder { dir })
+}
+
+fn is_in(segment: &FollowedSegment, log_dir: &Path) -> bool {
+    segment.place.path.ancestors().nth(2) == Some(log_dir)
+}

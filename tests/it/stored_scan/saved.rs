@@ -1,0 +1,182 @@
+//! The commands read only what `prescan` has not, and everything once its scan is in doubt.
+
+use std::fs;
+use std::io::{BufRead as _, BufReader};
+use std::os::unix::fs::{FileExt as _, chown};
+use std::process::Stdio;
+
+use krescue::format::producer_snapshot;
+use rustix::fs::{FallocateFlags, fallocate};
+
+use super::{APPLY, GLOBAL, Host, MIB, edit, len_of};
+use crate::support::fixture::BatchSpec;
+use crate::support::namespace::needs_root;
+use crate::support::program::{program, run};
+
+impl Host {
+    /// Lets the service make one pass. Returns the length of the segment.
+    fn save_scan(&self) -> u64 {
+        let mut command = program(&self.tree.path("."));
+        command.args(["prescan", "--json"]).args(GLOBAL.split(' '));
+        let mut child = command
+            .current_dir(self.tree.path("."))
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let pass = BufReader::new(child.stdout.take().unwrap()).lines().next();
+        child.kill().unwrap();
+        child.wait().unwrap();
+        assert!(pass.unwrap().unwrap().contains(r#""unscanned_bytes":0"#));
+        len_of(&self.segment)
+    }
+
+    fn grow(&self, base: i64) {
+        edit(&self.segment)
+            .write_all_at(&BatchSpec::new(base).encode(), len_of(&self.segment))
+            .unwrap();
+    }
+
+    fn skipped_by(&self, words: &str) -> Option<u64> {
+        self.run(words).1.summary()["skipped_bytes"].as_u64()
+    }
+}
+
+#[test]
+fn each_command_says_what_it_skipped_and_like_kafka_skips_nothing() {
+    let Some(host) = Host::new() else { return };
+    let saved = host.save_scan();
+    host.grow(13_000);
+    for words in ["preflight", "recover"] {
+        assert_eq!(
+            (host.passes(words), host.skipped_by(words)),
+            (0, Some(saved))
+        );
+        let line = format!("{words} {GLOBAL}");
+        let text = run(&host.tree.path("."), &line.split(' ').collect::<Vec<_>>()).out;
+        assert!(
+            text.contains("Skipped 9.") && text.contains(" scan\n"),
+            "{text}"
+        );
+    }
+    assert_eq!(host.passes("recover --like-kafka"), 1);
+    assert_eq!(host.skipped_by(APPLY), None);
+}
+
+#[test]
+fn each_broken_condition_costs_a_scan() {
+    let changes: [fn(&Host, u64); 7] = [
+        |host, _| host.shell("cp -p d1/t-0/*3000.log copy && mv copy d1/t-0/*3000.log"),
+        |host, _| fs::remove_file(host.tree.path("d1/t-0/partition.metadata")).unwrap(),
+        |host, end| edit(&host.segment).set_len(end / 1000 * 999).unwrap(),
+        // The leader epoch of the last batch, and then its last byte.
+        |host, end| {
+            edit(&host.segment)
+                .write_all_at(&[77], end / 1000 * 999 + 15)
+                .unwrap()
+        },
+        |host, end| edit(&host.segment).write_all_at(&[77], end - 1).unwrap(),
+        |host, _| {
+            fs::write(
+                host.tree.t0(12_990, "snapshot"),
+                producer_snapshot::encode(&[]),
+            )
+            .unwrap()
+        },
+        |host, _| {
+            fallocate(
+                edit(&host.segment),
+                FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE,
+                MIB,
+                4096,
+            )
+            .unwrap()
+        },
+    ];
+    for (number, change) in changes.into_iter().enumerate() {
+        let Some(host) = Host::new() else { return };
+        let saved = host.save_scan();
+        host.grow(13_000);
+        change(&host, saved);
+        assert_eq!(host.skipped_by("recover"), None, "change {number}");
+    }
+}
+
+#[test]
+fn a_write_that_appends_nothing_is_found() {
+    let Some(host) = Host::new() else { return };
+    host.save_scan();
+    edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
+    assert!(host.finds_damage("preflight"));
+}
+
+#[test]
+fn a_saved_scan_outlasts_a_remount_but_not_damage_that_a_full_scan_found() {
+    for full_scan in ["scan", "verify", "recover --like-kafka"] {
+        let Some(host) = Host::on_image() else { return };
+        let saved = host.save_scan();
+        host.shell("umount d1 && mount image d1");
+        assert_eq!(host.skipped_by("preflight"), Some(saved));
+        host.shell("umount d1");
+        host.damage_image();
+        host.shell("mount image d1");
+        assert!(host.finds_damage(full_scan), "{full_scan}");
+        host.shell("umount d1 && mount image d1");
+        assert_eq!(host.skipped_by("recover"), None, "{full_scan}");
+        host.shell("umount d1");
+    }
+}
+
+#[test]
+fn a_read_error_in_another_partition_makes_the_same_run_read_everything() {
+    let Some(mut host) = Host::new() else { return };
+    host.save_scan();
+    host.tree.add_partition("d1", "u-0", 0);
+    let failing = host.tree.path("d1/u-0/00000000000000000000.log");
+    fs::write(&failing, BatchSpec::new(0).encode()).unwrap();
+    edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
+    host.grow(13_000);
+    host.segment = failing;
+    let (_, ran) = host.run_with(&["-e", "inject=pread64:error=EIO"], "recover");
+    ran.finding("crc_mismatch");
+    assert!(ran.summary()["skipped_bytes"].is_null());
+}
+
+#[test]
+fn root_uses_the_scan_of_another_user_only_for_the_segments_of_that_user() {
+    let Some(host) = needs_root().then(Host::new).flatten() else {
+        return;
+    };
+    let saved = host.save_scan();
+    host.shell("mv state/prescan-0 state/prescan-65534 && chown -R 65534 d1 state/prescan-65534");
+    assert_eq!(host.skipped_by("recover"), Some(saved));
+    chown(&host.segment, Some(0), None).unwrap();
+    assert_eq!(host.skipped_by("recover"), None);
+}
+
+#[test]
+fn the_record_of_a_slow_partition_stays_within_a_page() {
+    let Some(host) = Host::new() else { return };
+    edit(&host.segment).set_len(0).unwrap();
+    for base in (3000..3300).step_by(10) {
+        host.grow(base);
+        host.save_scan();
+    }
+    host.shell(r#"test -z "$(find state/prescan-* -type f -size +4096c)""#);
+    assert_eq!(host.skipped_by("recover"), Some(len_of(&host.segment)));
+}
+
+#[cfg(feature = "tui")]
+#[test]
+fn the_dashboard_skips_the_saved_bytes_and_scans_them_on_request() {
+    let Some(host) = Host::new() else { return };
+    host.save_scan();
+    edit(&host.segment).write_all_at(b"damage", MIB).unwrap();
+    host.grow(13_000);
+    let mut command = portable_pty::CommandBuilder::new(env!("CARGO_BIN_EXE_krescue"));
+    command.args(GLOBAL.split(' '));
+    command.cwd(host.tree.path("."));
+    let mut terminal = crate::support::terminal::Terminal::open(command, (200, 50));
+    terminal.wait_for("the skipped bytes", |it| it.contains("Skipped"));
+    terminal.type_keys(":scan\r");
+    terminal.wait_for("the damage", |it| it.contains("DO NOT START"));
+}
