@@ -4,6 +4,7 @@
 use std::fs::{self, FileTimes};
 use std::path::{Path, PathBuf};
 
+use super::metadata_batch::append_batch;
 use super::tree::{DemoError, DemoTree, write_crashed};
 use crate::disk::{
     VolumeSpace, files, mount_private_tmpfs, resize_private_tmpfs, unmount_private_tmpfs,
@@ -111,11 +112,14 @@ fn add_stale_files(tree: &DemoTree, dir: &Path) -> Result<(), DemoError> {
     let [id, ..] = IDS;
     let stray = dir.join(format!("returns-0.{id}-stray"));
     copy_log(&metrics, &stray)?;
-    // A topic that is not in the cluster metadata.
+    // A topic that was deleted while the broker was down.
     let metadata = PartitionMetadata {
         version: 0,
         topic_id: Uuid(*b"returns of 2025!"),
     };
+    let topic_record = [&[1, 2, 0][..], b"\x08returns", &metadata.topic_id.0, &[0]].concat();
+    let remove_topic_record = [&[1, 9, 0][..], &metadata.topic_id.0, &[0]].concat();
+    append_batch(tree, &[topic_record, remove_topic_record])?;
     let path = stray.join(PARTITION_METADATA);
     files::write(&path, metadata.encode()).map_err(DemoError::at(&path))?;
     // Segments that were awaiting deletion when the broker was killed.

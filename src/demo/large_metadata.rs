@@ -1,51 +1,28 @@
 //! Registers the partitions that the large demo adds in its metadata log. Kafka would otherwise treat them as strays.
 
 use std::fs::{self};
-use std::io::Write as _;
 use std::path::Path;
 
 use super::large::{FIRST, PARTITIONS, TOPICS, find_partition};
+use super::metadata_batch::append_batch;
 use super::tree::{DemoError, DemoTree};
-use crate::disk::files;
-use crate::format::file_name::{FileKind, PARTITION_METADATA, segment_file_name};
+use crate::format::file_name::PARTITION_METADATA;
 use crate::format::partition_metadata::PartitionMetadata;
-use crate::format::record::NewRecord;
-use crate::format::record_batch::{Attributes, BatchHeader, UncheckedBatch, encode_batch};
-use crate::terms::{Offset, Uuid};
+use crate::terms::Uuid;
 
 /// The node id of the embedded broker.
 const BROKER: i32 = 1;
 
 /// Appends one batch to the metadata log, with a `PartitionRecord` for each added partition.
 pub(crate) fn register_partitions(tree: &DemoTree) -> Result<(), DemoError> {
-    let (mut records, mut count) = (Vec::new(), 0);
+    let mut values = Vec::new();
     for topic in TOPICS {
         let topic_id = topic_id(&find_partition(tree, topic)?)?;
         for (partition, _) in (FIRST..).zip(0..PARTITIONS) {
-            let record = NewRecord {
-                offset_delta: count,
-                value: Some(&partition_record(topic_id, partition)),
-                ..NewRecord::default()
-            };
-            record.encode_into(&mut records);
-            count += 1;
+            values.push(partition_record(topic_id, partition));
         }
     }
-    let dir = find_partition(tree, "__cluster_metadata")?;
-    let path = dir.join(segment_file_name(Offset(0), FileKind::Log));
-    let last = last_header(&fs::read(&path).map_err(DemoError::at(&path))?)
-        .ok_or(DemoError::Missing("metadata record"))?;
-    let header = BatchHeader {
-        base_offset: (last.base_offset).plus(i64::from(last.last_offset_delta) + 1),
-        attributes: Attributes::default(),
-        last_offset_delta: count - 1,
-        base_timestamp: last.max_timestamp,
-        records_count: count,
-        ..last
-    };
-    let file = files::append(&path);
-    file.and_then(|mut file| file.write_all(&encode_batch(&header, &records)))
-        .map_err(DemoError::at(&path))
+    append_batch(tree, &values)
 }
 
 fn topic_id(partition: &Path) -> Result<Uuid, DemoError> {
@@ -53,14 +30,6 @@ fn topic_id(partition: &Path) -> Result<Uuid, DemoError> {
     let bytes = fs::read(&path).map_err(DemoError::at(&path))?;
     let metadata = PartitionMetadata::parse(&bytes).map_err(|_| DemoError::Missing("topic id"))?;
     Ok(metadata.topic_id)
-}
-
-fn last_header(mut log: &[u8]) -> Option<BatchHeader> {
-    let mut last = None;
-    while let Ok((batch, rest)) = UncheckedBatch::split_first(log) {
-        (last, log) = (Some(*batch.header()), rest);
-    }
-    last
 }
 
 /// Encodes version 0 of a `PartitionRecord` whose only replica is the embedded broker. Array lengths are stored plus one.

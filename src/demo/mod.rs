@@ -13,6 +13,7 @@ mod large_metadata;
 mod marker;
 #[cfg(feature = "tui")]
 mod metadata;
+mod metadata_batch;
 mod mirror;
 mod recordings;
 mod retention;

@@ -48,15 +48,13 @@ pub fn users_in(dirs: &[PathBuf]) -> Vec<Writer> {
     let user = |pid: u32| {
         let process = PathBuf::from(format!("/proc/{pid}"));
         let fds = std::fs::read_dir(process.join("fd")).into_iter().flatten();
-        let open = fds
-            .flatten()
-            .filter_map(|fd| std::fs::read_link(fd.path()).ok())
-            .find(|path| inside(path));
+        let open = fds.flatten().find_map(|fd| file_below(&fd.path(), &real));
         let maps = || std::fs::read_to_string(process.join("maps")).unwrap_or_default();
         let mapped = || {
             maps().lines().find_map(|line| {
                 let path = PathBuf::from(line.get(line.find('/')?..)?);
-                inside(&path).then_some(path)
+                let link = process.join("map_files").join(line.split(' ').next()?);
+                (inside(&path) && !is_another_file(&link, &path)).then_some(path)
             })
         };
         let file = open.or_else(mapped)?;
@@ -147,15 +145,31 @@ pub(super) fn deleted(link: &Path) -> Option<PathBuf> {
     name.starts_with('/').then(|| PathBuf::from(name))
 }
 
+/// Returns the path of the open file that `link` in `/proc` leads to, if that file is below one of `dirs`.
+fn file_below(link: &Path, dirs: &[PathBuf]) -> Option<PathBuf> {
+    let path = std::fs::read_link(link).ok()?;
+    (dirs.iter().any(|dir| path.starts_with(dir)) && !is_another_file(link, &path)).then_some(path)
+}
+
+/// Checks whether `link` provably leads to another file than `path` does here, as it can from another mount namespace.
+fn is_another_file(link: &Path, path: &Path) -> bool {
+    let differs = match (std::fs::metadata(link), std::fs::metadata(path)) {
+        (Ok(open), Ok(here)) => (open.dev(), open.ino()) != (here.dev(), here.ino()),
+        (Ok(_), Err(error)) => error.kind() == std::io::ErrorKind::NotFound,
+        (Err(_), _) => false,
+    };
+    // The former path of a deleted or just renamed file proves nothing.
+    let is_deleted = path.as_os_str().as_encoded_bytes().ends_with(b" (deleted)");
+    differs && !is_deleted && std::fs::read_link(link).is_ok_and(|it| it == path)
+}
+
 fn writer(pid: u32, dirs: &[PathBuf]) -> Option<Writer> {
     let process = PathBuf::from(format!("/proc/{pid}"));
     let held = || {
         let mut fds = std::fs::read_dir(process.join("fd")).ok()?.flatten();
         fds.find_map(|entry| {
-            let target = std::fs::read_link(entry.path()).ok()?;
-            let inside = dirs.iter().any(|dir| target.starts_with(dir));
-            let number = entry.file_name();
-            (inside && is_writable(&process, Path::new(&number))).then_some(target)
+            file_below(&entry.path(), dirs)
+                .filter(|_| is_writable(&process, Path::new(&entry.file_name())))
         })
     };
     held()?;

@@ -1,18 +1,84 @@
 //! States from the drill without a fault. No checking command may claim damage or loss in them.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::TcpListener;
-use std::path::{Path, PathBuf};
-use std::time::{Duration, UNIX_EPOCH};
+use std::path::PathBuf;
+use std::rc::Rc;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use tempfile::TempDir;
 
 use crate::support::alarms::Moment;
-use crate::support::fixture::Tree;
+use crate::support::fixture::{TOPIC_ID, Tree, file_name, modified, set_modified};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::ports::stop_listening;
-use crate::support::program::run;
+use crate::support::program::{RunOutput, run};
 
-/// Unpacks the states of `version` into `home`, and returns the node of each.
-fn nodes(home: &Path, version: &str) -> Vec<PathBuf> {
+/// One node of an unpacked state.
+struct Node {
+    folder: PathBuf,
+    version: &'static str,
+    _home: Rc<TempDir>,
+}
+
+impl Node {
+    fn of(version: &'static str, name: &str) -> Self {
+        nodes(version)
+            .into_iter()
+            .find(|it| it.folder.ends_with(name))
+            .unwrap()
+    }
+
+    fn now_ms(&self) -> String {
+        fs::read_to_string(self.folder.with_file_name("now")).unwrap()
+    }
+
+    fn now(&self) -> SystemTime {
+        UNIX_EPOCH + Duration::from_millis(self.now_ms().parse().unwrap())
+    }
+
+    fn alarms(&self) -> BTreeSet<String> {
+        let now = self.now_ms();
+        let moment = Moment {
+            node: &self.folder,
+            version: self.version,
+            is_running: false,
+            down_at: Some(&now),
+        };
+        moment.false_alarms(
+            env!("CARGO_BIN_EXE_krescue").as_ref(),
+            &self.folder.with_extension("answers"),
+        )
+    }
+
+    fn check_metadata(&self) -> RunOutput {
+        self.run("metadata check")
+    }
+
+    /// Checks whether a cleanup of the strays would delete the dir at the path `stray`.
+    fn deletes(&self, stray: &str) -> bool {
+        let (dir, name) = stray.rsplit_once('/').unwrap();
+        let plan = self.run(&format!("cleanup --strays --quarantine none --on {dir}"));
+        plan.kind("step")
+            .iter()
+            .any(|it| it.to_string().contains(name))
+    }
+
+    fn run(&self, command: &str) -> RunOutput {
+        let words = format!(
+            "--config config/server.properties --kafka-version {} {command} --json",
+            self.version
+        );
+        let words: Vec<_> = words.split(' ').collect();
+        run(&self.folder, &words)
+    }
+}
+
+/// Unpacks the states of `version`, and returns their nodes.
+fn nodes(version: &'static str) -> Vec<Node> {
+    let temporary = Rc::new(tempfile::tempdir().unwrap());
+    let home = temporary.path();
     let archive = format!(
         "{}/tests/golden/no-fault/{version}.tar.zst",
         env!("CARGO_MANIFEST_DIR")
@@ -30,28 +96,19 @@ fn nodes(home: &Path, version: &str) -> Vec<PathBuf> {
         }
         fs::write(file, config.replace("NODE", node.to_str().unwrap())).unwrap();
     }
-    nodes
+    let node = |folder| Node {
+        folder,
+        version,
+        _home: Rc::clone(&temporary),
+    };
+    nodes.into_iter().map(node).collect()
 }
 
-fn assert_quiet(version: &str) {
-    let home = tempfile::tempdir().unwrap();
-    let nodes = nodes(home.path(), version);
-    assert!(nodes.len() >= 3, "{nodes:?}");
-    let mut alarms = Vec::new();
-    for node in &nodes {
-        let now = fs::read_to_string(node.with_file_name("now")).unwrap();
-        let moment = Moment {
-            node,
-            version,
-            is_running: false,
-            down_at: Some(&now),
-        };
-        let found = moment.false_alarms(
-            env!("CARGO_BIN_EXE_krescue").as_ref(),
-            &node.with_extension("answers"),
-        );
-        alarms.extend(found.iter().map(|it| format!("{}: {it}", node.display())));
-    }
+fn assert_quiet(version: &'static str) {
+    let nodes = nodes(version);
+    assert!(nodes.len() >= 3);
+    let mut alarms: Vec<_> = nodes.iter().map(|it| (&it.folder, it.alarms())).collect();
+    alarms.retain(|it| !it.1.is_empty());
     assert!(alarms.is_empty(), "{alarms:#?}");
 }
 
@@ -67,25 +124,16 @@ fn undamaged_nodes_of_3_9_1_raise_no_alarm() {
 
 #[test]
 fn a_flipped_bit_in_the_same_state_raises_one() {
-    let (home, version) = (tempfile::tempdir().unwrap(), "4.4.0");
-    nodes(home.path(), version);
-    let node = &home.path().join("stopped/node2");
-    let copies = ["a", "b"].map(|it| node.join(format!("disks/{it}/data/table-0/{:020}.log", 0)));
+    let node = Node::of("4.4.0", "stopped/node2");
+    let copies = ["a", "b"].map(|it| {
+        node.folder
+            .join(format!("disks/{it}/data/table-0/{:020}.log", 0))
+    });
     let segment = copies.iter().find(|it| it.exists()).unwrap();
     let mut bytes = fs::read(segment).unwrap();
     bytes[30] ^= 1;
     fs::write(segment, bytes).unwrap();
-    let now = fs::read_to_string(node.with_file_name("now")).unwrap();
-    let moment = Moment {
-        node,
-        version,
-        is_running: false,
-        down_at: Some(&now),
-    };
-    let alarms = moment.false_alarms(
-        env!("CARGO_BIN_EXE_krescue").as_ref(),
-        &home.path().join("answers"),
-    );
+    let alarms = node.alarms();
     assert!(
         alarms.iter().any(|it| it.starts_with("verify: loss")),
         "{alarms:?}"
@@ -110,52 +158,65 @@ fn two_copies_are_the_end_of_a_move_only_while_kafka_has_both_log_dirs() {
 
 #[test]
 fn an_unknown_stray_is_reported_unless_its_deletion_can_have_expired() {
-    let home = tempfile::tempdir().unwrap();
-    nodes(home.path(), "4.4.0");
-    let node = home.path().join("rolling-after-a-long-stop/node2");
+    let node = Node::of("4.4.0", "rolling-after-a-long-stop/node2");
     let check = |exit| {
-        let config = "config/server.properties";
-        let answer = run(
-            &node,
-            &[
-                "--config",
-                config,
-                "--kafka-version",
-                "4.4.0",
-                "metadata",
-                "check",
-                "--json",
-            ],
-        );
-        assert_eq!(answer.exits(exit).kind("metadata_log")[0]["strays"], 1);
+        let answer = node.check_metadata().exits(exit);
+        assert_eq!(answer.kind("metadata_log")[0]["strays"], 1);
     };
     check(0);
-    let stray = node.join("disks/b/data/scratch-1.4b019489f8914505ab7c06a19a550d95-stray");
-    let file = fs::File::open(stray.join("partition.metadata")).unwrap();
-    let now = fs::read_to_string(node.with_file_name("now")).unwrap();
+    let stray = "disks/b/data/scratch-1.4b019489f8914505ab7c06a19a550d95-stray";
+    let file = node.folder.join(stray).join("partition.metadata");
     // The log covers the topic's whole life, and has no record of it.
-    file.set_modified(UNIX_EPOCH + Duration::from_millis(now.parse().unwrap()))
-        .unwrap();
+    set_modified(&file, node.now());
     check(3);
     // The metadata knows nothing from the topic's time.
-    file.set_modified(UNIX_EPOCH).unwrap();
+    set_modified(&file, UNIX_EPOCH);
     check(3);
 }
 
 #[test]
+fn segments_before_the_oldest_snapshot_show_that_a_topic_was_not_deleted() {
+    let node = Node::of("4.4.0", "moving/node2");
+    let log = node.folder.join("metadata/__cluster_metadata-0");
+    let segment = |base| log.join(file_name(base, "log"));
+    let stray = "disks/b/data/scratch-1.a79bb3515bce4f67a2f848420a97456e-stray";
+    let file = node.folder.join(stray).join("partition.metadata");
+    // The log has the deletion of this topic, but none of the next.
+    assert!(node.deletes(stray));
+    fs::write(&file, format!("version: 0\ntopic_id: {TOPIC_ID}")).unwrap();
+    // The oldest snapshot ends at offset 444.
+    set_modified(&file, modified(&segment(279)));
+    fs::remove_file(segment(0)).unwrap();
+    node.check_metadata().exits(3);
+    assert!(!node.deletes(stray));
+    for base in [39, 73, 126, 279, 347] {
+        fs::remove_file(segment(base)).unwrap();
+    }
+    node.check_metadata().exits(0);
+    assert!(node.deletes(stray));
+}
+
+#[test]
 fn an_assigned_stray_is_restored_unless_it_was_reassigned_after_its_last_write() {
-    let home = tempfile::tempdir().unwrap();
-    nodes(home.path(), "3.9.1");
-    let node = home.path().join("reassigned-back/node2");
-    let repair = || {
-        let words = "--config config/server.properties --kafka-version 3.9.1 metadata check --json";
-        run(&node, &words.split(' ').collect::<Vec<_>>()).kind("metadata_log")[0]["repair"].clone()
-    };
+    let node = Node::of("3.9.1", "reassigned-back/node2");
+    let repair = || node.check_metadata().kind("metadata_log")[0]["repair"].clone();
+    let stray = "disks/a/data/reassigned-0.2837a5834fca463f9822173385628955-stray";
+    let file = |name: &str| node.folder.join(stray).join(name);
+    let epochs = |text: &str| fs::write(file("leader-epoch-checkpoint"), text).unwrap();
+    let original = fs::read_to_string(file("leader-epoch-checkpoint")).unwrap();
     assert_eq!(repair(), "none");
-    let stray = node.join("disks/a/data/reassigned-0.2837a5834fca463f9822173385628955-stray");
-    let file = fs::File::open(stray.join("00000000000000000148.log")).unwrap();
-    let now = fs::read_to_string(node.with_file_name("now")).unwrap();
-    file.set_modified(UNIX_EPOCH + Duration::from_millis(now.parse().unwrap()))
-        .unwrap();
+    // A later epoch counts although the files look old.
+    epochs("0\n1\n99 192\n");
+    assert_eq!(repair(), "restore_strays");
+    // Without epochs, the time of the segments decides.
+    epochs("");
+    assert_eq!(repair(), "none");
+    set_modified(&file(&file_name(148, "log")), node.now());
+    assert_eq!(repair(), "restore_strays");
+    // The startup has only trimmed the segment.
+    epochs(&original);
+    assert_eq!(repair(), "none");
+    // The directory belongs to the new assignment.
+    set_modified(&file("partition.metadata"), node.now());
     assert_eq!(repair(), "restore_strays");
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::live::scripted::Scripted;
+use crate::support::fixture::set_modified;
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::{inside, mount_tmpfs};
 use crate::support::program::{RunOutput, run};
@@ -396,4 +397,59 @@ fn a_flood_that_the_quota_has_paused_is_seen_in_its_only_segment() {
         verdict.contains("Topic bulk grows by 16.0 KiB/s"),
         "{verdict}"
     );
+}
+
+#[test]
+fn a_flood_with_hours_left_gets_a_limit_once_a_cleanup_took_its_records() {
+    if !inside() {
+        return;
+    }
+    let cluster = Scripted::start();
+    cluster.script().settings = vec![("cleanup.policy", "delete"), ("segment.bytes", "115100")];
+    // The limit deletes records on the other brokers.
+    cluster.script().replica_bytes = 50_000_000;
+    let tree = &cluster.tree;
+    mount_tmpfs(&tree.path("d1"), "size=12m");
+    tree.add_log_dir("d1", 1);
+    tree.add_partition("d1", "t-0", 40);
+    tree.add_partition("d1", "u-0", 2);
+    for name in ["recovery-point", "replication"] {
+        tree.write(
+            &format!("d1/{name}-offset-checkpoint"),
+            "0\n2\nt 0 40000\nu 0 2000\n",
+        );
+    }
+    tree.write("topics", "t retention.ms=-1\nu retention.ms=-1\n");
+    let now = jiff::Timestamp::now();
+    let ago = |seconds| SystemTime::from(now - jiff::SignedDuration::from_secs(seconds));
+    // At 115,100 bytes in 2 minutes, the free 7 MiB last 2 hours.
+    for number in 0..40 {
+        set_modified(&tree.t0(number * 1000, "log"), ago((39 - number) * 120));
+    }
+    for file in fs::read_dir(tree.path("d1/u-0")).unwrap() {
+        set_modified(&file.unwrap().path(), ago(200_000));
+    }
+    let run = |line: &str| cluster.run(&format!("--topic-config topics {line} --json"));
+    let apply = |line: &str| {
+        run(&format!("{line} --apply --yes-to-all"))
+            .exits(0)
+            .summary()
+    };
+    let assert_next = |code: &str| {
+        let _running = hold_lock_as_broker(&tree.path("d1"));
+        let line = format!("--bootstrap {} --now {now} status", cluster.address());
+        let status = run(&line).kind("status").remove(0);
+        assert_eq!(status["next_code"], code, "{status}");
+    };
+    apply("cleanup --on d1 --free 100KiB --from-topic u");
+    assert_next("no_space");
+    let cleanup = apply("cleanup --on d1 --free 100KiB --from-topic t");
+    assert_next("limit_topic");
+    apply(&format!("undo {}", cleanup["plan"].as_str().unwrap()));
+    assert_next("no_space");
+    apply(&format!(
+        "--bootstrap {} delete-records t-0 --to-offset 100",
+        cluster.address()
+    ));
+    assert_next("limit_topic");
 }

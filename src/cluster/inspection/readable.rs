@@ -44,6 +44,14 @@ pub(crate) struct CreatedTwice {
     pub(crate) second: Uuid,
 }
 
+/// A change of a partition's replicas.
+pub(crate) struct ReplicaChange {
+    pub(crate) time: Timestamp,
+    pub(crate) replicas: BrokerIds,
+    /// How much the leader epoch has risen since.
+    pub(crate) later_epochs: i32,
+}
+
 /// What can be read from a metadata log. The values hold secrets and are never shown.
 #[derive(Default)]
 pub(crate) struct ReadableRecords {
@@ -56,10 +64,12 @@ pub(crate) struct ReadableRecords {
     /// The keys of each topic that were set after the last lost record.
     set_after_loss: BTreeMap<String, BTreeSet<String>>,
     pub(crate) deleted_topics: BTreeSet<Uuid>,
-    /// The time of the oldest snapshot, if the log's beginning has expired. Earlier deletions may have left no record.
+    /// The time at which the history begins, if the log's beginning has expired. Earlier deletions may have left no record.
     pub(crate) expired_until: Option<Timestamp>,
     /// Each change of a partition's replicas that the log still has, by topic id and partition.
-    pub(crate) reassignments: BTreeMap<(Uuid, i32), Vec<(Timestamp, BrokerIds)>>,
+    pub(crate) reassignments: BTreeMap<(Uuid, i32), Vec<ReplicaChange>>,
+    /// The time from which the segments have every record.
+    unbroken_since: Option<Timestamp>,
 
     /// The topics that were created after the last lost record, so that all their overrides are known.
     pub(crate) complete_topics: BTreeSet<Uuid>,
@@ -96,7 +106,8 @@ impl ReadableRecords {
                 .find(|it| it.end_offset >= first.base_offset)
         {
             // A running node may have just deleted it.
-            records.expired_until = snapshot_time(oldest, &mut read).ok().flatten();
+            let taken = snapshot_time(oldest, &mut read).ok().flatten();
+            records.expired_until = taken.map(|it| it.min(records.unbroken_since.unwrap_or(it)));
         }
         let deleted = deleted_segments(names_and_sizes);
         if !deleted.is_empty() {
@@ -131,7 +142,19 @@ impl ReadableRecords {
     }
 
     /// Notes deletions and reassignments. A snapshot does not name them, but their stray dirs can still be on disk.
-    fn note_history(&mut self, contents: &Contents, is_in_snapshot: bool) {
+    fn note_history(&mut self, log: &[Fragment], snapshot_end: Offset) {
+        for (index, it) in log.iter().enumerate() {
+            self.unbroken_since = self.unbroken_since.or(it.contents.time);
+            self.note_batch(&it.contents, it.next_offset <= snapshot_end);
+            // A gap can hide deletions and elections.
+            if it.next_offset < log.get(index + 1).map_or(snapshot_end, |next| next.offset) {
+                self.unbroken_since = None;
+                self.reassignments.clear();
+            }
+        }
+    }
+
+    fn note_batch(&mut self, contents: &Contents, is_in_snapshot: bool) {
         for value in &contents.values {
             match MetadataRecord::decode(value) {
                 Ok(MetadataRecord::RemoveTopic { topic_id })
@@ -140,8 +163,16 @@ impl ReadableRecords {
                     self.deleted_topics.insert(topic_id);
                 }
                 Ok(MetadataRecord::PartitionChange(change)) => {
-                    if let Some(entry) = contents.time.zip(change.replicas) {
-                        let key = (change.topic_id, change.partition);
+                    let key = (change.topic_id, change.partition);
+                    for earlier in self.reassignments.get_mut(&key).into_iter().flatten() {
+                        earlier.later_epochs += i32::from(change.leader.is_some());
+                    }
+                    if let Some((time, replicas)) = contents.time.zip(change.replicas) {
+                        let entry = ReplicaChange {
+                            time,
+                            replicas,
+                            later_epochs: 0,
+                        };
                         self.reassignments.entry(key).or_default().push(entry);
                     }
                 }
@@ -185,11 +216,7 @@ impl ReadableRecords {
         let mut log = Fragments::read(&files.segments, &mut read)?;
         let is_after_base =
             |it: &Fragment| it.next_offset > base.offset && it.epoch.0 >= base.epoch;
-        for fragment in &log.all {
-            replay
-                .records
-                .note_history(&fragment.contents, fragment.next_offset <= base.offset);
-        }
+        replay.records.note_history(&log.all, base.offset);
         let mut truncated = Fragments::read(deleted, &mut read)?.all;
         truncated.retain(is_after_base);
         log.all.retain(is_after_base);

@@ -3,6 +3,7 @@
 //! Rotation drops the oldest file. A kill between two renames leaves a gap in the numbers but loses nothing. Each line
 //! is appended under a file lock, so concurrent jobs neither interleave lines nor rotate twice.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write as _};
 use std::os::fd::AsFd as _;
@@ -315,6 +316,23 @@ pub fn read_audit(state_dir: &Path) -> Result<AuditContents, EngineError> {
     let (records, damaged) = read_audit_records(state_dir)?;
     let entries = records.into_iter().map(|it| it.entry).collect();
     Ok(AuditContents { entries, damaged })
+}
+
+/// Returns the entries of this host and of `cluster`, without the undos and the plans that they undid.
+pub(crate) fn read_standing_records(
+    state_dir: &Path,
+    cluster: Option<&str>,
+) -> Result<Vec<AuditRecord>, EngineError> {
+    let mut records = read_audit_records(state_dir)?.0;
+    let undone = records.iter().filter_map(|it| it.entry.undoes.clone());
+    let undone: BTreeSet<String> = undone.collect();
+    records.retain(|record| {
+        let entry = &record.entry;
+        let is_foreign = matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
+        let is_undone = entry.plan.as_ref().is_some_and(|it| undone.contains(it));
+        !is_foreign && !is_undone && entry.undoes.is_none()
+    });
+    Ok(records)
 }
 
 /// Returns the entries with their loss accounts, oldest first, and the number of lines that do not parse.

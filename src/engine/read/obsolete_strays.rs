@@ -3,16 +3,20 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use super::dir_facts::read_whole;
 use super::follower_logs::topic_id;
 use crate::cluster::inspection::ReadableRecords;
 use crate::disk::Storage;
-use crate::format::file_name::{DirName, PARTITION_METADATA, PartitionFile};
-use crate::terms::Uuid;
+use crate::format::file_name::{
+    DirName, LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, PartitionFile,
+};
+use crate::format::leader_epoch_checkpoint;
+use crate::terms::{TopicPartition, Uuid, limits};
 
 /// Returns the names of the strays that were reassigned away from `broker` after their last write, or whose topic's
 /// deletion has expired from the log.
 ///
-/// Such a topic was created before the oldest snapshot, unlike one that was lost with the log's end. And the metadata
+/// Such a topic was created before the oldest record, unlike one that was lost with the log's end. And the metadata
 /// knows another partition that was here in the topic's lifetime, unlike metadata that began again from nothing.
 pub(crate) fn obsolete_strays(
     storage: &dyn Storage,
@@ -47,13 +51,32 @@ pub(crate) fn obsolete_strays(
             .iter()
             .filter(|it| it.stat.len > 0 && PartitionFile::parse(&it.name).is_log());
         let last_write = segments.map(|it| it.stat.mtime_ns).fold(began, i64::max);
-        let is_obsolete = if is_known(id) {
+        let is_obsolete = if let Some(topic) = records.image.topic_name(id) {
+            let current = records
+                .image
+                .partition(&TopicPartition::new(topic, partition))?
+                .leader_epoch
+                .0;
+            // A startup that trims a segment changes its time, but adds no epoch.
+            let epoch = last_epoch(storage, &dir);
+            let written = if epoch.is_some() { began } else { last_write };
             let mut changes = records.reassignments.get(&(id, partition))?.iter();
-            changes.any(|(time, to)| last_write / 1_000_000 < time.0 && !to.contains(&broker))
+            changes.any(|it| {
+                !it.replicas.contains(&broker)
+                    && written / 1_000_000 < it.time.0
+                    && epoch.is_none_or(|last| last < current.saturating_sub(it.later_epochs))
+            })
         } else {
             began / 1_000_000 < records.expired_until?.0 && oldest_known?.0 <= last_write
         };
         is_obsolete.then_some(name)
     };
     strays.into_iter().filter_map(name_if_obsolete).collect()
+}
+
+/// Returns the last leader epoch in the checkpoint of `dir`.
+fn last_epoch(storage: &dyn Storage, dir: &Path) -> Option<i32> {
+    let path = dir.join(LEADER_EPOCH_CHECKPOINT);
+    let bytes = read_whole(storage, &path, limits::SMALL_FILE.bytes()).ok()?;
+    Some(leader_epoch_checkpoint::parse(&bytes).ok()?.last()?.epoch.0)
 }

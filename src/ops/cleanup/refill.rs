@@ -1,21 +1,28 @@
-//! Finds the volumes that the producers would fill again soon after a start.
+//! Finds the volumes that the producers would fill again soon after a start or a cleanup.
 
 use std::path::Path;
 
 use super::space::space_needs;
+use crate::engine::{PlanStore, read_standing_records};
+use crate::format::file_name::DirName;
 use crate::log::{FindingCode, Severity};
 use crate::ops::Context;
 use crate::ops::broker::Inspection;
 use crate::ops::volumes::pressure::{pressure_on, pressures};
+use crate::plan::PlanKind;
 use crate::plan::cleanup::Inflow;
+use crate::plan::loss::{Cause, RecordState};
 use crate::plan::preflight::{Problem, SpaceNeed, StartupEffect, StartupFacts};
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::lasting::{lasts_sentence, producers};
 use crate::present::start_verdict::REFILLS;
 use crate::present::text::bytes;
+use crate::terms::Timestamp;
 
 /// From this usage on, in percent, a start needs care even if nothing grew before the stop.
 const ALMOST_FULL: u64 = 99;
+/// A cleanup belongs to the current flood for a day, as the topic's growth does.
+const RECENT_MS: i64 = 86_400_000;
 
 /// Returns what will be written to the volume of `dir` after a start.
 pub(crate) fn inflow_on(
@@ -84,4 +91,37 @@ pub(crate) fn refill_problems(
         })
     };
     filling.filter_map(problem).collect()
+}
+
+/// Checks whether the audit log shows a recent cleanup that took unexpired records of `topic`.
+pub(crate) fn was_cleaned_up(context: &Context, inspection: &Inspection, topic: &str) -> bool {
+    let Some(state_dir) = context.settings.state_dir.as_ref().map(|it| &it.value) else {
+        return false;
+    };
+    let since = Timestamp(context.now.0.saturating_sub(RECENT_MS)).rfc3339();
+    let is_cleanup = |hash: &str| {
+        PlanStore::new(state_dir).find(hash).is_ok_and(|it| {
+            let mut dirs = it.plan.log_dirs.iter();
+            it.plan.act == PlanKind::CleanUp
+                && dirs.any(|dir| inspection.log_dirs.contains(&dir.path))
+        })
+    };
+    let is_of_topic = |name: &str| {
+        DirName::parse(name)
+            .partition()
+            .is_some_and(|it| it.topic == topic)
+    };
+    let cluster = inspection.identity.cluster_id.as_deref();
+    let records = read_standing_records(state_dir, cluster).unwrap_or_default();
+    let mut recent = records.iter().filter(|it| it.entry.at >= since);
+    recent.any(|record| {
+        let mut lost = record.loss_account.iter().flat_map(|it| &it.entries);
+        let taken = lost.find(|it| {
+            it.cause == Cause::Plan && it.state == RecordState::Valid && is_of_topic(&it.partition)
+        });
+        // On a running cluster, a cleanup is a lower retention or a deletion of records.
+        taken.is_some_and(|it| {
+            it.on_all_replicas || record.entry.plan.as_deref().is_some_and(is_cleanup)
+        })
+    })
 }

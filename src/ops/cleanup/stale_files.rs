@@ -1,11 +1,12 @@
 //! Uses this host's cluster metadata to confirm that a `-stray` or `-future` dir is obsolete.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use crate::cluster::MetadataImage;
 use crate::disk::{LogDirListing, RealStorage, Storage as _};
+use crate::engine::{obsolete_strays, read_valid_records, topic_id};
 use crate::format::file_name::{DirName, META_PROPERTIES};
 use crate::format::meta_properties::MetaProperties;
 use crate::ops::broker::Inspection;
@@ -22,6 +23,11 @@ pub(crate) struct StaleDirCheck {
     ids: BTreeMap<PathBuf, Uuid>,
     /// Whether the metadata lists any partition of these log dirs. If not, it may belong to another cluster.
     knows_any: bool,
+    /// ZooKeeper keeps no record of a deletion.
+    is_zookeeper: bool,
+    metadata_log: Option<PathBuf>,
+    /// Read only for a stray that the metadata does not know.
+    deleted_topics: OnceLock<BTreeSet<Uuid>>,
 }
 
 impl StaleDirCheck {
@@ -56,6 +62,13 @@ impl StaleDirCheck {
                 .collect(),
             log_dirs: inspection.log_dirs.clone(),
             knows_any,
+            is_zookeeper: inspection.topics.is_zookeeper,
+            metadata_log: inspection
+                .topics
+                .inspected
+                .as_ref()
+                .map(|it| it.path.clone()),
+            deleted_topics: OnceLock::new(),
             image,
         }
     }
@@ -82,14 +95,15 @@ impl StaleDirCheck {
                 let Some(id) = topic_id else {
                     return missing("its partition.metadata has no topic id");
                 };
-                let Some(topic) = image.topic_name(id) else {
-                    return StaleProof::Proved;
-                };
-                let number = partition.partition;
-                let placed = image.partition(&TopicPartition::new(topic, number));
+                let placed = image.topic_name(id).and_then(|topic| {
+                    image.partition(&TopicPartition::new(topic, partition.partition))
+                });
                 match placed {
                     Some(of) if of.replicas.contains(&broker) => {
                         missing("the metadata assigns this replica to this broker")
+                    }
+                    None if !self.is_zookeeper && !self.is_deleted(id, broker) => {
+                        missing("the metadata shows no deletion of its topic, and may have lost it")
                     }
                     _ => StaleProof::Proved,
                 }
@@ -97,6 +111,29 @@ impl StaleDirCheck {
             DirName::Future(partition) => self.future_proof(image, broker, log_dir, partition),
             _ => StaleProof::Proved,
         }
+    }
+
+    /// Checks whether the metadata log has the deletion of a topic, or had it in its expired part.
+    fn is_deleted(&self, id: Uuid, broker: i32) -> bool {
+        let read = || {
+            let records = read_valid_records(&RealStorage, self.metadata_log.as_ref()?).ok()?;
+            let names = obsolete_strays(&RealStorage, &records, &self.log_dirs, broker);
+            let dirs = self
+                .log_dirs
+                .iter()
+                .flat_map(|dir| names.iter().map(move |it| dir.join(it)));
+            let expired = dirs
+                .filter_map(|it| topic_id(&RealStorage, &it))
+                .filter(|it| records.image.topic_name(*it).is_none());
+            Some(
+                expired
+                    .chain(records.deleted_topics.iter().copied())
+                    .collect::<BTreeSet<_>>(),
+            )
+        };
+        self.deleted_topics
+            .get_or_init(|| read().unwrap_or_default())
+            .contains(&id)
     }
 
     fn future_proof(

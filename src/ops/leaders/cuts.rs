@@ -2,9 +2,9 @@
 //!
 //! Once a log has grown again, nothing in the cluster proves that a commit is from before its cut.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use crate::engine::{AuditAction, ClusterStore, CommitReset, read_audit_records};
+use crate::engine::{AuditAction, ClusterStore, CommitReset, read_standing_records};
 use crate::format::file_name::DirName;
 use crate::ops::{Context, OpError};
 use crate::plan::loss::{Cause, Copies, GroupEffect, LossEntry};
@@ -36,15 +36,7 @@ impl SavedCuts {
         let Some(dir) = &context.settings.state_dir else {
             return Ok(Self::default());
         };
-        let mut records = read_audit_records(&dir.value)?.0;
-        let undone = records.iter().filter_map(|it| it.entry.undoes.clone());
-        let undone: BTreeSet<String> = undone.collect();
-        records.retain(|record| {
-            let entry = &record.entry;
-            let is_foreign = matches!(&entry.act, AuditAction::Live { cluster_id, .. } if cluster_id.as_deref() != cluster);
-            let is_undone = entry.plan.as_ref().is_some_and(|it| undone.contains(it));
-            !is_foreign && !is_undone && entry.undoes.is_none()
-        });
+        let records = read_standing_records(&dir.value, cluster)?;
         let mut losses: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for record in records {
             let is_election = matches!(record.entry.act, AuditAction::Live { .. });

@@ -10,7 +10,9 @@ use crate::log::FindingCode;
 use crate::ops::admin::flood::{limit_topic, slow_producers};
 use crate::ops::admin::next_step::{step, trial};
 use crate::ops::broker::{Inspection, Presence, ReadWhileRunning};
-use crate::ops::cleanup::{OFFLINE_RULE, files_request, is_served, live_ways, way_arguments};
+use crate::ops::cleanup::{
+    OFFLINE_RULE, files_request, is_served, live_ways, was_cleaned_up, way_arguments,
+};
 use crate::ops::cluster::connection::{live_client, runtime};
 use crate::ops::offline::gate::check_dirs_offline;
 use crate::ops::offline::repeated_options;
@@ -103,11 +105,12 @@ impl Advisor<'_> {
             let quota = needs_quota(&pressure, &ways)
                 .then(|| self.ask(async |client| slow_producers(context, client, inflow).await));
             // While there is time, a limit is proposed only if it deletes nothing yet on any broker. The time that a
-            // quota buys does not count, because the quota cannot be lifted without a limit.
+            // quota or a cleanup of the topic buys does not count, because neither ends the growth.
             let limit = async |client: &Client| {
                 let found = limit_topic(context, client, inflow).await?;
                 let is_due = pressure.is_soon_full()
-                    || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota));
+                    || matches!(client.producer_quota(None).await, Ok(Some(quota)) if inflow.is_held_back_by(quota))
+                    || was_cleaned_up(context, inspection, inflow.topic()?);
                 (is_due || trial(context, client, &found.1).await?.plan.loss.records == Some(0)).then_some(found)
             };
             let is_calm = ways.best.is_none() && ways.pending == 0;

@@ -220,6 +220,23 @@ mod tests {
     }
 
     #[test]
+    fn a_volume_refills_only_if_it_lasts_less_than_an_hour() {
+        let fills = |free, startup| {
+            Inflow {
+                free,
+                startup,
+                ..flooded()
+            }
+            .fills_within_goal()
+        };
+        // An hour at 128 MiB/s takes 450 GiB.
+        assert!(fills(450 * GIB - 1, 0));
+        assert!(!fills(450 * GIB, 0));
+        assert!(fills(450 * GIB, 1));
+        assert!(!Inflow::default().fills_within_goal());
+    }
+
+    #[test]
     fn the_size_limit_leaves_a_quarter_free() {
         assert_eq!(flooded().retention_bytes(GIB), Some(59 * GIB));
     }

@@ -131,6 +131,22 @@ impl Broker {
         remount_tmpfs(dir, &format!("size={}", used + free));
     }
 
+    /// Opens the dashboard in a terminal of `size`.
+    #[cfg(feature = "tui")]
+    pub(super) fn dashboard(&self, size: (u16, u16)) -> crate::support::terminal::Terminal {
+        let paths = ["server.properties", "kept"].map(|it| self.path(it));
+        let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
+        let words = [
+            "--config",
+            config,
+            "--state-dir",
+            state,
+            "--kafka-version",
+            "4.4.0",
+        ];
+        crate::support::terminal::Terminal::krescue(&words, self.home(), size)
+    }
+
     pub(super) fn home(&self) -> &Path {
         self.home.path()
     }

@@ -267,24 +267,13 @@ fn a_segment_that_another_program_has_open_frees_nothing() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_dashboard_selects_a_loss_only_for_the_operator_and_one_at_a_time() {
-    use crate::support::terminal::Terminal;
     if !inside() {
         return;
     }
     let broker = Broker::sole_on_one_volume();
     pad(&segments(&broker, "plain-0")[..3]);
     let _locks = serve(&broker);
-    let paths = ["server.properties", "kept"].map(|it| broker.path(it));
-    let [config, state] = paths.each_ref().map(|it| it.to_str().unwrap());
-    let words = [
-        "--config",
-        config,
-        "--state-dir",
-        state,
-        "--kafka-version",
-        "4.4.0",
-    ];
-    let mut terminal = Terminal::krescue(&words, broker.home(), (80, 24));
+    let mut terminal = broker.dashboard((80, 24));
     terminal.see("Next: press F to free space.");
     terminal.type_keys("F");
     let screen = terminal.see("Nothing is selected.");

@@ -4,6 +4,7 @@ use std::fs;
 
 use super::broker::{Broker, losses};
 use super::states;
+use crate::support::fixture::{modified, set_modified};
 use crate::support::lock::hold_lock_as_broker;
 use crate::support::namespace::inside;
 use crate::support::volumes::remount_tmpfs;
@@ -172,16 +173,12 @@ fn a_full_log_dir_that_is_online_is_not_changed() {
 /// Returns a full broker on which topic `plain` has grown by 19 MiB in its last minute.
 fn flooded() -> Broker {
     let broker = Broker::sole_on_one_volume();
-    let segment = |base: i64| broker.partition("plain-0").join(format!("{base:020}.log"));
-    let end = fs::metadata(segment(130)).unwrap().modified().unwrap();
+    let end = modified(&broker.file("plain-0", 130, "log"));
     // These segments are flushed, so no startup reads them.
     for (base, age) in [(0, 40), (47, 30), (77, 20), (95, 10)] {
-        let (path, modified) = (segment(base), end - std::time::Duration::from_secs(age));
+        let path = broker.file("plain-0", base, "log");
         fs::write(&path, fs::read(&path).unwrap().repeat(330)).unwrap();
-        fs::File::open(&path)
-            .unwrap()
-            .set_modified(modified)
-            .unwrap();
+        set_modified(&path, end - std::time::Duration::from_secs(age));
     }
     broker.fill_volume(0);
     broker
@@ -229,14 +226,9 @@ fn filled_by(partitions: &[&str]) -> Broker {
     let broker = Broker::sole_on_one_volume();
     for partition in partitions {
         let path = broker.file(partition, 0, "log");
-        let modified = fs::metadata(&path).unwrap().modified().unwrap();
-        let mut bytes = fs::read(&path).unwrap();
-        bytes.resize(5 << 20, 0);
-        fs::write(&path, bytes).unwrap();
-        fs::File::open(&path)
-            .unwrap()
-            .set_modified(modified)
-            .unwrap();
+        let written = modified(&path);
+        super::broker::edit(&path, |it| it.resize(5 << 20, 0));
+        set_modified(&path, written);
     }
     broker.fill_volume(0);
     broker
@@ -272,20 +264,12 @@ fn no_bystander_pays_for_an_internal_or_a_compacted_topic() {
 #[cfg(feature = "tui")]
 #[test]
 fn the_banner_names_a_refilling_volume_and_its_flood_once() {
-    use crate::support::terminal::Terminal;
     if !inside() {
         return;
     }
     let broker = flooded();
     broker.fill_volume(2500 << 10);
-    let config = broker.path("server.properties");
-    let words = [
-        "--config",
-        config.to_str().unwrap(),
-        "--kafka-version",
-        "4.4.0",
-    ];
-    let mut terminal = Terminal::krescue(&words, broker.home(), (200, 50));
+    let mut terminal = broker.dashboard((200, 50));
     let screen = terminal.see("may soon be full");
     let banner = screen.split_once("Next:").unwrap().0;
     assert_eq!(

@@ -1,11 +1,15 @@
 //! The applies that are refused before any change, with exit code 4.
 
 use std::fs::File;
+use std::io::Read as _;
+use std::process::Stdio;
+
+use krescue::disk::{users_in, writers_in};
 
 use crate::support::fake_broker::FakeBroker;
 use crate::support::fixture::Tree;
 use crate::support::lock::hold_lock;
-use crate::support::namespace::needs_root;
+use crate::support::namespace::{inside, needs_root, unshare};
 use crate::support::program::{RunOutput, run};
 
 fn apply(tree: &Tree, more: &[&str]) -> RunOutput {
@@ -173,6 +177,35 @@ fn a_file_open_for_writing_is_a_running_broker() {
         .unwrap();
     let ran = apply(&tree, &["--yes-to-all", "--kafka-version", "4.4.0"]).exits(4);
     assert!(ran.err.contains("open for writing"), "{}", ran.err);
+}
+
+#[test]
+fn a_writer_in_another_mount_namespace_counts_unless_its_file_is_another_one() {
+    if !inside() {
+        return;
+    }
+    let tree = Tree::t4();
+    let dirs = [tree.path("d1")];
+    for (script, count) in [
+        ("exec 3>>d1/meta.properties", 1),
+        ("exec 3>d1/gone; rm d1/gone", 1),
+        (
+            "mount -t tmpfs tmpfs d1; exec 3>d1/meta.properties 4>d1/new",
+            0,
+        ),
+    ] {
+        let mut child = unshare()
+            .args(["sh", "-ec", &format!("{script}; echo; read -r line")])
+            .current_dir(tree.path("."))
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+        let found = [writers_in(&dirs).len(), users_in(&dirs).len()];
+        child.wait().unwrap();
+        assert_eq!(found, [count; 2], "{script}");
+    }
 }
 
 #[test]

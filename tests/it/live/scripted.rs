@@ -113,6 +113,8 @@ pub(crate) struct Script {
     pub(crate) replica_bytes: i64,
     /// The topic's own `retention.ms`.
     pub(crate) retention: Option<&'static str>,
+    /// The topic's other settings.
+    pub(crate) settings: Vec<(&'static str, &'static str)>,
     /// The default `producer_byte_rate`, as the bytes of a double.
     quota: Option<[u8; 8]>,
     ports: [u16; 2],
@@ -161,6 +163,7 @@ impl Scripted {
             first_since: None,
             replica_bytes: 500_000,
             retention: None,
+            settings: Vec::new(),
             quota: None,
             ports,
         }));
@@ -373,8 +376,10 @@ impl Script {
             ALTER_CONFIGS if is_cordon => list([fields![broker_settings]]),
             CONFIGS => {
                 let entry =
-                    |ms| fields![text("retention.ms"), text(ms), [0, 1, 0], list([]), [0, 0]];
-                list([fields![topic_settings(0), list(self.retention.map(entry))]])
+                    |(key, value)| fields![text(key), text(value), [0, 1, 0], list([]), [0, 0]];
+                let retention = self.retention.map(|ms| ("retention.ms", ms));
+                let settings = self.settings.iter().copied().chain(retention);
+                list([fields![topic_settings(0), list(settings.map(entry))]])
             }
             ALTER_CONFIGS if tail(2) == [1, 0] => list([fields![topic_settings(0)]]),
             ALTER_CONFIGS => {

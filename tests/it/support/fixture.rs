@@ -5,6 +5,7 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 /// Bytes of `B(base)`.
 pub(crate) const BATCH: usize = 1151;
@@ -135,6 +136,16 @@ pub(crate) fn indexes(base: i64) -> (Vec<u8>, Vec<u8>) {
 /// Returns the name of a segment's file.
 pub(crate) fn file_name(base: i64, suffix: &str) -> String {
     format!("{base:020}.{suffix}")
+}
+
+/// Returns the modification time of a file.
+pub(crate) fn modified(path: &Path) -> SystemTime {
+    fs::metadata(path).unwrap().modified().unwrap()
+}
+
+/// Sets the modification time of a file.
+pub(crate) fn set_modified(path: &Path, time: SystemTime) {
+    fs::File::open(path).unwrap().set_modified(time).unwrap();
 }
 
 /// Log dirs in a temporary folder that is removed on drop.
