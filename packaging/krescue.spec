@@ -29,6 +29,9 @@ cp -a %{staged}/usr %{buildroot}
 /usr/bin/krescue
 /usr/lib/systemd/system/krescue-metadata-backup.service
 /usr/lib/systemd/system/krescue-metadata-backup.timer
+/usr/lib/systemd/system/krescue-prescan.service
+/usr/lib/systemd/system/krescue-recover.service
+/usr/share/krescue
 /usr/share/bash-completion/completions/krescue
 /usr/share/fish/vendor_completions.d/krescue.fish
 /usr/share/zsh/site-functions/_krescue

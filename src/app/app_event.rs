@@ -19,6 +19,7 @@ use super::{Effect, Event};
 use crate::plan::ClusterRequest;
 use crate::plan::volumes::Pressure;
 use crate::present::cleanup::offer::{CleanupCandidates, FreeOffer};
+use crate::present::crash_cost::CrashCost;
 use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::HostReport;
@@ -35,6 +36,7 @@ pub(crate) enum AppEvent {
     Lifecycle(Lifecycle),
     StartupChecked(StartupCheck),
     Diagnosed(Vec<Diagnosis>),
+    CrashCosts(Vec<CrashCost>),
     /// What fills each volume, after a walk.
     Pressures(Vec<Pressure>),
     HostChanged,

@@ -72,6 +72,7 @@ mod stopping_storage;
 mod support;
 mod systemd;
 mod truncating;
+mod unattended;
 mod undecided;
 mod upkeep;
 mod watch;

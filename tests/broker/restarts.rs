@@ -21,6 +21,17 @@ fn a_forbidden_startup_and_its_restart_are_stopped() {
     host.wait_until("systemctl show -p SubState kafka | grep auto-restart");
     assert_stop();
 
+    // With the packaged drop-in, the next start waits for a recovery.
+    host.run(stop);
+    host.run(concat!(
+        "set -e; cd /etc/systemd/system; install -D -m 644 -t kafka.service.d '",
+        env!("CARGO_MANIFEST_DIR"),
+        r"/packaging/krescue-recover.conf'
+          printf '[Service]\nType=oneshot\nExecStart=/bin/sleep infinity\n' >krescue-recover.service
+          systemctl daemon-reload; systemctl start --no-block kafka"
+    ));
+    assert_stop();
+
     host.run(stop);
     let summary = host.krescue("preflight").lines.pop().unwrap();
     assert!(

@@ -297,7 +297,7 @@ fn idle(world: &World, digest: &Digest, now: Timestamp) -> Vec<Note> {
     if total.count(Status::NotScanned) > 0 {
         let (reads, size) = (text::bytes(total.startup_bytes), text::bytes(total.bytes));
         let cost = match world.presence() {
-            _ if total.startup_bytes == 0 => None,
+            _ if total.startup_bytes == 0 || !world.logs.crash_costs().is_empty() => None,
             Some(Presence::Running { .. }) => Some(format!(
                 "After a crash, Kafka would recover {reads} of {size}."
             )),

@@ -46,6 +46,7 @@ pub(crate) fn handle(state: &mut State, event: AppEvent) -> Vec<AppEffect> {
         AppEvent::Released(event) => on_released(state, *event, effects),
         AppEvent::Report(report, advice) => check::on_report(state, report, advice, effects),
         AppEvent::Diagnosed(found) => check::on_diagnosed(state, found, effects),
+        AppEvent::CrashCosts(costs) => state.world.logs.on_crash_costs(costs),
         AppEvent::Lifecycle(seen) => state.world.logs.on_lifecycle(seen),
         AppEvent::StartupChecked(check) => state.world.logs.on_startup_checked(check),
         AppEvent::Pressures(all) => state.view.volumes.loads.on_pressures(all),

@@ -256,6 +256,9 @@ impl PlanText<'_> {
             )?;
             writeln!(self.out)?;
         }
+        if service::is_unattended() {
+            return Ok(());
+        }
         let preflight = format!("krescue{} preflight", repeated_options(self.context));
         next_command(
             self.out,

@@ -23,6 +23,7 @@ const PAUSE_PER_FILE: Duration = Duration::from_millis(2);
 #[derive(Debug, Default)]
 pub(super) struct Changes {
     pub(super) modified: Option<Modified>,
+    pub(super) crash_cost: super::crash_cost::CrashCostPoll,
     pub(super) diagnosis: super::diagnosis::DiagnosisPoll,
     rules: Option<RuleDigest>,
     /// When the rules run next. It is `None` while they run, so that a hanging disk does not collect threads.

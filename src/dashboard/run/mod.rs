@@ -2,6 +2,7 @@
 
 mod changes;
 mod check;
+mod crash_cost;
 mod diagnosis;
 mod messages;
 mod requests;
@@ -435,6 +436,7 @@ impl Dashboard {
         self.poll_presence();
         self.poll_rules();
         self.poll_diagnosis();
+        self.poll_crash_cost();
         self.poll_scan();
         for event in self.job.as_mut().map(WatchedJob::poll).unwrap_or_default() {
             self.update(event);

@@ -57,14 +57,20 @@ pub(super) fn judge(inspection: &Inspection, stop: &mut LastStop, problems: &mut
 /// Asks systemd whether it is about to restart `unit`.
 fn is_restart_pending(unit: &str) -> Option<bool> {
     let output = Command::new(protected_program("systemctl")?)
-        .args(["show", "--value", "-p", "SubState", "--", unit])
+        .args(["show", "--value", "-p", "SubState,Job", "--", unit])
         .stdin(Stdio::null())
         .output()
         .ok()?;
+    let text = String::from_utf8_lossy(&output.stdout);
+    // A stopped unit with a job waits for another one, such as krescue-recover.service.
+    let is_waiting = text.lines().any(|it| matches!(it, "dead" | "failed"))
+        && text
+            .lines()
+            .any(|it| it.parse::<std::num::NonZeroU32>().is_ok());
     output
         .status
         .success()
-        .then(|| output.stdout.starts_with(b"auto-restart"))
+        .then(|| is_waiting || text.lines().any(|it| it.starts_with("auto-restart")))
 }
 
 /// Checks whether the last three startups came at regular pauses, and the next is not overdue after `quiet_ms`.

@@ -3,6 +3,7 @@
 //! The status binds no port, and asks other brokers only about a problem that it sees here. It reads batch headers only of a
 //! stopped broker: before a suspected gap, and on request at each log end.
 
+pub(crate) mod crash_cost;
 mod log_ends;
 pub(crate) mod merge;
 pub(crate) mod textfile;
@@ -48,7 +49,7 @@ pub(crate) enum LogEnds {
     Skip,
 }
 
-/// A status, and what only its text form shows.
+/// A status, and what only its text and its metrics show.
 #[derive(Debug)]
 pub(crate) struct StatusReport {
     pub(crate) status: Status,
@@ -58,6 +59,7 @@ pub(crate) struct StatusReport {
     pub(crate) problems: Vec<Problem>,
     pub(crate) exit: Exit,
     pub(crate) host: HostReport,
+    facts: StartupFacts,
 }
 
 /// Checks the names and sizes of a broker, and adds its totals and its unfinished work.
@@ -161,6 +163,7 @@ pub(crate) fn inspect(
         problems,
         exit,
         host: checked.report,
+        facts,
     })
 }
 

@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
+use super::StatusReport;
+use super::crash_cost::crash_costs;
 use crate::disk::files;
 use crate::ops::broker::Inspection;
 use crate::ops::{Context, ErrorCode, OpError};
-use crate::present::status::Status;
+
 use crate::present::status::prometheus::{Subject, metrics};
 
 /// Replaces the file atomically, so that the collector never reads a part of it.
@@ -16,7 +18,7 @@ use crate::present::status::prometheus::{Subject, metrics};
 pub(crate) fn write_metrics(
     context: &Context,
     inspection: &Inspection,
-    status: &Status,
+    report: &StatusReport,
     path: &Path,
 ) -> Result<(), OpError> {
     let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
@@ -36,9 +38,11 @@ pub(crate) fn write_metrics(
         cluster_id: inspection.identity.cluster_id.as_deref(),
         presence: inspection.presence.summary(),
         now: context.now,
+        crash_costs: crash_costs(context, inspection, &report.facts),
     };
+    let text = metrics(&report.status, &subject);
     // The collector runs as another user.
-    files::replace(&absolute, metrics(status, &subject).as_bytes(), 0o644).map_err(|error| {
+    files::replace(&absolute, text.as_bytes(), 0o644).map_err(|error| {
         OpError::failed(format!("cannot write {}", path.display()))
             .code(ErrorCode::FileUnwritable)
             .because(&error)

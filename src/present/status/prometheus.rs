@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use super::{ShutdownState, Status};
+use crate::present::crash_cost::CrashCost;
 use crate::present::facts::Presence;
 use crate::terms::Timestamp;
 use crate::terms::printable::printable;
@@ -14,6 +15,7 @@ pub(crate) struct Subject<'a> {
     pub(crate) cluster_id: Option<&'a str>,
     pub(crate) presence: Presence,
     pub(crate) now: Timestamp,
+    pub(crate) crash_costs: Vec<CrashCost>,
 }
 
 /// Returns the metrics in the Prometheus text format.
@@ -74,6 +76,7 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
         "The number of partitions that need a decision, because Kafka would delete valid records.",
         status.undecided_asks,
     );
+    add_saved_scans(&mut gauges, subject);
     add_startup(&mut gauges, status);
     gauges.add_labeled(
         "log_dir_unclean",
@@ -90,6 +93,24 @@ pub(crate) fn metrics(status: &Status, subject: &Subject<'_>) -> String {
         Some(subject.now.0 / 1000),
     );
     gauges.text
+}
+
+fn add_saved_scans(gauges: &mut Gauges, subject: &Subject<'_>) {
+    let dirs = subject
+        .crash_costs
+        .iter()
+        .map(|it| (label("dir", &it.dir.to_string_lossy()), it));
+    gauges.add_labeled(
+        "prescan_unscanned_bytes",
+        "The unflushed bytes of a log dir that no saved scan covers.",
+        dirs.clone()
+            .map(|(dir, cost)| (dir, Some(cost.unscanned_bytes()))),
+    );
+    gauges.add_labeled(
+        "prescan_age_seconds",
+        "The time since the last pass of krescue prescan over a log dir.",
+        dirs.map(|(dir, cost)| (dir, cost.saved.map(|it| it.age_seconds(subject.now)))),
+    );
 }
 
 fn add_startup(gauges: &mut Gauges, status: &Status) {

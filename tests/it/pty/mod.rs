@@ -1,6 +1,7 @@
 //! The real program in a pseudo-terminal, driven by keys and read from its screen.
 
 mod actions;
+mod crash_cost;
 mod demos;
 mod front_ends;
 mod leaders;

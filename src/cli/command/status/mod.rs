@@ -54,7 +54,7 @@ pub(in crate::cli) fn status(
     };
     let report = inspect(context, &mut inspection, log_ends, &mut progress)?;
     if let Some(path) = &args.prometheus {
-        write_metrics(context, &inspection, &report.status, path)?;
+        write_metrics(context, &inspection, &report, path)?;
     }
     let run = inspection.run_line(context, "status", Reading::Structure);
     let next = report.host.next_step();

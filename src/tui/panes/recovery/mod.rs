@@ -12,6 +12,7 @@
 //! ```
 
 mod bars;
+mod crash_cost;
 mod head;
 mod keys;
 pub(super) mod notes;
@@ -23,7 +24,7 @@ pub(super) use summary::RecoverySummary;
 use crossterm::event::{KeyCode, KeyEvent};
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Margin, Rect, Spacing};
-use ratatui::text::Span;
+use ratatui::text::{Line, Span};
 
 use self::head::{Head, Trend, lines};
 use self::notes::{TextBox, Viewport};
@@ -32,9 +33,11 @@ use super::detail::DetailView;
 use crate::app::recovery_pane::{Note, broker, explain, progress};
 use crate::app::state::World;
 use crate::app::state::table::digest::{Digest, Entry};
+use crate::app::state::table::status::Status;
 use crate::app::state::table::{Fold, Page};
 use crate::app::{Action, PaneId, State};
 use crate::present::text;
+use crate::present::urgency::Urgency;
 use crate::tui::keymap::{self, Binding};
 use crate::tui::kit::{DataTable, PaneFrame};
 use crate::tui::pane::{KeyHint, Pane};
@@ -216,7 +219,14 @@ impl RecoveryPane {
             .inside(&title)
             .border(theme.key);
         let inner = frame.render(theme, area, buf);
-        let lines = notes::prose(&notes, theme).lines(inner.width);
+        let mut lines = notes::prose(&notes, theme).lines(inner.width);
+        if let (Page::Broker, Some(cost)) = (page, crash_cost::text_box(state, theme)) {
+            lines.extend([
+                Line::default(),
+                Line::styled(crash_cost::TITLE, theme.heading()),
+            ]);
+            lines.extend(cost.prose.lines(inner.width));
+        }
         self.page = Viewport::render(lines, state.view.table.scroll, inner, buf);
         self.page
             .render_hint(("↑↓", KeyCode::PageDown), theme, area, buf);
@@ -356,8 +366,20 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
             on_click: needs_decision(state).then_some('R'),
         }
     });
+    let has_nothing_to_explain = match state.view.table.selected_entry() {
+        Some(Entry::Finding { .. }) => false,
+        _ => state.selected_log().is_none_or(|row| {
+            matches!(
+                row.status(),
+                Status::Ok | Status::NotScanned | Status::MetadataLog
+            )
+        }),
+    };
+    let cost_box = crash_cost::text_box(state, theme).filter(|_| has_nothing_to_explain);
     let mut facts = broker::startup_alerts(state);
-    let has_alerts = !facts.is_empty();
+    // Once the broker is up, only a danger matters more than the cost of a crash.
+    let has_alerts = !facts.is_empty()
+        && (cost_box.is_none() || facts.iter().any(|it| it.urgency == Some(Urgency::Danger)));
     facts.extend(broker::facts(state));
     let broker_box = TextBox {
         frame: PaneFrame::titled(if has_alerts { "Startup" } else { "Broker" }),
@@ -371,7 +393,7 @@ fn boxes(state: &State, theme: &Theme, width: u16) -> Vec<TextBox> {
             .selected_log()
             .is_some_and(|row| row.status().is_problem()),
     };
-    match row_box {
+    match cost_box.or(row_box) {
         Some(row_box) if width >= WIDE => vec![row_box, broker_box],
         Some(row_box) if is_problem || !has_alerts => vec![row_box],
         _ => vec![broker_box],

@@ -17,6 +17,7 @@ use crate::app::verdict::{CheckStage, start_reason};
 use crate::log::{FindingCode, Severity};
 use crate::plan::RecoveryPlan;
 use crate::plan::preflight::{Problem, StartupEffect};
+use crate::present::crash_cost::CrashCost;
 use crate::present::health::diagnosis::Diagnosis;
 use crate::present::health::startup::StartupCheck;
 use crate::present::host_report::{HostReport, Stage};
@@ -45,6 +46,7 @@ pub(super) struct Check {
     lifecycle: Option<Lifecycle>,
     startup: Option<StartupCheck>,
     diagnoses: Vec<Diagnosis>,
+    crash_costs: Vec<CrashCost>,
     /// When the last watched startup succeeded.
     up_at: Option<Timestamp>,
     /// When the last scan of the check ended.
@@ -287,6 +289,15 @@ impl Logs {
 
     pub(crate) fn on_diagnosed(&mut self, found: Vec<Diagnosis>) {
         self.results.check.diagnoses = found;
+    }
+
+    /// Returns what a crash would cost. It is known only while the Recovery pane shows a running broker.
+    pub(crate) fn crash_costs(&self) -> &[CrashCost] {
+        &self.results.check.crash_costs
+    }
+
+    pub(crate) fn on_crash_costs(&mut self, costs: Vec<CrashCost>) {
+        self.results.check.crash_costs = costs;
     }
 
     pub(crate) fn on_lifecycle(&mut self, seen: Lifecycle) {

@@ -1,0 +1,136 @@
+//! The packaged units bring a killed broker back under a real systemd.
+
+use std::fs;
+use std::os::unix::fs::FileExt as _;
+
+use crate::support::kafka::Kafka;
+use crate::support::systemd::Systemd;
+
+const KILL: &str = "kill -KILL $(systemctl show --value -p MainPID kafka)";
+/// Kafka logs this for each segment that it recovers.
+const RECOVERING: &str = "partition=orders-.*Recovering unflushed segment";
+
+/// Installs the units and the drop-in as the manual does, beside a broker that runs as the user `kafka`.
+fn install(name: &str) -> Systemd {
+    let host = Systemd::with_broker(name, "/etc/systemd/system");
+    // The jars may be in root's home, so the user gets copies.
+    host.run(&format!(
+        r#"set -e; cd '{}/packaging'; home='{}'; unit=/etc/systemd/system/kafka.service
+        mkdir "$home/lib" "$home/jars"; mount --bind "$home/lib" /var/lib
+        mount -t tmpfs -o mode=755 tmpfs /usr/local/sbin; cp "$KRESCUE" /usr/local/sbin/krescue
+        cp *.service /lib/systemd/system; install -D -m 644 -t $unit.d krescue-recover.conf
+        mount --bind "$home" /srv
+        cp $(grep -o '/[^ :]*\.jar' $unit) $(grep -o '/[^ :]*log4j2.properties' $unit) /srv/jars
+        sed -i -E "s#/[^ :]*/([^ :/]*\.jar|log4j2.properties)#/srv/jars/\1#g; s#$home#/srv#" $unit /srv/server.properties
+        id kafka || useradd --system kafka; chown -R kafka /srv/data
+        printf 'User=kafka\nRestart=on-failure\nSuccessExitStatus=143\n' >>$unit
+        printf 'num.partitions=2\nbroker.session.timeout.ms=3000\nbroker.heartbeat.interval.ms=500\n' >>/srv/server.properties
+        systemctl daemon-reload"#,
+        env!("CARGO_MANIFEST_DIR"),
+        host.home.display()
+    ));
+    host
+}
+
+/// Returns the command line of one of Kafka's tools.
+fn tool(class: &str) -> String {
+    let java = Kafka::resolve("4.4.0").java("256m", &format!("org.apache.kafka.tools.{class}"));
+    let words: Vec<_> = java
+        .get_args()
+        .map(|it| format!("'{}'", it.display()))
+        .collect();
+    format!(
+        "{} -XX:-UseContainerSupport {} --bootstrap-server localhost:9092 --topic orders",
+        java.get_program().display(),
+        words.join(" ")
+    )
+}
+
+/// Writes 2,000 records of 1,000 bytes, spread over both partitions by their keys.
+fn produce(host: &Systemd) {
+    host.run(&format!(
+        r"for key in $(seq 2000); do printf '%d\t%01000d\n' $key $key; done | {} --reader-property parse.key=true",
+        tool("ConsoleProducer")
+    ));
+}
+
+fn output(host: &Systemd, script: &str) -> String {
+    String::from_utf8(host.shell(script).stdout).unwrap()
+}
+
+fn recovered_by_kafka(host: &Systemd) -> String {
+    output(host, &format!("journalctl -u kafka | grep '{RECOVERING}'"))
+}
+
+#[test]
+fn a_killed_broker_comes_back_and_kafka_recovers_no_segment() {
+    let host = install("unattended");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
+    produce(&host);
+    host.run("! systemctl is-enabled krescue-prescan && systemctl enable --now krescue-prescan");
+    host.wait_until(r#""$KRESCUE" status --prometheus /run/metrics; grep 'prescan_unscanned_bytes{.* 0$' /run/metrics"#);
+    produce(&host);
+
+    host.run(KILL);
+    host.wait_for_startup(2);
+    let journal = output(&host, "journalctl -o cat -u 'krescue-*'");
+    assert_eq!(recovered_by_kafka(&host), "", "{journal}");
+    // Root has used the scan of the broker's user.
+    assert!(
+        journal.contains("MiB that prescan had checked"),
+        "{journal}"
+    );
+    assert!(!journal.contains("systemctl"), "{journal}");
+    host.wait_until(&format!(
+        "{} | awk -F: '/^orders:/ {{ sum += $3 }} END {{ exit sum != 4000 }}'",
+        tool("GetOffsetShell")
+    ));
+
+    // Neither a needless start nor a clean restart applies a plan or fails a unit.
+    let jobs = output(&host, "ls /var/lib/krescue/jobs");
+    assert_ne!(jobs, "");
+    for verb in ["start", "restart"] {
+        host.run(&format!(
+            "systemctl {verb} kafka && ! systemctl is-failed krescue-recover"
+        ));
+    }
+    host.wait_for_startup(3);
+    assert_eq!(output(&host, "ls /var/lib/krescue/jobs"), jobs);
+    host.run("systemctl is-active krescue-prescan");
+}
+
+#[test]
+fn kafka_starts_after_an_open_decision_a_hang_and_a_missing_program() {
+    let host = install("unattended-faults");
+    host.run("systemctl start kafka");
+    host.wait_for_startup(1);
+    produce(&host);
+    host.run(
+        "echo KillSignal=SIGKILL >>/etc/systemd/system/kafka.service && systemctl daemon-reload && systemctl stop kafka"
+    );
+    let segment = host.home.join("data/orders-0/00000000000000000000.log");
+    let file = fs::File::options().write(true).open(&segment).unwrap();
+    file.write_all_at(&[0xff; 4096], 100_000).unwrap();
+    drop(file);
+    let damaged = fs::read(&segment).unwrap();
+    host.run("! systemctl start krescue-recover");
+    assert!(
+        fs::read(&segment).unwrap() == damaged,
+        "the undecided partition has changed"
+    );
+    host.run("systemctl start kafka && systemctl is-failed krescue-recover");
+    host.wait_for_startup(2);
+    assert!(recovered_by_kafka(&host).contains("orders-0"));
+
+    host.run(
+        r"set -e; printf '#!/bin/sh\nexec sleep infinity\n' >/usr/local/sbin/krescue
+          echo TimeoutStartSec=1 >>/lib/systemd/system/krescue-recover.service; systemctl daemon-reload",
+    );
+    host.run(KILL);
+    host.wait_for_startup(3);
+    host.run("systemctl show -p Result krescue-recover | grep timeout");
+
+    host.run(&format!("rm /usr/local/sbin/krescue && {KILL}"));
+    host.wait_for_startup(4);
+}
