@@ -41,6 +41,8 @@ pub(in crate::dashboard) struct AutoCheck {
     id: u64,
     /// Whether the operator has asked for the check. It then binds the ports, and counts its problems in a notice.
     is_requested: bool,
+    /// Whether the operator has asked to read what the saved scan covers.
+    is_full: bool,
     /// The log dirs without the problems of the check.
     listing: Vec<LogDirFacts>,
     /// The problems that the screen lists with those log dirs.
@@ -100,6 +102,9 @@ impl Dashboard {
         self.discard_check_result();
         if inspection.presence.is_down() && !inspection.log_dirs.is_empty() {
             self.update(Event::Check(CheckEvent::ScanStarted(now())));
+        }
+        if self.check.is_full {
+            inspection.ignore_saved_scans();
         }
         let is_read_only = self.context.forbidden().is_some();
         let rows = self.state.world.logs.rows().filter(|_| is_read_only);
@@ -196,7 +201,7 @@ impl Dashboard {
         self.check.advised = reported.offered;
         self.update(AppEvent::Report(reported.report, reported.advice));
         if let Some(plan) = scan {
-            self.check.bans = reported.bans;
+            (self.check.bans, self.check.is_full) = (reported.bans, false);
             self.check.scanned = Some(Arc::clone(&plan));
             self.update(Event::Check(CheckEvent::Scanned(plan)));
         }
@@ -268,7 +273,12 @@ impl Dashboard {
         let world = &self.state.world;
         let is_preparing =
             *world.logs.check_stage() == CheckStage::Preparing && world.list_error.is_none();
-        if !is_preparing && self.check.worker.is_none() {
+        let has_skipped = world.logs.report().is_some_and(|it| it.skipped_bytes > 0);
+        if has_skipped && self.state.view.pending == Pending::Nothing {
+            self.stop_check();
+            self.check.is_full = true;
+            self.start_inspection(Purpose::Again);
+        } else if !is_preparing && self.check.worker.is_none() {
             // Without a plan to show, the operator asked for the scan itself.
             if self.check.scanned.is_some() && self.state.view.pending == Pending::ShowPlan {
                 return false;

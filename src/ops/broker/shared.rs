@@ -25,6 +25,7 @@ use crate::settings::check_state_dir;
 pub(super) struct SharedFacts {
     disk: Snapshot,
     skips_batches: AtomicBool,
+    ignores_saved_scans: AtomicBool,
     skipped_by_plans: AtomicU64,
     /// The store that the latest check scanned with.
     checked_with: Mutex<Option<Arc<ScanStore>>>,
@@ -104,10 +105,21 @@ impl Inspection {
             saved.any(|it| !it.is_empty()) && stopped_with_disk_error(self)
         };
         let decoded = lock(&self.shared.decoded).clone().unwrap_or_default();
-        if spec.reading == Reading::AsBoot && *decoded.doubts_saved_scans.get_or_init(is_in_doubt) {
+        if self.shared.ignores_saved_scans.load(Ordering::Relaxed)
+            || spec.reading == Reading::AsBoot
+                && *decoded.doubts_saved_scans.get_or_init(is_in_doubt)
+        {
             store.ignore_saved();
         }
         Some(store)
+    }
+
+    /// Makes every later scan read the bytes that only `prescan` has read.
+    #[cfg(feature = "tui")]
+    pub(crate) fn ignore_saved_scans(&self) {
+        self.shared
+            .ignores_saved_scans
+            .store(true, Ordering::Relaxed);
     }
 
     /// Returns the bytes that the plans of this inspection did not read, because `prescan` had.

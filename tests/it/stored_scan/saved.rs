@@ -142,6 +142,33 @@ fn a_read_error_in_another_partition_makes_the_same_run_read_everything() {
 }
 
 #[test]
+fn a_broker_that_died_of_a_disk_error_is_read_in_full() {
+    let Some(host) = Host::new() else { return };
+    let saved = host.save_scan();
+    let dir = host.tree.path("d1").display().to_string();
+    host.tree
+        .write("server.properties", format!("node.id=1\nlog.dirs={dir}\n"));
+    fs::create_dir(host.tree.path("logs")).unwrap();
+    for (cause, skipped) in [
+        ("No space left on device", Some(saved)),
+        ("Input/output error", None),
+    ] {
+        let log = format!(
+            "[2026-11-30 07:00:00,000] INFO [KafkaRaftServer nodeId=1] Kafka Server started (kafka.server.KafkaRaftServer)\n\
+             [2026-11-30 08:00:00,000] ERROR Error while appending records to t-0 in dir {dir} (kafka.server.LogDirFailureChannel)\n\
+             java.io.IOException: {cause}\n\
+             [2026-11-30 08:00:01,000] ERROR Shutdown broker because all log dirs in {dir} have failed (kafka.log.LogManager)\n"
+        );
+        host.tree.write("logs/server.log", log);
+        assert_eq!(
+            host.skipped_by("recover --config server.properties"),
+            skipped,
+            "{cause}"
+        );
+    }
+}
+
+#[test]
 fn root_uses_the_scan_of_another_user_only_for_the_segments_of_that_user() {
     let Some(host) = needs_root().then(Host::new).flatten() else {
         return;

@@ -36,6 +36,8 @@ pub(super) struct FollowedSegment {
     seen: Option<FileVersion>,
     /// Whether the record cannot be extended any further.
     is_stuck: bool,
+    /// The space that the last read would have needed, if it did not fit.
+    pub(super) needed_space: u64,
     /// The length of the segment without its preallocated space.
     data_len: u64,
 }
@@ -54,6 +56,7 @@ impl FollowedSegment {
             finished: None,
             seen: None,
             is_stuck: false,
+            needed_space: 0,
             data_len: 0,
         }
     }
@@ -118,7 +121,17 @@ impl FollowedSegment {
         let Some(segment) = OpenSegment::open(place).map_err(failed())? else {
             return Ok(0);
         };
-        self.data_len = segment.data_len;
+        // A file system that compresses turns zeros inside a batch into a hole.
+        let has_inner_hole = segment.data_len < version.len
+            && segment
+                .opened
+                .file
+                .next_data(segment.data_len)
+                .map_err(failed())?
+                > Some(segment.data_len);
+        if !has_inner_hole {
+            self.data_len = segment.data_len;
+        }
         let is_known = self.conditions == segment.conditions || {
             self.unload();
             self.load(folder, &segment).is_some()
@@ -138,8 +151,10 @@ impl FollowedSegment {
         let is_preallocated = match read_growth(segment, self.prefix.as_ref(), limits)? {
             Growth::Batches(prefix) => {
                 let is_preallocated = prefix.scanner.has_met_zeros();
-                self.is_stuck = self.extend(*prefix, space).is_none();
-                is_preallocated && !self.is_stuck
+                if self.extend(*prefix, space).is_none() {
+                    return Ok(0);
+                }
+                is_preallocated
             }
             Growth::Nothing { is_preallocated } => is_preallocated,
             Growth::Unsupported => {
@@ -152,7 +167,7 @@ impl FollowedSegment {
             }
         };
         // A hole can begin so soon after the last batch that the zeros before it are no whole header.
-        if is_preallocated
+        if is_preallocated && !has_inner_hole
             || self.data_len < version.len && self.unscanned_bytes() <= HEADER_UP_TO_MAGIC as u64
         {
             self.data_len = self.position();
@@ -194,7 +209,10 @@ impl FollowedSegment {
         let mut end = self.end;
         let frames = self.frames(&mut end, &prefix, &prefix.scanner);
         prefix.scanner = prefix.scanner.continued(prefix.position)?;
-        if allocated(end.len) > MAX_RECORD_BYTES.min(self.record_bytes() + space) {
+        let needed = allocated(end.len) - self.record_bytes();
+        self.needed_space = if needed > space { needed } else { 0 };
+        self.is_stuck = end.len > MAX_RECORD_BYTES;
+        if self.is_stuck || needed > space {
             return None;
         }
         self.pending.extend(frames);

@@ -136,7 +136,8 @@ impl SavedScans {
         let unclaimed = self.unclaimed.remove(&name).unwrap_or(0);
         let follow = |name: &String| FollowedSegment::new(name.clone(), place.clone());
         let segment = self.segments.entry(name).or_insert_with_key(follow);
-        let has_space = self.space > allocated(version.len / SPACE_RATIO + 1);
+        let has_space =
+            self.space > allocated(version.len / SPACE_RATIO + 1).max(segment.needed_space);
         let space = if has_space && is_savable {
             self.space
         } else {
@@ -211,22 +212,24 @@ impl SavedScans {
     }
 
     /// Deletes the records of the segments that a complete pass has not come by: they are flushed or gone.
-    pub(crate) fn end_pass(&mut self) {
+    pub(crate) fn end_pass(&mut self, is_complete: bool) {
         // This succeeds only if the locked folder was deleted or replaced.
         if let Ok(folder) = locked_folder(&self.state_dir) {
             self.folder = folder;
         }
         let visited = std::mem::take(&mut self.visited);
-        self.segments.retain(|name, _| visited.contains(name));
-        for (name, _) in self
-            .folder
-            .records()
-            .filter(|(name, _)| !visited.contains(name))
-        {
-            self.folder.remove(&name);
+        if is_complete {
+            self.segments.retain(|name, _| visited.contains(name));
+            for (name, _) in self
+                .folder
+                .records()
+                .filter(|(name, _)| !visited.contains(name))
+            {
+                self.folder.remove(&name);
+            }
+            self.unclaimed.clear();
         }
         self.mounts.clear();
-        self.unclaimed.clear();
         self.count_pending();
         self.measure_space();
     }
