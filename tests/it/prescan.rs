@@ -241,6 +241,18 @@ fn a_missing_log_dir_holds_up_no_other_and_is_scanned_when_it_appears() {
 }
 
 #[test]
+fn a_log_dir_that_is_unreadable_for_a_pass_keeps_its_scan() {
+    let tree = Tree::t4();
+    tree.add_log_dir("d2", 2);
+    let pass = || bytes(&Service::start(&tree, "--log-dirs d1,d2 --interval 1h").pass());
+    assert_eq!(pass(), json!([segment(3000).len(), 0]));
+    fs::rename(tree.path("d1"), tree.path("away")).unwrap();
+    assert_eq!(pass(), json!([0, null]));
+    fs::rename(tree.path("away"), tree.path("d1")).unwrap();
+    assert_eq!(pass(), json!([0, 0]));
+}
+
+#[test]
 fn a_broker_that_restarts_with_another_log_dir_is_followed() {
     let tree = Tree::t4();
     tree.add_log_dir("d2", 2);

@@ -20,6 +20,8 @@ use crate::terms::Offset;
 /// A long pass saves its work whenever this much of it is in memory, or after this time.
 const MAX_PENDING_BYTES: u64 = 16 << 20;
 const MAX_PENDING_TIME: Duration = Duration::from_mins(1);
+/// The scans of unreadable files are kept for this time, because the failure may be temporary.
+const KEEP_UNREADABLE: Duration = Duration::from_mins(30);
 
 /// The reason why a pass left out a log dir, or a part of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -111,6 +113,8 @@ pub(crate) struct Prescanner {
     state_dir: PathBuf,
     scans: SavedScans,
     volumes: SyncedVolumes,
+    /// When the scans of flushed and missing segments were last deleted.
+    pruned_at: Instant,
     /// Limits the reads that miss the page cache, and carries the request to stop.
     rate_limit: ReadRateLimiter,
     /// Checks whether the kernel has reported errors on the disk of a directory.
@@ -128,6 +132,7 @@ impl Prescanner {
             state_dir: state_dir.to_owned(),
             scans: SavedScans::create(state_dir)?,
             volumes: SyncedVolumes::new(state_dir),
+            pruned_at: Instant::now(),
             rate_limit,
             has_disk_errors,
         })
@@ -148,7 +153,10 @@ impl Prescanner {
                     break;
                 }
                 match self.read(dir, &partition, configs) {
-                    Ok(None) => break,
+                    Ok(None) => {
+                        self.discard_after_error(dir);
+                        break;
+                    }
                     Ok(Some(bytes)) => {
                         outcome.partitions += 1;
                         outcome.scanned_bytes += bytes;
@@ -170,7 +178,12 @@ impl Prescanner {
         if self.rate_limit.is_stopped() {
             return None;
         }
-        self.scans.end_pass();
+        let is_unreadable = |dir: &PassDir| matches!(dir.failure, Some(PassFailure::Unreadable(_)));
+        let prunes = !dirs.iter().any(is_unreadable) || self.pruned_at.elapsed() > KEEP_UNREADABLE;
+        self.scans.end_pass(prunes);
+        if prunes {
+            self.pruned_at = Instant::now();
+        }
         let unscanned = dirs.iter().map(|dir| {
             matches!(
                 dir.failure,
@@ -246,7 +259,7 @@ impl Prescanner {
             .filter_map(|it| self.healthy_device(it))
             .collect();
         for device in devices {
-            self.volumes.sync(device);
+            self.sync(device, dirs);
         }
         let sync_time = started.elapsed();
         let mut has_changed = self.scans.pending_bytes() > 0;
@@ -262,13 +275,18 @@ impl Prescanner {
         }
         // A record that a power cut loses costs only a scan. But the state dir may share its volume with a log dir.
         if has_changed && let Ok(device) = self.volumes.open(&self.state_dir) {
-            self.volumes.sync(device);
-            for dir in dirs.iter_mut().filter(|it| it.device == Some(device)) {
-                self.discard_after_error(dir);
-            }
+            self.sync(device, dirs);
         }
         self.volumes.store_errors();
         sync_time
+    }
+
+    /// Syncs a volume, and deletes its saved scans at once if that fails.
+    fn sync(&mut self, device: u64, dirs: &mut [PassDir]) {
+        self.volumes.sync(device);
+        for dir in dirs.iter_mut().filter(|it| it.device == Some(device)) {
+            self.discard_after_error(dir);
+        }
     }
 
     /// Deletes the saved scans of a log dir if its volume has had an error, and returns whether it did.

@@ -4,6 +4,7 @@ use std::collections::{HashMap, HashSet};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use super::boots::{broker_ran_at, has_lost_cache, note_boot};
 use super::folder::{ScanFolder, allocated, limit};
 use super::followed::FollowedSegment;
 use super::growth::ReadLimits;
@@ -38,6 +39,8 @@ pub(crate) struct SavedScans {
     /// The log dirs in which a segment was left out for lack of space.
     lacks_space: HashSet<PathBuf>,
     pending_bytes: u64,
+    /// When the broker had last used each log dir, as of its first commit.
+    first_ran_at: HashMap<PathBuf, Option<i64>>,
 }
 
 impl SavedScans {
@@ -53,6 +56,7 @@ impl SavedScans {
             space: 0,
             lacks_space: HashSet::new(),
             pending_bytes: 0,
+            first_ran_at: HashMap::new(),
         };
         scans.unclaimed = scans
             .folder
@@ -179,6 +183,16 @@ impl SavedScans {
         }
         self.count_pending();
         result?;
+        // The note of an earlier boot stays until the broker runs again.
+        let ran_at = broker_ran_at(log_dir);
+        let has_run = *self
+            .first_ran_at
+            .entry(log_dir.to_owned())
+            .or_insert(ran_at)
+            != ran_at;
+        if has_run || has_lost_cache(&self.folder, log_dir) != Some(true) {
+            note_boot(&self.folder, log_dir)?;
+        }
         if self.lacks_space.remove(log_dir) {
             return Err(io::ErrorKind::StorageFull.into());
         }
