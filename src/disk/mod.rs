@@ -74,7 +74,7 @@ pub(crate) use snapshot::Snapshot;
 pub use storage::{EntryKind, FileStat, Listed, Piece, ReadAt, RealStorage, Storage};
 pub(crate) use superblock::{ext_bytes, ext_bytes_in};
 pub use tree_usage::{TreeUsage, tree_usage};
-pub(crate) use unchanged::{FileVersion, IdentifiedFile, mount_identity};
+pub(crate) use unchanged::{FileVersion, IdentifiedFile, cache_identity, mount_identity};
 pub use unpack::{UnpackError, unpack};
 pub(crate) use view::DiskView;
 pub(crate) use volume::is_on_parents_mount;

@@ -125,9 +125,18 @@ pub(crate) fn mount_identity(dir: &Path) -> Option<String> {
     Some(format!("{} {mount}", boot.trim()))
 }
 
+/// Returns words that change only if the volume of `dir` has lost its page cache: the boot id, and the mount if it is known.
+pub(crate) fn cache_identity(dir: &Path) -> String {
+    let boot = read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
+    let mount = Volume::of(dir)
+        .ok()
+        .and_then(|it| sysfs_id(&it.fs_type, &it));
+    format!("{} {}", boot.trim(), mount.unwrap_or_default())
+}
+
 /// Identifies the directory that the driver creates in sysfs for each mount. Unlike a mount id, it is the same in every
 /// container. Linux before 4.14 reuses its number.
-pub(super) fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
+fn sysfs_id(driver: &str, volume: &Volume) -> Option<String> {
     let release = read_to_string("/proc/sys/kernel/osrelease").ok()?;
     let numbers = release.split('.').map_while(|it| it.parse::<u32>().ok());
     let path = Path::new("/sys/fs")

@@ -10,8 +10,7 @@ use std::path::{Path, PathBuf};
 
 use super::error::{DiskAction, DiskError};
 use super::files;
-use super::unchanged::sysfs_id;
-use super::volume::Volume;
+use super::unchanged::cache_identity;
 
 /// An open directory that stands for its volume. Open it before the first read, and keep it.
 #[derive(Debug)]
@@ -43,12 +42,7 @@ impl VolumeSync {
 
     /// Returns a word that changes only if the volume has lost its page cache: at a reboot, or with a new mount.
     pub(crate) fn cache_identity(&self) -> String {
-        let boot = read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-        let mount = Volume::of(&self.path)
-            .ok()
-            .and_then(|it| sysfs_id(&it.fs_type, &it));
-        let words = format!("{} {}", boot.trim(), mount.unwrap_or_default());
-        words.trim().replace(' ', "-")
+        cache_identity(&self.path).trim().replace(' ', "-")
     }
 
     /// Returns the kernel's release if its `syncfs` reports no write errors.

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use crate::engine::{CommitReach, PlanStore, damaged_partitions, list_jobs};
+use crate::engine::{CommitReach, PlanStore, SavedFolders, damaged_partitions, list_jobs};
 use crate::format::file_name::DirName;
 use crate::mirror::GROUPS_TOPIC;
 use crate::ops::Context;
@@ -123,6 +123,9 @@ impl Books<'_> {
         if plan.and_then(|it| self.jobs_explain_signs(it)) == Some(true) {
             account.unchecked.remove(&Unchecked::LostWrites);
         }
+        if plan.is_some_and(|it| self.has_lost_cache(it)) {
+            account.unchecked.insert(Unchecked::LostWrites);
+        }
         account.merge(self.inventory.missing.iter().cloned());
         let replicated: Vec<_> = self.inventory.replicated.iter().collect();
         if !replicated.is_empty() {
@@ -163,6 +166,21 @@ impl Books<'_> {
         } else {
             account.name_groups(&GroupCommits::skipped(), false, |_| None);
         }
+    }
+
+    /// Checks whether `prescan` has noted a reboot that the broker did not stop for.
+    fn has_lost_cache(&self, plan: &RecoveryPlan) -> bool {
+        let state_dir = self.context.settings.state_dir.as_ref();
+        let mut unclean = plan
+            .log_dirs
+            .iter()
+            .filter(|it| !it.was_closed_by_kafka(plan.kafka_version));
+        plan.act == PlanKind::Recover
+            && !self.inspection.presence.is_running()
+            && state_dir.is_some_and(|state| {
+                unclean
+                    .any(|it| SavedFolders::find(&state.value, &it.path).show_lost_cache(&it.path))
+            })
     }
 
     /// Checks whether each sign of lost writes was left by a job that saw none before it ran.

@@ -165,7 +165,7 @@ fn lines_with(account: &LossAccount, when: &str) -> Vec<PlanLine> {
         line("Also", Tone::Warn, text)
     }));
     if account.unchecked.contains(&Unchecked::LostWrites) {
-        let text = "The host lost writes, so other partitions can lack their newest records too.";
+        let text = "The host may have lost writes, so any partition can lack its newest records.";
         lines.push(line("Unknown", Tone::Warn, text));
     } else if account.unchecked.contains(&Unchecked::LogEnds) && !lines.is_empty() {
         lines.push(line("Unknown", Tone::Warn, NO_HIGH_WATERMARK));

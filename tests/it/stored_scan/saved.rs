@@ -169,6 +169,29 @@ fn a_broker_that_died_of_a_disk_error_is_read_in_full() {
 }
 
 #[test]
+fn a_remount_or_a_reboot_after_a_crash_warns_of_lost_writes_until_the_broker_runs() {
+    let Some(host) = Host::on_image() else { return };
+    let warns = || {
+        host.run("preflight").1.summary()["loss_account"]["unchecked"]
+            .to_string()
+            .contains("lost_writes")
+    };
+    host.save_scan();
+    assert!(!warns());
+    host.shell("umount d1 && mount image d1");
+    host.save_scan();
+    assert!(warns());
+    host.shell("echo another > boot && mount --bind boot /proc/sys/kernel/random/boot_id");
+    for (ran_at, is_warned) in [("2020-01-01", true), ("now", false)] {
+        host.shell(&format!(
+            "touch -d {ran_at} d1/replication-offset-checkpoint"
+        ));
+        assert_eq!(warns(), is_warned, "{ran_at}");
+    }
+    host.shell("umount d1");
+}
+
+#[test]
 fn root_uses_the_scan_of_another_user_only_for_the_segments_of_that_user() {
     let Some(host) = needs_root().then(Host::new).flatten() else {
         return;

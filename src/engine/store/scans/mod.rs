@@ -5,6 +5,7 @@
 //!
 //! A saved scan is a record that `prescan` wrote after a sync. It outlasts appends and reboots while its proof holds.
 
+mod boots;
 mod folder;
 mod followed;
 mod growth;

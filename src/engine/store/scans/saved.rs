@@ -10,6 +10,7 @@ use std::time::SystemTime;
 
 use nix::unistd::{Uid, User, geteuid};
 
+use super::boots::has_lost_cache;
 use super::folder::{SUFFIX, ScanFolder};
 use super::proof::{OpenSegment, PartitionNames, ScannedPrefix, SegmentPlace};
 use super::record::{ScanRecord, last_position, read_record};
@@ -101,6 +102,13 @@ impl SavedFolders {
                 .ok()
         };
         self.0.iter().filter_map(time).max()
+    }
+
+    /// Checks whether the host has restarted, or the volume was mounted again, since the broker last ran.
+    pub(crate) fn show_lost_cache(&self, log_dir: &Path) -> bool {
+        self.0
+            .iter()
+            .any(|it| has_lost_cache(it, log_dir) == Some(true))
     }
 
     /// Returns the longest saved scan that is proved for this version of a segment.
