@@ -70,5 +70,6 @@ mod metadata;
 mod missing;
 mod no_fault;
 mod outages;
+mod prescan;
 mod pressure;
 mod space;

@@ -26,6 +26,7 @@ pub(super) type Environment = Vec<(&'static str, OsString)>;
 pub(super) struct Meter {
     folder: PathBuf,
     sizes: BTreeMap<PathBuf, u64>,
+    pub(super) has_saved_scan: bool,
     /// Whether the operator has applied a recovery.
     pub(super) is_recovered: bool,
 }
@@ -40,6 +41,12 @@ pub(super) struct Passes {
 }
 
 impl Passes {
+    /// Checks the limit for a saved scan: 5% of a large node. In a small one, the last seconds of load weigh more.
+    pub(super) fn skips_most(self) -> bool {
+        let percent = if self.unflushed < LARGE { 25 } else { 5 };
+        (self.by_krescue + self.by_kafka) * 100 <= self.unflushed * percent
+    }
+
     /// Checks the limit of 1.1 passes. A small node may be started without a recovery, and Kafka then has its own pass.
     pub(super) fn is_slower(self) -> bool {
         let is_handed_over = self.is_recovered || self.unflushed >= LARGE;
@@ -63,6 +70,7 @@ impl Meter {
         let meter = Self {
             folder: node.folder.clone(),
             sizes: sizes.collect(),
+            has_saved_scan: false,
             is_recovered: false,
         };
         for program in ["krescue", "kafka"] {
@@ -94,7 +102,7 @@ impl Meter {
         let is_complete =
             passes.by_kafka > 0 && passes.by_krescue + passes.by_kafka >= passes.unflushed;
         assert!(
-            is_complete || passes.unflushed < LARGE,
+            is_complete || self.has_saved_scan || passes.unflushed < LARGE,
             "some reads were not logged: {passes:?}"
         );
         passes

@@ -2,9 +2,10 @@
 
 use std::fs;
 
+use super::model::{next_offset, random_batch};
 use super::{APPLY, Host, MIB, edit, len_of};
 use crate::support::apply::contents;
-use crate::support::fixture::{BatchSpec, aborted_transaction};
+
 use crate::support::random::Random;
 
 /// Returns a segment with producers, transactions, leader epochs, gaps and unordered timestamps.
@@ -13,30 +14,8 @@ fn random_segment(random: &mut Random) -> Vec<u8> {
     while (log.len() as u64) < 10 * MIB {
         epoch += i32::from(random.below(100) == 0);
         next += i64::from(random.below(200) == 0);
-        let producer = u8::try_from(random.below(40)).unwrap();
-        let is_transactional = producer % 2 == 0;
-        let is_marker = is_transactional && random.below(4) == 0;
-        let mut batch = if is_marker {
-            let mut marker = aborted_transaction(next - 1).split_off(78);
-            marker[69] = u8::from(random.below(2) == 0);
-            marker
-        } else {
-            let limit = [100, 3000][random.below(2)];
-            BatchSpec {
-                value_len: random.below(limit),
-                timestamp: 1_700_000_000_000 + next + i64::try_from(random.below(5000)).unwrap(),
-                ..BatchSpec::new(next)
-            }
-            .encode()
-        };
-        batch[12..16].copy_from_slice(&epoch.to_be_bytes());
-        batch[22] |= u8::from(is_transactional) << 4;
-        batch[43..53].fill(0);
-        batch[50] = producer;
-        batch[53..57].copy_from_slice(&i32::try_from(next).unwrap().to_be_bytes());
-        let crc = crc32c::crc32c(&batch[21..]);
-        batch[17..21].copy_from_slice(&crc.to_be_bytes());
-        next += if is_marker { 1 } else { 10 };
+        let batch = random_batch(random, next, epoch, 3000);
+        next = next_offset(&batch);
         log.extend(batch);
     }
     log

@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::cluster::{Cluster, Shape};
 use super::judge::Unavoidable;
+use crate::support::process::Process;
 use crate::support::random::Random;
 pub(super) use files::Damage;
 pub(super) use load::FLOOD_RECORDS;
@@ -43,6 +44,10 @@ pub(super) struct Scene {
     pub(super) advice: String,
     /// Whether several hosts need the same repair, so that the limit of steps applies to each.
     pub(super) counts_steps_per_node: bool,
+    /// The victim's `krescue prescan`. With it, most of the unflushed bytes must not be read again.
+    pub(super) prescan: Option<Process>,
+    /// Whether the operator recovers even a node that is too small for krescue to advise it.
+    pub(super) recovers_before_start: bool,
     load: Load,
     random: Random,
     /// The partitions whose files were damaged. Each is chosen only once.
@@ -63,6 +68,8 @@ impl Scene {
             rebalances_leaders: false,
             advice: String::new(),
             counts_steps_per_node: false,
+            prescan: None,
+            recovers_before_start: false,
             load: Load::default(),
             random: Random::new(seed),
             damaged: BTreeSet::new(),

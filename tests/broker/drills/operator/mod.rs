@@ -260,6 +260,14 @@ impl<'a> Shift<'a> {
                 },
                 _ => {}
             }
+            if std::mem::take(&mut self.scene.recovers_before_start)
+                && !self.meters[&id].is_recovered
+            {
+                let mut command = self.options(id);
+                command.extend(["recover", "--hand-over", "clean"].map(str::to_owned));
+                self.apply(id, &command)?;
+                continue;
+            }
             let is_safe = summary["verdict"] == "safe_to_start";
             self.note_account(&summary, Occasion::Verdict { is_safe });
             return self.start(id).map(|()| true);
@@ -364,13 +372,15 @@ impl<'a> Shift<'a> {
         eprintln!("starting node {id}");
         self.started.insert(id);
         let node = self.scene.cluster.node(id);
-        let meter = self.meters.remove(&id).unwrap();
+        let mut meter = self.meters.remove(&id).unwrap();
+        meter.has_saved_scan = self.scene.prescan.is_some();
         node.launch_with(&[], meter.for_kafka());
         node.wait_until_up().map_err(|_| self.report_failed(id))?;
         let passes = meter.finish();
         let text = format!("node {id}: {passes:?}");
         eprintln!("{text}");
-        if self.follows_advice() && !self.scene.has_disk_errors && passes.is_slower() {
+        let is_slower = passes.is_slower() || self.scene.prescan.is_some() && !passes.skips_most();
+        if self.follows_advice() && !self.scene.has_disk_errors && is_slower {
             self.failures.add(Check::IsNotSlower, text);
         }
         Ok(())

@@ -1,0 +1,107 @@
+//! Fuzzes the saved scan. The broker's user can write any record with valid checksums, and root then reads it.
+//!
+//! `KRESCUE_SEED` selects other inputs, and `KRESCUE_RUNS` sets how often all records are mutated.
+
+use std::fs;
+use std::path::Path;
+
+use super::model::Change;
+use super::node::{Node, run_in, setting};
+use crate::support::random::Random;
+
+const MAGIC_LEN: usize = 8;
+
+/// Returns the payloads of a record's frames.
+fn payloads(record: &[u8]) -> Vec<Vec<u8>> {
+    let mut rest = &record[MAGIC_LEN..];
+    let next = || {
+        let len = u32::from_be_bytes(rest.split_off(..4)?.try_into().ok()?) as usize;
+        Some(rest.split_off(..len + 4)?[..len].to_vec())
+    };
+    std::iter::from_fn(next).collect()
+}
+
+/// Returns a record of these payloads, with the right lengths and checksums.
+fn sealed(magic: &[u8], payloads: &[Vec<u8>]) -> Vec<u8> {
+    let (mut record, mut crc) = (magic.to_vec(), 0);
+    for payload in payloads {
+        crc = crc32c::crc32c_append(crc, payload);
+        record.extend(u32::try_from(payload.len()).unwrap().to_be_bytes());
+        record.extend(payload);
+        record.extend(crc.to_be_bytes());
+    }
+    record
+}
+
+fn mutated(record: &[u8], random: &mut Random) -> Vec<u8> {
+    let mut frames = payloads(record);
+    assert_eq!(sealed(&record[..MAGIC_LEN], &frames), record);
+    // The last frame has the values that the scan continues with.
+    let frame = random.below(2 * frames.len()).min(frames.len() - 1);
+    let at = random.below(frames[frame].len());
+    // A varint that replaces another leaves the rest of the frame readable.
+    let varint = at..=at
+        + frames[frame][at..]
+            .iter()
+            .position(|it| *it < 0x80)
+            .unwrap_or(0);
+    let sign = [0xfe, 0xff][random.below(2)];
+    match random.below(12) {
+        0 => drop(frames.remove(frame)),
+        1 => frames.push(frames[frame].clone()),
+        2 => frames[frame].truncate(at),
+        3 | 4 => frames[frame][at] ^= 1 << random.below(8),
+        5 | 6 => drop(frames[frame].splice(varint, [sign & 1])),
+        7 => drop(frames[frame].splice(varint, [sign, 0xff, 0xff, 0xff, 0x0f])),
+        _ => drop(frames[frame].splice(varint, [sign].into_iter().chain([0xff; 8]).chain([1]))),
+    }
+    sealed(&record[..MAGIC_LEN], &frames)
+}
+
+#[test]
+fn no_record_makes_a_check_a_plan_or_the_service_fail() {
+    let random = &mut Random::new(setting("KRESCUE_SEED", 1));
+    let mut node = Node::new(Path::new("/dev/shm"), random);
+    for change in [
+        Change::Append,
+        Change::Roll,
+        Change::Compact,
+        Change::Append,
+    ] {
+        node.pass();
+        for partition in &mut node.partitions {
+            partition.change(change);
+            partition.change(Change::Append);
+        }
+    }
+    node.service = None;
+    let records: Vec<_> = node
+        .records()
+        .into_iter()
+        .map(|it| (fs::read(&it).unwrap(), it))
+        .collect();
+    let (runs, mut runs_that_skipped) = (setting("KRESCUE_RUNS", 12), 0);
+    for run in 0..runs {
+        // A command prefers the scans that the one before it has stored.
+        let _ = fs::remove_dir_all(
+            node.tree
+                .path(&format!("state/scans-{}", nix::unistd::geteuid())),
+        );
+        for (record, path) in &records {
+            fs::write(path, mutated(record, random)).unwrap();
+        }
+        let ran = run_in(
+            &node.tree.path("."),
+            ["preflight", "recover"][random.below(2)],
+        );
+        assert!(
+            matches!(ran.exit, 0 | 3) && !ran.err.contains("panicked"),
+            "run {run}: {}",
+            ran.err
+        );
+        runs_that_skipped += u64::from(ran.summary()["skipped_bytes"].as_u64() > Some(0));
+        node.pass();
+        node.service = None;
+    }
+    assert!(runs_that_skipped > runs / 2, "{runs_that_skipped}");
+}
