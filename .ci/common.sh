@@ -4,10 +4,10 @@
 # The real-Kafka tests of .ci/run. .ci/full runs all others.
 # shellcheck disable=SC2034
 smoke_tests=(
-  fidelity::damaged_logs_come_out_as_from_kafka_3_9_1
-  fidelity::damaged_logs_come_out_as_from_kafka_4_4_0
+  recovery_equivalence::damaged_logs_come_out_as_from_kafka_3_9_1
+  recovery_equivalence::damaged_logs_come_out_as_from_kafka_4_4_0
   watch::a_boot_is_watched_to_its_end_4_4_0
-  live::acts::retention_is_shortened_and_restored::kafka_4_4_0
+  live::cluster_changes::retention_is_shortened_and_restored::kafka_4_4_0
   drills::combined::each_damage::commands_4_4_0
 )
 

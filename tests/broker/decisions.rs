@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::hand_over::{Record, nothing_recovered, partition_dirs, served_to};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::batches::batches;
 use crate::support::checkpoint::RECOVERY_POINT;
 use crate::support::krescue::Target;

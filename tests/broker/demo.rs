@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::batches::Batch;
 use crate::support::damage::{Victim, number};
 use crate::support::kafka::Kafka;

@@ -11,7 +11,7 @@ use nix::sys::signal::Signal;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::kafka::run;
 use crate::support::trio::Trio;

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-use crate::loading::work_folder;
 use crate::mirroring::{mirror_properties, pack_clusters};
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::isolation;

@@ -11,7 +11,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::{Kafka, run};
 use crate::support::krescue::Answer;

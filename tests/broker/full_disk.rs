@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use krescue::disk::{LockState, lock_state, users_in};
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::relocating::{done, krescue};
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};

@@ -9,9 +9,9 @@ use krescue::plan::{
 };
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
-use crate::fidelity::number;
-use crate::loading::work_folder;
-use crate::prefixes::{HalfDone, boot, configs, memory};
+use crate::partial_plans::{HalfDone, boot, configs, memory};
+use crate::recovery_equivalence::number;
+use crate::reference_loader::work_folder;
 use crate::support::checkpoint::{self, HIGH_WATERMARK, LOG_START, RECOVERY_POINT};
 use crate::support::compare::{differences, is_compared, order};
 use crate::support::loader::Loaded;

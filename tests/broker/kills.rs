@@ -11,9 +11,9 @@ use krescue::engine::{
 use krescue::plan::HandOver;
 use krescue::terms::Timestamp;
 
-use crate::fidelity::number;
-use crate::loading::work_folder;
-use crate::prefixes::Trees;
+use crate::partial_plans::Trees;
+use crate::recovery_equivalence::number;
+use crate::reference_loader::work_folder;
 use crate::stopping_storage::StoppingStorage;
 use crate::support::checkpoint::{self, LOG_START, RECOVERY_POINT};
 use crate::support::compare::is_compared;

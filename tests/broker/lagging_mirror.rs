@@ -8,14 +8,14 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-use crate::loading::work_folder;
+use crate::broker_operations::{eventually, krescue, lines};
 use crate::mirroring::mirror_properties;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;
 use crate::support::process::Process;
 use crate::support::trio::RunOutput;
-use crate::upkeep::{eventually, krescue, lines};
 
 /// Writes a backlog, and then 200 records of 1 kB a second until the result is dropped.
 fn produce(mut admin: Admin) -> mpsc::Sender<()> {

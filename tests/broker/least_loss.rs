@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::krescue::Answer;
 use crate::support::trio::Trio;
 

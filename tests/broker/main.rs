@@ -9,8 +9,8 @@
 //! | `KRESCUE_ROUNDS` | The number of rounds of damage, each with the next seed. The default is 1. |
 //! | `KRESCUE_DAMAGE` | Comma-separated words. Only kinds of damage with one in their name are used, so they coincide often. |
 //! | `KRESCUE_SOURCE` | A folder with crashed brokers to reuse instead of making new ones. A failing run prints it. |
-//! | `KRESCUE_FRESH` | If set, `prefixes` and `kills` crash a new broker instead of using `tests/golden/crashed`. |
-//! | `KRESCUE_BINARY` | The binary that `fidelity` compares with Kafka, such as an installed one. |
+//! | `KRESCUE_FRESH` | If set, `partial_plans` and `kills` crash a new broker instead of using `tests/golden/crashed`. |
+//! | `KRESCUE_BINARY` | The binary that `recovery_equivalence` compares with Kafka, such as an installed one. |
 //! | `KRESCUE_KEEP` | If set, the files of a successful run are kept too. |
 
 #![expect(
@@ -21,7 +21,8 @@
     reason = "a test fails by panicking, and tells what it counted"
 )]
 
-mod cluster;
+mod broker_operations;
+mod cluster_recovery;
 mod decisions;
 mod demo;
 mod demo_broker;
@@ -32,49 +33,48 @@ mod export;
 #[expect(dead_code, reason = "only what pauses an apply is used here")]
 #[path = "../it/support/faults.rs"]
 mod faults;
-mod fidelity;
-mod formatting;
 mod full_disk;
-mod growable;
+mod growable_volume;
 mod half_truncated;
 mod hand_over;
-mod imaging;
 mod kills;
 mod lagging_mirror;
 mod least_loss;
 mod live;
-mod loading;
 mod logins;
 #[path = "../it/support/memory_dir.rs"]
 mod memory_dir;
+mod metadata_image;
 mod metadata_repair;
 mod metrics;
-mod middle;
 mod mirroring;
-mod older;
-mod prefixes;
+mod older_kafka;
+mod partial_plans;
 mod preflight;
 mod preflight_cluster;
 mod preflight_host;
 mod preflight_metadata;
 mod quickstart;
+mod recovery_equivalence;
+mod reference_loader;
 mod relocating;
 mod restarts;
-mod retaining;
 mod retention_advice;
+mod retention_verdicts;
 mod safety;
 mod salvaging;
 mod set_aside;
+mod start_during_apply;
 mod start_stop;
 #[expect(dead_code, reason = "no change is half done here")]
 #[path = "../it/support/storage.rs"]
 mod stopping_storage;
+mod storage_format;
 mod support;
 mod systemd;
 mod truncating;
 mod unattended;
 mod undecided;
-mod upkeep;
 mod watch;
 mod watch_accuracy;
-mod watch_signs;
+mod watch_without_log;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::{Kafka, run};
 use crate::support::pack::pack;

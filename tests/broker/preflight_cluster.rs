@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use crate::cluster::batches;
-use crate::loading::work_folder;
+use crate::cluster_recovery::batches;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
 use crate::support::kafka::Kafka;

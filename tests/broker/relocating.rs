@@ -8,7 +8,7 @@ use std::process::Command;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::Kafka;

@@ -8,8 +8,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use crate::cluster::{batches, boot, bootstrap, lines, replicas, seat};
-use crate::loading::work_folder;
+use crate::cluster_recovery::{batches, boot, bootstrap, lines, replicas, seat};
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::checkpoint::RECOVERY_POINT;
 use crate::support::kafka::Kafka;

@@ -19,9 +19,9 @@ use krescue::plan::{
 };
 use krescue::terms::{LeaderEpoch, Offset, Timestamp, TopicPartition};
 
-use crate::fidelity::number;
-use crate::loading::work_folder;
-use crate::prefixes::configs;
+use crate::partial_plans::configs;
+use crate::recovery_equivalence::number;
+use crate::reference_loader::work_folder;
 use crate::support::batches::batches;
 use crate::support::checkpoint::{
     self, CLEANER, HIGH_WATERMARK, LOG_START, Offsets, RECOVERY_POINT,

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use crate::hand_over::{cut_tails, partition_dirs, scanned_segments, served_to};
-use crate::loading::work_folder;
-use crate::prefixes::boot;
+use crate::partial_plans::boot;
+use crate::reference_loader::work_folder;
 use crate::support::batches::batches;
 use crate::support::checkpoint::RECOVERY_POINT;
 use crate::support::compare::{differences_after_interruption, is_compared};

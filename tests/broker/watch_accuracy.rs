@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::Kafka;
 use crate::support::krescue::watch_command;

@@ -7,7 +7,7 @@ use std::path::Path;
 use krescue::demo::{DemoTree, write_broker};
 
 use super::generate::{VERSION, partition_dir, segments, topic_overrides};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::batches::batches;
 use crate::support::compare::{differences, is_compared, order};
 use crate::support::kafka::Kafka;

@@ -5,7 +5,7 @@ use std::fs;
 use std::sync::Arc;
 
 use super::generate::{GENERATOR_SETTINGS, TOPICS, copy_broker, isolated_kafka, pack_demo};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::source::now_ms;

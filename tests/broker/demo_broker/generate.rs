@@ -14,7 +14,7 @@ use serde_json::json;
 
 use super::answers::{LOG_DIRS, Recorder};
 use crate::demo::hurt;
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::batches::batches;
 use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};

@@ -19,7 +19,7 @@ use super::generate::{
     GENERATOR_SETTINGS, answers_file, copy_broker, isolated_kafka, pack_demo, partition_dir,
     segments,
 };
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::batches::batches;
 use crate::support::broker::{Broker, ClusterMember};

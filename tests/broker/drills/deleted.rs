@@ -13,7 +13,7 @@ use portable_pty::CommandBuilder;
 use serde_json::Value;
 
 use super::node::POLL_INTERVAL;
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::isolation;

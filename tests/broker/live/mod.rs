@@ -17,8 +17,8 @@ macro_rules! on_each_release {
     )+};
 }
 
-mod acts;
 mod cleaner;
+mod cluster_changes;
 mod forecast;
 mod load;
 mod replicas;
@@ -30,7 +30,7 @@ mod space;
 
 use std::fs;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::trio::Trio;
 
 /// Runs `scenario` on a new cluster. After a failure the cluster's folder is kept.

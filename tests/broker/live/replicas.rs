@@ -38,7 +38,7 @@ fn a_dead_follower_is_followed_until_it_is_back(trio: &mut Trio) {
     assert!(line["log_end_offset"].is_null(), "{line}");
     assert!(line["lag_records"].is_null(), "{line}");
     assert_eq!(line["in_sync"], false, "{line}");
-    super::acts::becomes(trio, "state orders 0", "1 1,2");
+    super::cluster_changes::becomes(trio, "state orders 0", "1 1,2");
     offline_plans_query_the_running_brokers(trio);
 
     trio.admin
@@ -101,7 +101,7 @@ fn a_dead_follower_is_followed_until_it_is_back(trio: &mut Trio) {
         .run("set broker - follower.replication.throttled.rate");
     trio.admin
         .run("set topic orders follower.replication.throttled.replicas");
-    super::acts::becomes(trio, "state orders 0", "1 1,2,3");
+    super::cluster_changes::becomes(trio, "state orders 0", "1 1,2,3");
     let status = watch.wait(STARTUP_TIMEOUT);
     assert_eq!(status.code(), Some(0), "{}", watch.output());
     assert_rejoined(&watch.output());
@@ -183,7 +183,7 @@ fn all_in_sync(trio: &mut Trio) {
     for (partition, end) in [(0, 3000), (1, 500)] {
         let question = format!("offset orders {partition} latest");
         // A newly elected leader has to learn the high watermark again.
-        super::acts::becomes(trio, &question, &end.to_string());
+        super::cluster_changes::becomes(trio, &question, &end.to_string());
         for broker in 1..=3 {
             let line = ran.replica(partition, broker);
             // Its first leader may have been fenced meanwhile, on a busy machine.

@@ -1,6 +1,6 @@
 //! The steps of the runbooks that need a running cluster, as they are written.
 
-use super::acts::becomes;
+use super::cluster_changes::becomes;
 use crate::support::trio::Trio;
 
 const FOLLOWER: &str = include_str!("../../../docs/runbooks/follower-behind.md");

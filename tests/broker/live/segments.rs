@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use serde_json::Value;
 
-use super::acts::becomes;
+use super::cluster_changes::becomes;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::trio::{RunOutput, Trio};
 
@@ -46,7 +46,7 @@ fn segments_are_judged_by_the_brokers(trio: &mut Trio) {
     let words = ["delete-records", "told-0", "--to-offset", "4500"];
     let apply = [&words[..], &["--apply", "--yes-to-all"]].concat();
     trio.krescue(&apply).exits(0);
-    super::acts::assert_audited(trio, 1);
+    super::cluster_changes::assert_audited(trio, 1);
     let line = log(&segments(trio, &[]));
     assert_eq!(line["log_start_offset"], 4500, "{line}");
 

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::acts::becomes;
+use super::cluster_changes::becomes;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::trio::{RunOutput, Trio};
 
@@ -188,7 +188,7 @@ fn the_throttle_of_a_killed_balance_is_removed(trio: &mut Trio) {
             .try_run(&config)
             .is_ok_and(|it| it.starts_with("DYNAMIC"))
     };
-    let reminders = |trio: &mut Trio| super::acts::in_force(trio).len();
+    let reminders = |trio: &mut Trio| super::cluster_changes::in_force(trio).len();
     let remove = ["balance", "--broker", "1", "--remove-throttle"];
 
     let mut balance = start_balance(trio, "--at-once 1 --throttle 1KiB/s");

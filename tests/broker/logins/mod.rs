@@ -18,7 +18,7 @@ use portable_pty::CommandBuilder;
 
 use self::cases::{CERTIFICATES, Case};
 use self::fixtures::{MODULES, PASSWORD, leaked, login_module, write_stores};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, ClusterMember, free_ports};
 use crate::support::kafka::{JvmExtras, Kafka, run};
 use crate::support::krescue::Answer;

@@ -5,9 +5,9 @@
 mod cluster;
 #[path = "../../it/metadata_repair/damage.rs"]
 mod damage;
-mod kept;
 mod live_backup;
 mod one_voter;
+mod retention_after_repair;
 mod three_voters;
 
 macro_rules! for_each_version {
@@ -27,9 +27,9 @@ macro_rules! for_each_version {
 }
 
 for_each_version!(
-    kept::tiering_and_defaults,
-    kept::restored_backup,
-    kept::random_histories,
+    retention_after_repair::tiering_and_defaults,
+    retention_after_repair::restored_backup,
+    retention_after_repair::random_histories,
     live_backup::ends_at_the_high_watermark,
     one_voter::only_voter,
     one_voter::standalone,

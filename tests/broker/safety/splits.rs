@@ -15,7 +15,7 @@ use krescue::terms::Timestamp;
 use serde_json::Value;
 
 use crate::faults::{Fault, FaultyStorage};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::batches::batches;
 use crate::support::broker::Broker;

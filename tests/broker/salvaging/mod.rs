@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use self::damage::{KINDS, Kind, Segments, damage, has_committed, missing_records, segments};
-use crate::fidelity::each_seed;
-use crate::loading::work_folder;
+use crate::recovery_equivalence::each_seed;
+use crate::reference_loader::work_folder;
 use crate::support::batches::batches;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT, free_ports};
 use crate::support::checkpoint::{self, CLEANER, HIGH_WATERMARK};

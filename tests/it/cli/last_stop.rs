@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::stopping::{broker, install_unit};
+use super::preflight_stop::{broker, install_unit};
 use super::watch::{BEGUN, STARTED, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::namespace::inside;

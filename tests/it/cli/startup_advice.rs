@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::last_stop::{Host, SIGTERM};
-use super::stopping::{broker, install_unit};
+use super::preflight_stop::{broker, install_unit};
 use super::watch::{BEGUN, STARTED, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::golden_archive::unpack;

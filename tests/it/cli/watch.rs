@@ -611,7 +611,7 @@ fn a_piped_log_predicts_the_kill_and_the_limit_to_raise() {
 #[test]
 fn the_first_retention_pass_is_forecast_while_loading() {
     let tmp = tempfile::tempdir().unwrap();
-    super::stopping::broker(tmp.path(), "");
+    super::preflight_stop::broker(tmp.path(), "");
     let log = fs::File::create(tmp.path().join("server.log")).unwrap();
     let broker = FakeBroker::writing(
         &tmp.path().join("server.properties"),

@@ -2,7 +2,6 @@
 //!
 //! These events carry no report. The tests in `tests/dashboard` run the real check.
 
-mod booting;
 mod cluster_volumes;
 mod fixtures;
 mod flow;
@@ -16,7 +15,8 @@ mod replicas;
 mod screens;
 mod segments;
 mod session;
-mod stuck;
+mod startup;
+mod stuck_follower;
 mod verdict;
 mod version_rule;
 mod volumes;

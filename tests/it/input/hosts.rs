@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::layouts::{with_encoding, with_prefix};
 use super::piped;
-use crate::mirror::told::Mirror;
+use crate::mirror::recorded_clusters::Mirror;
 use crate::support::program::{RunOutput, run};
 
 fn status(host: &str, exit: u8) -> Value {

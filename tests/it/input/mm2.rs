@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::layouts::with_encoding;
-use crate::mirror::told::Mirror;
+use crate::mirror::recorded_clusters::Mirror;
 use crate::support::program::{RunOutput, run};
 
 const PROPERTIES: &str = "\

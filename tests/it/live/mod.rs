@@ -5,7 +5,7 @@ macro_rules! fields {
     ($($field:expr),*) => { [$(&$field[..],)* &[0_u8][..]].concat() };
 }
 
-mod acts;
+mod cluster_changes;
 mod controller;
 mod copies;
 pub(crate) mod groups;

@@ -193,7 +193,7 @@ fn only_a_new_process_of_the_follower_ends_the_flapping_in_the_leaders_log() {
 fn a_voter_at_a_broker_port_is_named_during_the_startup_and_after_it() {
     const STEP: &str = "the controller listener's port";
     let home = tempfile::tempdir().unwrap();
-    crate::cli::stopping::broker(home.path(), "");
+    crate::cli::preflight_stop::broker(home.path(), "");
     let (config, path) = (
         home.path().join("server.properties"),
         home.path().join("server.log"),

@@ -1,13 +1,13 @@
 //! The README and the pages in `docs/`: the runbooks work, the claims hold, and what the pages refer to exists.
 
+mod bare_commands;
 mod claims;
+mod disk_runbooks;
 mod host;
-mod incomplete;
 mod metadata;
 mod references;
 mod runbook;
 mod runbooks;
-mod upkeep;
 
 use std::path::Path;
 

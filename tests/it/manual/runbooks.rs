@@ -139,7 +139,7 @@ fn the_disk_is_full() {
     book.json("--apply").exits(0);
     assert!(spare.join("payments-1").is_dir() && !full.join("payments-1").exists());
     assert!(free() > after_cleanup);
-    // The rest of the page needs a tiered broker: see `upkeep::tiered_storage`.
+    // The rest of the page needs a tiered broker: see `disk_runbooks::tiered_storage`.
     book.finish_before("segments");
 }
 

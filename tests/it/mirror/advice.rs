@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::live_lints::{lint, places};
-use super::told::Mirror;
+use super::recorded_clusters::Mirror;
 
 const FLOW: &str = "primary->secondary";
 /// Shortly after the golden clusters were stopped.

@@ -6,7 +6,7 @@ use krescue::format::cursor::Cursor;
 use krescue::format::record_batch::HEADER_LEN;
 use serde_json::Value;
 
-use super::told::Mirror;
+use super::recorded_clusters::Mirror;
 use crate::support::program::{RunOutput, run};
 
 /// Runs a command on the golden clusters with a changed configuration file.

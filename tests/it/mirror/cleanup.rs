@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::told::Mirror;
+use super::recorded_clusters::Mirror;
 use crate::support::fixture::{file_name, indexes, segment};
 use crate::support::lock::hold_lock;
 use crate::support::program::{RunOutput, run};

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::live_lints::{lint, places};
-use super::told::Mirror;
+use super::recorded_clusters::Mirror;
 use crate::support::program::RunOutput;
 
 /// A fault, with the code and the place of the expected finding.

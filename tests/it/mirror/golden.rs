@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::told::{Mirror, VERSIONS};
+use super::recorded_clusters::{Mirror, VERSIONS};
 
 /// Groups that no flow includes: two by the default exclusion, one by its only topic, and one of Connect's workers.
 const LEFT_OUT: [&str; 4] = [

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::told::Mirror;
+use super::recorded_clusters::Mirror;
 use crate::support::program::run;
 
 /// Moves half of the groups' partitions and the offset syncs to a second host's log dir.

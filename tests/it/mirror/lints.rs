@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::Value;
 
-use super::told::{Mirror, VERSIONS};
+use super::recorded_clusters::{Mirror, VERSIONS};
 use crate::support::program::run;
 
 /// Returns the codes of the findings for a configuration file alone.

@@ -4,7 +4,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::told::{Mirror, VERSIONS};
+use super::recorded_clusters::{Mirror, VERSIONS};
 use crate::support::program::RunOutput;
 
 const FLOW: &str = "primary->secondary";

@@ -10,5 +10,5 @@ mod hosts;
 mod lints;
 mod live_lints;
 mod oracle;
+pub(crate) mod recorded_clusters;
 mod text;
-pub(crate) mod told;

@@ -4,8 +4,8 @@
 //! simulates the startup; `tests/broker` compares that machine with real Kafka.
 
 mod cleaning;
-mod going_on;
 mod moving;
+mod resume;
 mod salvaging;
 mod truncating;
 mod volumes;

@@ -1,6 +1,8 @@
 //! The real program in a pseudo-terminal, driven by keys and read from its screen.
 
 mod actions;
+mod auto_refresh;
+mod colon_commands;
 mod crash_cost;
 mod demos;
 mod front_ends;
@@ -8,11 +10,9 @@ mod leaders;
 mod mirror;
 mod mouse;
 mod next_step;
-mod reach;
 mod records;
 mod service;
 mod startup;
-mod staying_true;
 mod tasks;
 mod terminal;
 mod verdict;
@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 
 use krescue::engine::{JobState, list_jobs};
 
-use crate::cli::stopping::{broker, install_unit};
+use crate::cli::preflight_stop::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};
 use crate::support::apply::contents;
 use crate::support::fake_broker::FakeBroker;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use portable_pty::CommandBuilder;
 
-use crate::cli::stopping::{broker, install_unit};
+use crate::cli::preflight_stop::{broker, install_unit};
 use crate::cli::watch::{BEGUN, STARTED, say};
 use crate::support::fake_broker::FakeBroker;
 use crate::support::namespace::{inside_with, mount_tmpfs, needs_root};

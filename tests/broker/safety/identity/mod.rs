@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT, free_ports};
 use crate::support::kafka::Kafka;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use krescue::settings::{ConfigCheck, ConfigIssueKind};
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::kafka::rows_of;
 
 const COMBINED: &str = "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@host:9093\n\

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
 use crate::support::kafka::Kafka;

@@ -1,6 +1,6 @@
 //! `preflight --fail-on` lets a script tell "do not start" from a warning.
 
-use super::lasting::left;
+use super::known_damage::left;
 use super::{Crashed, run_on};
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::lock::hold_lock;

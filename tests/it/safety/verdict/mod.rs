@@ -5,7 +5,7 @@ mod base_offset;
 mod dashboard;
 mod fail_on;
 mod housekeeping;
-mod lasting;
+mod known_damage;
 mod lost_writes;
 mod offsets;
 mod report;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::lasting::{left, verified};
+use super::known_damage::{left, verified};
 use super::{corrupt, run_on};
 use crate::support::fixture::Tree;
 

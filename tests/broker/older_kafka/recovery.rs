@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use super::{Host, of_kind};
-use crate::fidelity::number;
+use crate::recovery_equivalence::number;
 use crate::support::broker::STARTUP_TIMEOUT;
 use crate::support::compare::{SnapshotOrder, differences};
 use crate::support::damage::common;

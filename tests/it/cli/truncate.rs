@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use krescue::demo::{DemoTree, write_crashed};
 
-use super::acting::assert_text;
+use super::recover_apply::assert_text;
 use crate::support::apply::contents;
 use crate::support::fixture::Tree;
 use crate::support::jobs::simulate_kill;

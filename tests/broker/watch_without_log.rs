@@ -10,8 +10,8 @@ use nix::sys::signal::Signal;
 use nix::sys::stat::Mode;
 use serde_json::Value;
 
-use crate::loading::work_folder;
 use crate::metrics::{first_log, logs_of, open_when_read};
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::krescue::watch_command;
 use crate::support::process::Process;

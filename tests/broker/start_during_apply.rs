@@ -13,7 +13,7 @@ use krescue::terms::Timestamp;
 
 use crate::faults::{Fault, FaultyStorage};
 use crate::hand_over::cut_tails;
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::source::{SETTINGS, Source};
 

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 use crate::hand_over::{cut_tails, nothing_recovered};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, ClusterMember, STARTUP_TIMEOUT};
 use crate::support::kafka::Kafka;
 use crate::support::krescue::Target;

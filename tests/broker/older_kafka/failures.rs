@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::Arc;
 
 use super::{Host, has_problem, problems, watch_startup};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;
 use crate::support::zookeeper::ZooKeeper;

@@ -7,7 +7,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::time::Instant;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::compare::{differences, order};
 use crate::support::damage::{Kind, chosen, common, damage_checkpoints, extended, tally};
 use crate::support::krescue::{Answer, Target};

@@ -1,6 +1,6 @@
 //! `quarantine ls`, `quarantine purge` and `audit`.
 
-use super::acting::assert_text;
+use super::recover_apply::assert_text;
 use crate::support::apply::contents;
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::program::{program, run, run_output};

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{STARTUP_TIMEOUT, free_ports};
 use crate::support::kafka::Kafka;
 use crate::support::krescue::Answer;

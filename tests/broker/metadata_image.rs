@@ -14,7 +14,7 @@ use krescue::engine::read_metadata_dir;
 use krescue::format::properties::Properties;
 use krescue::terms::TopicPartition;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::{Broker, free_ports};
 use crate::support::config_text::{as_text, source_number};

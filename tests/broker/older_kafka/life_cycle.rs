@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::recovery::compare_recoveries;
 use super::{CLIENTS, Host, has_problem, of_kind, of_topic, problems, watch_startup};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::batches::batches;
 use crate::support::broker::Broker;

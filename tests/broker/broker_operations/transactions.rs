@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::sick::status;
+use super::diagnoses::status;
 use super::{
     apply_on_screen, dashboard, eventually, kafka_tool, krescue, lines, partition_dir,
     plan_on_screen,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::{CLIENTS, Host, of_kind, of_topic, problems};
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::admin::Admin;
 use crate::support::broker::Broker;
 use crate::support::kafka::Kafka;

@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, SystemTime};
 
-use crate::fidelity::number;
-use crate::loading::work_folder;
+use crate::recovery_equivalence::number;
+use crate::reference_loader::work_folder;
 use crate::support::batches::seal;
 use crate::support::kafka::Kafka;
 use crate::support::krescue::Target;

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use super::acting::run_suggested;
-use super::deciding::recover;
+use super::recover_apply::run_suggested;
+use super::recover_decide::recover;
 use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree, segment};
 
 /// The first offset that a segment at 0 cannot have by its index.

@@ -6,21 +6,21 @@ macro_rules! on_each_release {
     ($scenario:ident) => {
         #[test]
         fn kafka_3_9_1() {
-            crate::upkeep::in_folder("3.9.1", stringify!($scenario), $scenario);
+            crate::broker_operations::in_folder("3.9.1", stringify!($scenario), $scenario);
         }
 
         #[test]
         fn kafka_4_4_0() {
-            crate::upkeep::in_folder("4.4.0", stringify!($scenario), $scenario);
+            crate::broker_operations::in_folder("4.4.0", stringify!($scenario), $scenario);
         }
     };
 }
 
 mod balance;
+mod diagnoses;
+mod free_while_running;
 mod groups;
-mod live_ways;
 mod replication;
-mod sick;
 mod stuck_follower;
 mod tiered;
 mod transactions;
@@ -34,7 +34,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-use crate::loading::work_folder;
+use crate::reference_loader::work_folder;
 use crate::support::broker::{Broker, STARTUP_TIMEOUT};
 use crate::support::kafka::{Kafka, run};
 use crate::support::terminal::{Terminal, confirm};
@@ -42,7 +42,7 @@ use crate::support::trio::RunOutput;
 
 /// Runs `scenario` in a new folder. After a failure the folder is kept.
 fn in_folder(version: &str, name: &str, scenario: fn(&Arc<Kafka>, &Path)) {
-    let folder = work_folder(&format!("upkeep-{name}-{version}"));
+    let folder = work_folder(&format!("operations-{name}-{version}"));
     scenario(&Kafka::resolve(version), &folder);
     fs::remove_dir_all(&folder).unwrap();
 }

@@ -10,7 +10,7 @@ use krescue::engine::{JobOutcome, PlanSpec, PlanStore, StoredPlan, TruncationSpe
 use krescue::plan::{HandOver, OnLoss, TruncationTarget};
 use krescue::terms::{KafkaVersion, Offset, Timestamp, TopicPartition};
 
-use crate::shelves::three_logs;
+use crate::staging_dirs::three_logs;
 use crate::support::apply::{apply, contents, copy_tree, sole_replica_evidence, stored};
 use crate::support::fixture::{BATCH, BatchSpec, SEGMENT, Tree};
 use crate::support::power_cut::{CrashState, Files, Recording, RecordingStorage};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::acting::assert_text;
+use super::recover_apply::assert_text;
 use crate::support::apply::contents;
 use crate::support::fixture::{SEGMENT, Tree};
 use crate::support::jobs::simulate_kill;

@@ -1,8 +1,8 @@
 //! The steps for tiered storage, for uneven log dirs and for a failing disk.
 
 use super::runbook::Runbook;
-use crate::upkeep::balance::write_uneven_broker;
-use crate::upkeep::tiered::write_tiered_broker;
+use crate::balance::write_uneven_broker;
+use crate::tiered_storage::write_tiered_broker;
 
 #[test]
 fn tiered_storage() {

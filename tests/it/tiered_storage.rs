@@ -9,7 +9,7 @@ use crate::support::apply::contents;
 use crate::support::golden_archive::unpack;
 use crate::support::program::{RunOutput, run};
 
-const PACKED: &[u8] = include_bytes!("../../golden/tiered/3.9.1.tar.zst");
+const PACKED: &[u8] = include_bytes!("../golden/tiered/3.9.1.tar.zst");
 const METADATA: &str = "data/__remote_log_metadata-0/00000000000000000000.log";
 /// The bytes of the two batches that record one upload.
 const UPLOAD_BYTES: usize = 307;

@@ -8,9 +8,9 @@ use std::time::Instant;
 use krescue::plan::{LogConfig, OnLoss, RecoveryInputs, Step, StepAction, StopState, Verdict};
 use krescue::terms::{Offset, Timestamp, TopicPartition};
 
-use crate::fidelity::each_seed;
-use crate::loading::work_folder;
 use crate::memory_dir::MemoryDir;
+use crate::recovery_equivalence::each_seed;
+use crate::reference_loader::work_folder;
 use crate::support::checkpoint::{self, LOG_START, Offsets, RECOVERY_POINT};
 use crate::support::compare::{
     EXPIRATION_MS, differences, differences_after_interruption, is_compared, order,
