@@ -7,6 +7,7 @@
 //! |---|---|---|
 //! | `crash` | Bytes read and time until the logs are loaded | Two crashes, and Kafka's own recovery |
 //! | `cost` | The service's CPU time, memory, disk reads and state | One pass, after 3 GB of writes |
+//! | `pinned` | The same with the files locked in the page cache, for a host that evicts idle pages early | The same |
 //! | `latency`, `saturated` | The producer's latency | 10 s with the service and 10 s without |
 #![expect(
     clippy::unwrap_used,
@@ -32,9 +33,11 @@ mod slow_disk;
 #[path = "../tests/broker/support/mod.rs"]
 mod support;
 
+use std::collections::HashMap;
 use std::fs::{self, Metadata};
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use logs::forget;
@@ -42,7 +45,7 @@ use node::{Node, in_folder, partition_dirs};
 use processes::{Producer, Service};
 use slow_disk::SlowDisk;
 
-const NAMES: [&str; 4] = ["crash", "cost", "latency", "saturated"];
+const NAMES: [&str; 5] = ["crash", "cost", "pinned", "latency", "saturated"];
 const MB: u64 = 1_000_000;
 /// Kafka's default from 4.0 on.
 const RECOVERY_THREADS: u32 = 2;
@@ -67,7 +70,7 @@ fn main() {
         println!("{name}: one record of {record_bytes} B in each batch");
         in_folder(name, |folder| match name {
             "crash" => crash(folder, rounds.unwrap_or(1), record_bytes),
-            "cost" => cost(folder, rounds.unwrap_or(1), record_bytes),
+            "cost" | "pinned" => cost(folder, rounds.unwrap_or(1), record_bytes, name == "pinned"),
             _ => latency::compare(
                 folder,
                 rounds.unwrap_or(5),
@@ -121,7 +124,7 @@ fn crash(folder: &Path, rounds: u64, record_bytes: u64) {
 }
 
 /// Runs the service at its default interval, while 2,000 partitions take 50 MB/s.
-fn cost(folder: &Path, rounds: u64, record_bytes: u64) {
+fn cost(folder: &Path, rounds: u64, record_bytes: u64, is_pinned: bool) {
     let (node, broker) = Node::start(folder, 2000, RECOVERY_THREADS);
     let mut producer = Producer::start(&node, &broker, record_bytes);
     producer.send(200 * MB, 50 * MB);
@@ -130,6 +133,10 @@ fn cost(folder: &Path, rounds: u64, record_bytes: u64) {
     let state_bytes = || total(&state, Metadata::len);
     std::thread::scope(|scope| {
         scope.spawn(|| producer.send(rounds * 60 * 50 * MB, 50 * MB));
+        let (_measuring, ended) = channel();
+        if is_pinned {
+            scope.spawn(move || pin_files(folder, &ended));
+        }
         for _ in 0..rounds {
             let (start, before, stored) = (Instant::now(), service.usage(), state_bytes());
             let scanned = service.next_pass()["scanned_bytes"].as_u64().unwrap();
@@ -159,6 +166,32 @@ fn cost(folder: &Path, rounds: u64, record_bytes: u64) {
     );
 }
 
+/// Keeps krescue and the files below `folder` in the page cache, except the sparse indexes, until the channel is closed.
+#[expect(unsafe_code, reason = "only a mapping can be locked")]
+fn pin_files(folder: &Path, ended: &Receiver<()>) {
+    let mut paths = files(folder);
+    paths.retain(|it| !it.to_string_lossy().ends_with("index"));
+    paths.push(node::krescue(&[]).get_program().into());
+    let mut maps = HashMap::new();
+    loop {
+        for (path, file) in paths
+            .iter()
+            .filter_map(|it| Some((it, fs::File::open(it).ok()?)))
+        {
+            // SAFETY: nothing reads through the mapping.
+            let map = unsafe { memmap2::Mmap::map(&file) }.unwrap();
+            if !map.is_empty() {
+                map.lock().unwrap();
+                // Unmapping the older mapping unlocks its pages, but the kernel locks them again before any eviction.
+                maps.insert(path, map);
+            }
+        }
+        if ended.recv_timeout(Duration::from_secs(3)) != Err(RecvTimeoutError::Timeout) {
+            return;
+        }
+    }
+}
+
 fn percent(part: u64, whole: u64) -> f64 {
     100.0 * part as f64 / whole as f64
 }
@@ -172,8 +205,15 @@ fn log_bytes(folder: &Path) -> u64 {
 
 /// Adds up the `size` of the files below `path`.
 fn total(path: &Path, size: fn(&Metadata) -> u64) -> u64 {
+    files(path)
+        .iter()
+        .map(|it| size(&it.metadata().unwrap()))
+        .sum()
+}
+
+fn files(path: &Path) -> Vec<PathBuf> {
     match fs::read_dir(path) {
-        Ok(entries) => entries.map(|it| total(&it.unwrap().path(), size)).sum(),
-        Err(_) => size(&path.metadata().unwrap()),
+        Ok(entries) => entries.flat_map(|it| files(&it.unwrap().path())).collect(),
+        Err(_) => vec![path.to_owned()],
     }
 }
